@@ -256,6 +256,7 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   if (malformed) return refuse(Status::invalid(commands->error()));
   if (came == Next::kEnd && place.number() == 0) return refuse(nothing_there());
   if (came == Next::kCut) ++left_out["command at the end, which is cut"];
+  if (came == Next::kEnd && place.in_dump()) ++left_out["end of the dump, which is cut"];
   if (known.until != Survey::kNone) ++left_out["transaction at the end, which is cut"];
   return end(flags, target, std::move(left_out), users);
 }

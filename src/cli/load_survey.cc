@@ -116,6 +116,8 @@ resp::Words CommandPlace::step(resp::Words words) {
     transaction_ = number_;
   } else if (is_word(words[0], "EXEC")) {
     transaction_ = 0;
+  } else if (is_word(words[0], "ECHO") && words.size() == 2) {
+    in_dump_ = resp::parse_dump_head(words[1]) || (in_dump_ && !resp::parse_dump_tail(words[1]));
   } else if (is_word(words[0], "RAM.IN") && words.size() > 2) {
     in_ = words[1];
     return words.subspan(2);

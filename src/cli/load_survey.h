@@ -33,12 +33,14 @@ class CommandPlace {
   const std::string& table() const { return in_ ? *in_ : selected_; }
   bool in_transaction() const { return transaction_ != 0; }
   uint64_t transaction() const { return transaction_; }  // the number of its MULTI
+  bool in_dump() const { return in_dump_; }              // after a dump's head, before its tail
 
  private:
   uint64_t number_ = 0;
   std::string selected_ = "0";
   std::optional<std::string> in_;  // the table of RAM.IN
   uint64_t transaction_ = 0;
+  bool in_dump_ = false;
 };
 
 // ACL SETUSER: somebody who may come in, and no key.

@@ -111,13 +111,20 @@ class Dump(unittest.TestCase):
         self.dump(source)
         whole = self.file.read_bytes()
         cut = self.nodes.directory / "cut.ram"
-        cut.write_bytes(whole[:len(whole) // 2])
-        self.assertIn("this dump is cut", self.load(target, file=cut, code=2))
-        self.assertEqual(target.ask("DBSIZE"), 0)
-        self.assertIn("is cut", self.load(target, "--partial", file=cut, code=1))
-        self.assertGreater(target.ask("DBSIZE"), 400)
+        between_commands = whole.index(b"*3\r\n", len(whole) // 2)
+        for size in (between_commands, between_commands + 9):
+            cut.write_bytes(whole[:size])
+            self.assertIn("this dump is cut", self.load(target, file=cut, code=2))
+            self.assertEqual(target.ask("DBSIZE"), 0)
+            self.assertIn("is cut", self.load(target, "--partial", file=cut, code=1))
+            self.assertGreater(target.ask("DBSIZE"), 400)
+            # Of a stream nobody knows before its end.
+            piped = subprocess.run([nodes.BINARY, "load", "-", f"127.0.0.1:{target.client_port}"],
+                                   input=whole[:size], capture_output=True, timeout=300)
+            self.assertEqual(piped.returncode, 1)
+            self.assertIn(b"is cut", piped.stderr)
+            target.ask("FLUSHALL")
         # The head and SELECT are commands, too.
-        target.ask("FLUSHALL")
         self.load(target, "--from", 903)
         self.assertEqual(target.ask("DBSIZE"), 100)
 
