@@ -28,13 +28,14 @@ void Flow::want(Instant now, const EntryLog& log, const FlowLimits& limits, LogI
   if (elsewhere) {
     base_ = sent_ = wanted_ = previous;
     bytes_ = 0;
-    moved_ = now;
+    wait_from(now);
   }
-  if (sent_ == base_) moved_ = now;
+  if (sent_ == base_) wait_from(now);
+  if (awaited_ == 0) awaited_ = bytes_;
   // The engine has fallen back behind what was sent.
   const bool again = count > 0 && previous < sent_;
   const bool lost = (again && !heavy()) ||
-                    now - moved_ >= limits.patience + carried_in(limits.receivers * bytes_);
+                    now - moved_ >= limits.patience + carried_in(limits.receivers * awaited_);
   if (lost) lose(now);
   asked_again_ = asked_again_ || (again && !lost);
   wanted_ = std::max(wanted_, previous + count);
@@ -46,7 +47,7 @@ void Flow::acknowledge(Instant now, const EntryLog& log, LogIndex match) {
   base_ = match;
   sent_ = std::max(sent_, match);
   wanted_ = std::max(wanted_, sent_);
-  moved_ = now;
+  wait_from(now);
   if (sent_ == base_) {
     bytes_ = 0;
   } else if (log.offset() > before) {
@@ -59,7 +60,12 @@ void Flow::acknowledge(Instant now, const EntryLog& log, LogIndex match) {
 void Flow::lose(Instant now) {
   sent_ = base_;
   bytes_ = 0;
+  wait_from(now);
+}
+
+void Flow::wait_from(Instant now) {
   moved_ = now;
+  awaited_ = 0;
 }
 
 void Flow::recount(const EntryLog& log) {

@@ -71,14 +71,16 @@ class Flow {
  private:
   bool complete(const EntryLog& log) const;
   void recount(const EntryLog& log);
+  void wait_from(Instant now);
 
   LogIndex base_;     // the member has all up to here, or is asked whether it has
   LogIndex sent_;     // up to here on its way
   LogIndex wanted_;   // up to here asked for by the engine
   size_t bytes_ = 0;  // of (base_, sent_]
   bool asked_again_ = false;
-  Instant moved_{};  // when base_ last moved, or sending began anew
-  Instant beat_{};   // when the last heartbeat went
+  Instant moved_{};     // when base_ last moved, or sending began anew
+  size_t awaited_ = 0;  // bytes on their way right after that: what follows them delays no answer
+  Instant beat_{};      // when the last heartbeat went
 };
 
 }  // namespace ram::consensus

@@ -147,6 +147,25 @@ TEST(Replica, WhatIsLostWithoutAWordIsSentAgainOnceASlowLinkWouldHaveCarriedIt) 
   EXPECT_EQ(c[1]->match(NodeId(2)), c[1]->last());
 }
 
+TEST(Replica, WhatIsWrittenAfterALossDoesNotPutOffItsRepair) {
+  TestCluster c;
+  lead(c);
+  const std::string record(100'000, 'x');
+  const LogIndex lost = c.submit(1, record);
+  c.drop(1, 2);
+  bool is_sent_again = false;
+  for (int i = 0; i < 10; ++i) {  // faster than the slowest link
+    c.wait(50ms);
+    c.submit(1, record);
+    c[1]->on_time(c.now);
+    c.settle({1, 3});
+    while (const auto sent = c.take<AppendEntries>(1, 2)) {
+      is_sent_again |= sent->previous < lost && !sent->entries.empty();
+    }
+  }
+  EXPECT_TRUE(is_sent_again);
+}
+
 TEST(Replica, WhoLostALongEntryThatIsForgottenGetsAToken) {
   TestCluster c;
   lead(c);

@@ -78,8 +78,12 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
     return;
   }
   if (!among_members(from, heading)) return;
+  const bool had_way = peers_.has_way_round(inner.source);
   const std::optional<Peer> source = peers_.on_carried(now, from, *frame, std::move(relay));
-  if (source) take(now, *source, std::move(*frame));
+  if (!source) return;
+  // As when a link comes up: what was sent before never arrives.
+  if (leads() && !had_way && peers_.has_way_round(source->id)) replica_->lost(now, source->id);
+  take(now, *source, std::move(*frame));
 }
 
 bool NodeCore::Inside::among_members(const Peer& from, const Heading& heading) {

@@ -6,6 +6,7 @@ Prints how long each took, a line of JSON for each fault.
 
 import os
 import random
+import re
 import sys
 import threading
 import time
@@ -168,6 +169,8 @@ class Splits(clients.Checks, unittest.TestCase):
             victim = followers[round_number % 2]
             NETWORK.pair(leader.place, victim.place, lost=1)
             since = time.monotonic()
+            # Lost on its way to the victim, and more than the slowest link carries in time.
+            self.assertEqual(leader.ask("SET", "long", "x" * 7_000_000), b"OK")
             self.check_goes_on(self.cluster, since)
             for node in self.cluster:
                 node.wait_ok()
@@ -182,8 +185,8 @@ class Splits(clients.Checks, unittest.TestCase):
     @staticmethod
     def is_linked(one, other):
         """By the links themselves: while they are not there, messages go another way."""
-        told = [line for line in one.log().splitlines() if f"link to {other.peer} (" in line]
-        return [line.endswith(": up") for line in told[-2:]] == [True, True]
+        last = dict(re.findall(rf"link to {re.escape(other.peer)} \((\w+)\): (.*)", one.log()))
+        return last.get("control") == last.get("log") == "up"
 
     # ---- a network that is bad for all ----
 

@@ -195,6 +195,11 @@ std::optional<Instant> Peers::last_heard(NodeId member) const {
   return heard == heard_.end() ? std::nullopt : std::optional(heard->second);
 }
 
+bool Peers::has_way_round(NodeId member) const {
+  const auto way = ways_.find(member);
+  return way != ways_.end() && !way->second.trial;
+}
+
 bool Peers::heard_directly(Instant now, NodeId member) const {
   const auto heard = straight_.find(member);
   return heard != straight_.end() && now - heard->second < failover_after_;

@@ -65,6 +65,8 @@ class Peers {
   std::vector<std::string> addresses_of_strangers() const;
   // Nothing: not since we are a member.
   std::optional<Instant> last_heard(NodeId member) const;
+  // Whether all that is said to it is carried by another.
+  bool has_way_round(NodeId member) const;
   bool heard_directly(Instant now, NodeId member) const;
 
  private:
