@@ -17,4 +17,8 @@ void prefer_large_pages(void* block, size_t bytes) {
   }
 }
 
+void prefer_small_pages(void* block, size_t bytes) {
+  (void)madvise(block, bytes, MADV_NOHUGEPAGE);
+}
+
 }  // namespace ram

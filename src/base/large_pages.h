@@ -13,5 +13,7 @@ inline constexpr size_t kLargePageBytes = size_t{2} << 20;
 // The block is new, and will be filled. Where it has no room for a large page, or the system has
 // none to give, nothing changes.
 void prefer_large_pages(void* block, size_t bytes);
+// The opposite, for a block that is going to have holes. Requires: whole pages.
+void prefer_small_pages(void* block, size_t bytes);
 
 }  // namespace ram

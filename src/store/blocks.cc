@@ -11,6 +11,13 @@
 namespace ram::store {
 namespace {
 
+// The address sanitizer knows malloc's blocks, and keeps those that were freed apart for a while.
+#if defined(__SANITIZE_ADDRESS__)
+constexpr size_t kFromSlabsMax = 0;
+#else
+constexpr size_t kFromSlabsMax = Slabs::kBlockBytesMax;
+#endif
+
 void* checked(void* block) {
   RAM_CHECK(block != nullptr);                               // out of memory ends the process
   RAM_CHECK(reinterpret_cast<uintptr_t>(block) >> 48 == 0);  // buckets have room for no more
@@ -26,31 +33,36 @@ Blocks::~Blocks() {
 }
 
 void* Blocks::allocate(size_t bytes) {
-  count(cost(bytes));
+  count(block_cost(bytes));
+  if (bytes <= kFromSlabsMax) return checked(slabs_.allocate(bytes));
   void* block = checked(std::malloc(bytes));
   if (bytes >= kLargePageBytes) prefer_large_pages(block, bytes);
   return block;
 }
 
 void Blocks::release(void* block, size_t bytes) {
-  uncount(cost(bytes));
-  std::free(block);
+  uncount(block_cost(bytes));
+  bytes <= kFromSlabsMax ? slabs_.release(block, bytes) : std::free(block);
 }
 
 void* Blocks::allocate_line() {
   count(kLineCost);
-  return checked(std::aligned_alloc(kLineBytes, kLineBytes));
+  return checked(kLineBytes <= kFromSlabsMax ? slabs_.allocate(kLineBytes)
+                                             : std::aligned_alloc(kLineBytes, kLineBytes));
 }
 
 void Blocks::release_line(void* line) {
-  uncount(kLineCost);
-  std::free(line);
+  release(line, kLineBytes);
 }
 
 void* Blocks::allocate_array(size_t bytes) {
   RAM_CHECK(bytes == array_bytes(bytes));
   count(bytes);
-  if (bytes >= kMapFrom) return checked(upkeep::map(bytes));
+  if (bytes >= kMapFrom) {
+    void* const mapped = checked(upkeep::map(bytes));
+    prefer_large_pages(mapped, bytes);
+    return mapped;
+  }
   void* array = checked(std::aligned_alloc(kLineBytes, bytes));
   std::memset(array, 0, bytes);
   return array;
@@ -75,7 +87,7 @@ bool Blocks::give_back(size_t& budget) {
     if (last.bytes == 0) leaving_.pop_back();
     budget -= std::min(budget, kUnmapCost);
   }
-  return !leaving_.empty();
+  return slabs_.give_back(budget) || !leaving_.empty();
 }
 
 size_t Blocks::leaving_bytes() const {

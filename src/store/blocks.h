@@ -1,10 +1,11 @@
 // The memory of one store, and the count of it.
 //
-// Entries and overflow buckets come from malloc, large arrays of buckets from the kernel, as zeroes
-// that cost nothing until they are touched. Large arrays are given back a piece at a time.
+// Overflow buckets and small entries come from slabs, other entries from malloc, large arrays of
+// buckets from the kernel, as zeroes that cost nothing until they are touched. Large arrays are
+// given back a piece at a time.
 //
-// Counted are the bytes that a block takes in malloc, not those asked for; the count depends on
-// nothing but what was asked for.
+// Counted are the bytes that a block takes there, not those asked for; the count depends on nothing
+// but what was asked for.
 //
 // Loop thread only, but for bytes().
 #pragma once
@@ -13,6 +14,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <vector>
+
+#include "store/slabs.h"
 
 namespace ram::store {
 
@@ -24,16 +27,20 @@ class Blocks {
 
   static constexpr size_t kLineBytes = 64;
 
-  // What a block of `bytes` takes: glibc's header, and its steps of 16.
+  // What `bytes` from malloc take: glibc's header, and its steps of 16.
   static constexpr size_t cost(size_t bytes) {
     return bytes <= 24 ? 32 : (bytes + 8 + 15) & ~size_t{15};
   }
-  // A block of at least 16-byte alignment whose address has 48 bits.
+  // What allocate(bytes) takes.
+  static constexpr size_t block_cost(size_t bytes) {
+    return bytes <= Slabs::kBlockBytesMax ? Slabs::cost(bytes) : cost(bytes);
+  }
+  // A block of at least 8-byte alignment whose address has 48 bits.
   void* allocate(size_t bytes);
   void release(void* block, size_t bytes);
 
   // A cache line, aligned.
-  static constexpr size_t kLineCost = kLineBytes + 16;
+  static constexpr size_t kLineCost = kLineBytes;
   void* allocate_line();
   void release_line(void* line);
 
@@ -41,14 +48,14 @@ class Blocks {
   void* allocate_array(size_t bytes);
   void release_array(void* array, size_t bytes);
   // Unmaps pieces of large arrays that were released, one for each kUnmapCost of `budget`, at least
-  // one if any budget is there. True: more to do.
+  // one if any budget is there; and slabs that nobody needs. True: more to do.
   bool give_back(size_t& budget);
   // `bytes`, in whole cache lines or pages.
   static constexpr size_t array_bytes(size_t bytes) {
     const size_t step = bytes < kMapFrom ? kLineBytes : kPageBytes;
     return (bytes + step - 1) / step * step;
   }
-  size_t leaving_bytes() const;  // what it would give back
+  size_t leaving_bytes() const;  // of such arrays
 
   // For what is allocated elsewhere and belongs to the store.
   void count(size_t bytes) { set(this->bytes() + bytes); }
@@ -77,6 +84,7 @@ class Blocks {
   std::atomic<size_t> bytes_{0};
   size_t live_ = 0;
   std::vector<Mapping> leaving_;
+  Slabs slabs_;
 };
 
 }  // namespace ram::store

@@ -1,5 +1,6 @@
 #include "store/entry.h"
 
+#include <algorithm>
 #include <cstring>
 #include <memory>
 
@@ -33,9 +34,9 @@ Entry* Entry::make(Blocks& blocks, const Parts& parts, const Entry* older) {
   void* const block =
       blocks.allocate(sizeof(Entry) + parts.key.size() + place + (parts.end ? kEndBytes : 0));
   auto* const entry = new (block) Entry;
-  entry->revision_ = parts.revision.value;
-  entry->older_ = older;
-  entry->value_bytes_ = static_cast<uint32_t>(value_bytes);
+  std::memcpy(entry->revision_.data(), &parts.revision.value, entry->revision_.size());
+  std::memcpy(entry->older_.data(), &older, entry->older_.size());
+  entry->value_bytes_ = static_cast<uint16_t>(std::min(value_bytes, kLargeValueBytes));
   entry->key_bytes_ = static_cast<uint16_t>(parts.key.size());
   entry->tag_ = parts.end ? parts.tag | kEnds : parts.tag;
   entry->pins_ = 0;
@@ -49,7 +50,7 @@ Entry* Entry::make(Blocks& blocks, const Parts& parts, const Entry* older) {
       large = new LargeValue(parts.value);
       blocks.count(LargeValue::cost(value_bytes));
     }
-    const Apart apart{large->bytes.view().data(), large};
+    const Apart apart{large->bytes.view(), large};
     std::memcpy(at, &apart, sizeof apart);
   } else {
     parts.value.copy(at, value_bytes);
@@ -61,8 +62,8 @@ Entry* Entry::make(Blocks& blocks, const Parts& parts, const Entry* older) {
 void Entry::free(Blocks& blocks, Entry* entry) {
   const size_t block_bytes = entry->block_bytes();
   if (LargeValue* const large = entry->large(); large != nullptr && --large->holders == 0) {
+    blocks.uncount(LargeValue::cost(large->bytes.size()));
     delete large;
-    blocks.uncount(LargeValue::cost(entry->value_bytes_));
   }
   // volatile: the compiler drops stores before a free.
   *static_cast<volatile uint8_t*>(&entry->tag_) = kFreed;

@@ -9,6 +9,7 @@
 // Immutable, but for `pins` and `place`, which are the loop's alone.
 #pragma once
 
+#include <array>
 #include <cstdint>
 #include <cstring>
 #include <optional>
@@ -36,10 +37,10 @@ class Entry {
   std::string_view key() const { return {body(), key_bytes_}; }
   std::string_view value() const {
     const char* const at = body() + key_bytes_;
-    return {is_large() ? read<Apart>(at).bytes : at, value_bytes_};
+    return is_large() ? read<Apart>(at).value : std::string_view(at, value_bytes_);
   }
   // That last changed the key.
-  Revision revision() const { return Revision(revision_); }
+  Revision revision() const { return Revision(read<uint64_t>(revision_.data())); }
   // What put() was given.
   uint8_t type() const { return tag_ & kTypeMax; }
   // None: it stays until it is erased.
@@ -68,10 +69,10 @@ class Entry {
   static void free(Blocks& blocks, Entry* entry);
 
   // Of all its parts.
-  size_t bytes() const { return bytes_with(value_bytes_); }
+  size_t bytes() const { return bytes_with(value().size()); }
   // The same, as Blocks counts it.
   size_t cost() const {
-    return Blocks::cost(block_bytes()) + (is_large() ? LargeValue::cost(value_bytes_) : 0);
+    return Blocks::block_cost(block_bytes()) + (is_large() ? LargeValue::cost(value().size()) : 0);
   }
   // Null: the value is in here.
   LargeValue* large() const {
@@ -89,8 +90,8 @@ class Entry {
   // The version of this key at revision `at`; null: absent. Requires: a reader at `at`.
   const Entry* version_at(Revision at) const {
     const Entry* entry = this;
-    while (entry->revision_ > at.value) {
-      entry = entry->older_;
+    while (entry->revision() > at) {
+      entry = entry->older();
       if (entry == nullptr) return nullptr;
       RAM_CHECK((entry->tag_ & kFreed) == 0);  // sealed before it was published (limbo.h)
     }
@@ -102,15 +103,29 @@ class Entry {
   void pin() { ++pins_; }
   void unpin() { --pins_; }
 
+  // Has the memory of an entry of the usual size fetched, all at once and not line by line. Any
+  // address will do.
+  static void prefetch(const Entry* entry) {
+    const auto* const at = reinterpret_cast<const char*>(entry);
+    __builtin_prefetch(at);
+    __builtin_prefetch(at + Blocks::kLineBytes);
+    __builtin_prefetch(at + 2 * Blocks::kLineBytes);
+  }
+
   bool is_freed() const { return (tag_ & kFreed) != 0; }
 
  private:
   const char* body() const { return reinterpret_cast<const char*>(this + 1); }
   // Where a large value is.
   struct Apart {
-    const char* bytes;
+    std::string_view value;
     LargeValue* large;
   };
+  const Entry* older() const {
+    const Entry* entry = nullptr;
+    std::memcpy(&entry, older_.data(), older_.size());
+    return entry;
+  }
   size_t bytes_with(size_t value_bytes) const {
     return sizeof(Entry) + key_bytes_ + value_bytes + (ends() ? kEndBytes : 0);
   }
@@ -125,13 +140,14 @@ class Entry {
     return part;
   }
 
-  uint64_t revision_;
-  const Entry* older_;
-  uint32_t value_bytes_;
+  // As bytes, so that nothing is padded.
+  std::array<char, 8> revision_;
+  std::array<char, 6> older_;  // addresses have 48 bits (blocks.h)
+  uint16_t value_bytes_;       // kLargeValueBytes: or more, apart
   uint16_t key_bytes_;
   uint8_t tag_;  // type and flags
   uint8_t pins_;
 };
-static_assert(sizeof(Entry) == 24);
+static_assert(sizeof(Entry) == 20);
 
 }  // namespace ram::store

@@ -72,18 +72,7 @@ void HashIndex::forget(Entry* tombstone) {
 uint64_t HashIndex::walk(uint64_t position, FunctionRef<void(const Entry&)> each) const {
   const uint64_t state = state_.load(std::memory_order_relaxed);
   const Range range = range_of(position, state);
-  // A walk over memory in no order: ask early for the buckets ahead, then for their entries.
-  const auto ahead = [&](uint64_t steps) {
-    return bucket(number_of(reversed(position + steps * range.size), state));
-  };
-  __builtin_prefetch(ahead(12));
-  for (const auto& slot : ahead(6)->slot) {
-    const auto* entry = reinterpret_cast<const char*>(entry_of(own(slot)));
-    if (entry == nullptr) continue;
-    __builtin_prefetch(entry);
-    __builtin_prefetch(entry + 64);
-    __builtin_prefetch(entry + 128);
-  }
+  look_ahead(range, state);
   for (const Bucket* line = bucket(range.number); line != nullptr; line = next_of(line)) {
     for (const auto& slot : line->slot) {
       const Word word = own(slot);

@@ -18,7 +18,7 @@
 // Sources: Litwin, "Linear hashing" (1980); Larson, "Dynamic hash tables" (1988); bit-reversed
 // cursors as in Redis' SCAN.
 //
-// Loop thread only, but for find, prefetch and scan, which are for any thread within an epoch
+// Loop thread only, but for find, the prefetches and scan, which are for any thread within an epoch
 // (epoch.h).
 #pragma once
 
@@ -54,6 +54,8 @@ class HashIndex {
     // acquire, as in find().
     __builtin_prefetch(bucket(number_of(hash, state_.load(std::memory_order_acquire))));
   }
+  // Has the entries fetched that find() will look at. Waits for what prefetch() asks for.
+  void prefetch_entries(uint64_t hash) const;
   // Hands out the versions at `at` of about `count` keys from `position` on; returns the position
   // to go on from, 0 at the end. Everything that exists at `at` is handed out exactly once by a
   // sequence of scans at that revision (a bucket of more than kGather entries may repeat some).
@@ -161,6 +163,9 @@ class HashIndex {
     return segment == 0 ? kFirstBuckets : segment_first(segment);
   }
 
+  // Who goes through the buckets in their order goes through memory in none: asks early for the
+  // buckets ahead of `range`, and then for their entries.
+  void look_ahead(const Range& range, uint64_t state) const;
   ptrdiff_t give_versions(const Entry** entries, size_t size, uint64_t position, const Range& range,
                           Revision at) const;
   // Which slots carry `tag`. Only a hint: the caller loads the slot again.
@@ -169,6 +174,7 @@ class HashIndex {
   // line, which keeps the processor from beginning the next lookup meanwhile.
   static uint32_t matches(const Bucket& bucket, uint64_t tag) {
     uint32_t hits = 0;
+#pragma GCC unroll 7
     for (size_t i = 0; i < kSlots; ++i) {
       // acquire: whoever sees a removal sees the state that was published before it.
       const Word word = bucket.slot[i].load(std::memory_order_acquire);

@@ -29,6 +29,7 @@ const Entry* HashIndex::find(Key key, Revision at) const {
             line->slot[static_cast<size_t>(std::countr_zero(hits))].load(std::memory_order_acquire);
         if (word == 0) continue;
         const Entry* entry = entry_of(word);
+        Entry::prefetch(entry);
         if (entry->key() == key.bytes) return entry->version_at(at);
       }
       line = next;
@@ -40,6 +41,27 @@ const Entry* HashIndex::find(Key key, Revision at) const {
     if (now == state || ((now ^ state) < kMerge && number_of(key.hash, now) == number)) {
       return nullptr;
     }
+  }
+}
+
+void HashIndex::prefetch_entries(uint64_t hash) const {
+  // acquire, as in find().
+  const Bucket& line = *bucket(number_of(hash, state_.load(std::memory_order_acquire)));
+  const uint32_t hits = matches(line, tag_of(hash));
+  // relaxed, here and below: nothing is read where they lead.
+  if (hits == 0) return __builtin_prefetch(line.next.load(std::memory_order_relaxed));
+  const auto& slot = line.slot[static_cast<size_t>(std::countr_zero(hits))];
+  Entry::prefetch(entry_of(slot.load(std::memory_order_relaxed)));
+}
+
+void HashIndex::look_ahead(const Range& range, uint64_t state) const {
+  const auto ahead = [&](uint64_t steps) {
+    return bucket(number_of(reversed(range.begin + steps * range.size), state));
+  };
+  __builtin_prefetch(ahead(12));
+  for (const auto& slot : ahead(6)->slot) {
+    const Word word = slot.load(std::memory_order_relaxed);  // nothing is read where it leads
+    if (word != 0) Entry::prefetch(entry_of(word));
   }
 }
 
@@ -64,6 +86,7 @@ uint64_t HashIndex::scan(uint64_t position, size_t count, Revision at,
     // acquire, here and below: as in find().
     const uint64_t state = state_.load(std::memory_order_acquire);
     const Range range = range_of(position, state);
+    look_ahead(range, state);
     size_t size = 0;
     const auto hand_out = [&] {
       // What left the bucket while we looked was announced in the state first. Then look again, at

@@ -2,9 +2,16 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "store/entry.h"
 #include "store/epoch.h"
 
 namespace ram::store {
+namespace {
+
+// What waited here has left the cache, and is written to when it is freed.
+constexpr size_t kPrefetchedAhead = 8;
+
+}  // namespace
 
 void Limbo::retire(Retired retired, size_t bytes) {
   queue_.push_back(retired);
@@ -32,6 +39,7 @@ bool Limbo::ready(bool poll) {
 
 Retired Limbo::next() {
   RAM_CHECK(!batches_.empty() && batches_.front().epoch <= passed_);
+  if (queue_.size() > kPrefetchedAhead) Entry::prefetch(queue_[kPrefetchedAhead].as<Entry>());
   const Retired first = take_first();
   if (--batches_.front().count == 0) batches_.pop_front();
   return first;

@@ -61,8 +61,11 @@ class Reading {
   const Entry* find(const Table& table, Key key) const {
     return table.index_at(revision_).find(key, revision_);
   }
-  // Have the memory fetched that find() will look at.
+  // Have the memory fetched that find() will look at: where the key is, and some time later that.
   void prefetch(const Table& table, Key key) const { table.index_at(revision_).prefetch(key.hash); }
+  void prefetch_entry(const Table& table, Key key) const {
+    table.index_at(revision_).prefetch_entries(key.hash);
+  }
 
   // How many keys there are; nothing: the table has been changed since, and scan() finds out.
   std::optional<size_t> size(const Table& table) const { return table.size_at(revision_); }

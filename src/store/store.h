@@ -64,6 +64,9 @@ class Store {
   // The newest version, published or not. Valid until a later publish or tick.
   const Entry* find(const Table& table, Key key) const;
   void prefetch(const Table& table, Key key) const { table.root().index.prefetch(key.hash); }
+  void prefetch_entry(const Table& table, Key key) const {
+    table.root().index.prefetch_entries(key.hash);
+  }
 
   // Writes. Each has a revision above the published one; several may share it. A new store is
   // filled with the revisions that the state says, in any order, before its first publish. `value`

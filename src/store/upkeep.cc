@@ -5,6 +5,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <cstdint>
+
 #include "base/check.h"
 #include "store/epoch.h"
 
@@ -28,8 +30,21 @@ void* map(size_t bytes) {
   return at;
 }
 
+void* map_aligned(size_t bytes) {
+  // The highest that fits: next to the one before, as a rule, and one mapping with it.
+  char* const wide = static_cast<char*>(map(2 * bytes));
+  const size_t above = reinterpret_cast<uintptr_t>(wide) % bytes;
+  unmap(wide, bytes - above);
+  if (above > 0) unmap(wide + 2 * bytes - above, above);
+  return wide + bytes - above;
+}
+
 void unmap(void* at, size_t bytes) {
   RAM_CHECK(munmap(at, bytes) == 0);
+}
+
+void discard(void* at, size_t bytes) {
+  (void)madvise(at, bytes, MADV_DONTNEED);  // refused for locked memory, which then stays
 }
 
 }  // namespace ram::store::upkeep

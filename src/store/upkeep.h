@@ -21,6 +21,10 @@ void barrier();
 // Address space that reads as zero; pages come with their first touch. Ends the process if there is
 // none.
 void* map(size_t bytes);
+// The same at a multiple of `bytes`, which is a power of two.
+void* map_aligned(size_t bytes);
 void unmap(void* at, size_t bytes);
+// Gives the pages back, and keeps their addresses. What they hold afterwards is not said.
+void discard(void* at, size_t bytes);
 
 }  // namespace ram::store::upkeep
