@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "base/check.h"
+#include "net/bell.h"
 #include "net/clock_boot.h"
 
 namespace ram::net {
@@ -42,7 +43,7 @@ uint64_t whole_ms(Duration delay) {
 
 struct Loop::Inside {
   uv_loop_t uv;
-  uv_async_t async;
+  uv_poll_t bell_poll;
   // Runs after timers and closings, just before waiting: the end of a pass.
   uv_prepare_t prepare;
   // Active while there is more to do than this pass did: then the loop does not wait.
@@ -66,7 +67,8 @@ struct Loop::Inside {
   bool by_hand = false;             // run_once() ends the pass
   std::unique_ptr<char[]> scratch = std::make_unique_for_overwrite<char[]>(kScratchBytes);
 
-  // Shared with other threads.
+  // Shared with other threads, which ring after they have set one of the others.
+  Bell bell;
   std::atomic<bool> stop{false};
   std::atomic<bool> wake{false};
   std::mutex inbox_mutex;
@@ -75,7 +77,7 @@ struct Loop::Inside {
   // What the loop thread is calling just now; kept for its memory.
   std::vector<std::function<void()>> taken;
 
-  void on_async();
+  void on_bell();
   void on_prepare();
   void on_check();
   void end_pass();
@@ -91,7 +93,7 @@ struct Loop::Inside {
   }
 };
 
-void Loop::Inside::on_async() {
+void Loop::Inside::on_bell() {
   if (stop.load(std::memory_order_acquire)) uv_stop(&uv);
   // Cleared before the call: what comes later asks again. Acquire: see wake().
   if (wake.exchange(false, std::memory_order_acq_rel) && woken) woken();
@@ -107,6 +109,7 @@ void Loop::Inside::on_async() {
 }
 
 void Loop::Inside::on_check() {
+  if (bell.has_rung()) on_bell();
   dispatched = asked_at;
   if (ripe_at != kNever) timers.run(std::exchange(ripe_at, kNever));
 }
@@ -149,7 +152,7 @@ void Loop::Inside::end_pass() {
 void Loop::Inside::on_prepare() {
   if (!by_hand) end_pass();
   if (ripe_at == kNever) arm_timer();
-  if (ripe_at == kNever && !has_deferred()) {
+  if (ripe_at == kNever && !has_deferred() && bell.may_wait()) {
     uv_idle_stop(&idle);
   } else {
     uv_idle_start(&idle, [](uv_idle_t*) {});
@@ -192,9 +195,10 @@ Loop::Loop() : inside_(std::make_unique<Inside>()) {
   ignore_sigpipe();
   Inside& in = *inside_;
   RAM_CHECK(uv_loop_init(&in.uv) == 0);
-  in.async.data = in.prepare.data = in.idle.data = in.timer.data = in.check.data = &in;
-  RAM_CHECK(uv_async_init(&in.uv, &in.async,
-                          [](uv_async_t* handle) { Inside::of(handle).on_async(); }) == 0);
+  in.bell_poll.data = in.prepare.data = in.idle.data = in.timer.data = in.check.data = &in;
+  RAM_CHECK(uv_poll_init(&in.uv, &in.bell_poll, in.bell.fd()) == 0);
+  const auto silence = [](uv_poll_t* handle, int, int) { Inside::of(handle).bell.silence(); };
+  RAM_CHECK(uv_poll_start(&in.bell_poll, UV_READABLE, silence) == 0);
   RAM_CHECK(uv_prepare_init(&in.uv, &in.prepare) == 0);
   RAM_CHECK(uv_prepare_start(&in.prepare,
                              [](uv_prepare_t* handle) { Inside::of(handle).on_prepare(); }) == 0);
@@ -209,7 +213,7 @@ Loop::Loop() : inside_(std::make_unique<Inside>()) {
 Loop::~Loop() {
   Inside& in = *inside_;
   for (uv_handle_t* handle :
-       {reinterpret_cast<uv_handle_t*>(&in.async), reinterpret_cast<uv_handle_t*>(&in.prepare),
+       {reinterpret_cast<uv_handle_t*>(&in.bell_poll), reinterpret_cast<uv_handle_t*>(&in.prepare),
         reinterpret_cast<uv_handle_t*>(&in.idle), reinterpret_cast<uv_handle_t*>(&in.timer),
         reinterpret_cast<uv_handle_t*>(&in.check)}) {
     uv_close(handle, nullptr);
@@ -243,7 +247,7 @@ void Loop::run_once() {
 
 void Loop::stop() {
   inside_->stop.store(true, std::memory_order_release);
-  uv_async_send(&inside_->async);
+  inside_->bell.ring();
 }
 
 void Loop::post(std::function<void()> task) {
@@ -253,13 +257,13 @@ void Loop::post(std::function<void()> task) {
     first = inside_->inbox.empty();
     inside_->inbox.push_back(std::move(task));
   }
-  if (first) uv_async_send(&inside_->async);
+  if (first) inside_->bell.ring();
 }
 
 void Loop::wake() {
   // If the flag was set, the loop has yet to clear it, and that exchange reads ours: it sees all
   // that we did before. A load would not do; it might be older than what we did.
-  if (!inside_->wake.exchange(true, std::memory_order_acq_rel)) uv_async_send(&inside_->async);
+  if (!inside_->wake.exchange(true, std::memory_order_acq_rel)) inside_->bell.ring();
 }
 
 void Loop::on_wake(std::function<void()> fn) {
