@@ -49,6 +49,24 @@ class Reader {
   }
 
   uint64_t varint() {
+    // Most are of one byte.
+    return !rest_.empty() && (rest_.front() & 0x80) == 0 ? u8() : long_varint();
+  }
+
+  std::string_view raw(uint64_t size) {
+    if (size > rest_.size()) [[unlikely]] {
+      fail();
+      return {};
+    }
+    const std::string_view taken(rest_.data(), size);
+    rest_.remove_prefix(size);
+    return taken;
+  }
+
+  [[gnu::always_inline]] std::string_view bytes() { return raw(varint()); }
+
+ private:
+  [[gnu::noinline]] uint64_t long_varint() {
     uint64_t value = 0;
     for (unsigned shift = 0; shift < 64; shift += 7) {
       const uint8_t group = u8();
@@ -64,30 +82,15 @@ class Reader {
     return 0;
   }
 
-  std::string_view raw(size_t size) {
-    if (size > rest_.size()) fail();
-    if (!ok_) return {};
-    const std::string_view taken = rest_.substr(0, size);
-    rest_.remove_prefix(size);
-    return taken;
-  }
-
-  std::string_view bytes() {
-    const uint64_t size = varint();
-    if (size > rest_.size()) fail();
-    return raw(ok_ ? static_cast<size_t>(size) : 0);
-  }
-
- private:
   template <std::unsigned_integral T>
   T fixed() {
     const std::string_view taken = raw(sizeof(T));
     T value = 0;
-    if (ok_) std::memcpy(&value, taken.data(), sizeof(T));
+    if (!taken.empty()) std::memcpy(&value, taken.data(), sizeof(T));
     return value;
   }
 
-  std::string_view rest_;
+  std::string_view rest_;  // empty after an error
   bool ok_ = true;
 };
 

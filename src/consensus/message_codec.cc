@@ -212,6 +212,7 @@ void encode(const Message& message, std::string& out) {
 
 void encode(const Message& message, std::vector<SharedBytes>& out) {
   std::string run;
+  run.reserve(kSharedFrom);
   Writer writer(run);
   write_head(writer, message);
   if (const auto* append = std::get_if<AppendEntries>(&message)) {

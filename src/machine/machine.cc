@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <limits>
+#include <optional>
 #include <utility>
+
+#include <boost/container/static_vector.hpp>
 
 #include "base/check.h"
 #include "base/limits.h"
@@ -14,9 +17,9 @@
 namespace ram::machine {
 namespace {
 
-// Transactions, and operations of each, for which memory is asked ahead.
-constexpr uint32_t kPrefetchTransactions = 8;
-constexpr uint32_t kPrefetchOperations = 4;
+// Transactions whose memory is fetched together, and how many of their keys.
+constexpr uint32_t kPrefetchTransactions = 16;
+constexpr size_t kPrefetchKeys = 32;
 
 }  // namespace
 
@@ -118,26 +121,17 @@ void Machine::apply_transactions(LogIndex index, RecordReader& record, ReplySink
   session.acknowledge(header.floor);
 
   staging_.note_deeds(changes != nullptr && changes->hears_deeds());
-  RecordReader ahead = record;
-  std::string_view bytes;
-  for (uint32_t i = 0; i < kPrefetchTransactions && ahead.next(bytes); ++i) prefetch(bytes);
-
   const value::Now now = now_of(header);
   size_t work_left = kRecordWorkBytesMax;
   const Sequence first_new = session.last().next();
-  for (Sequence sequence = header.first; record.next(bytes); ++sequence) {
-    std::string_view later;
-    if (ahead.next(later)) prefetch(later);
+  for (Sequence sequence = header.first; sequence <= header.last(); ++sequence) {
+    if ((sequence - header.first) % kPrefetchTransactions == 0) prefetch(record);
+    std::string_view bytes;
+    RAM_CHECK(record.next(bytes));
     const bool repeat = session.judge(sequence) == Session::Verdict::kRepeat;
     if (repeat && !faults_.apply_repeats) continue;
     value::Reply reply;
     apply_transaction(bytes, now, header.origin, work_left, reply, changes);
-    if (changes != nullptr) {
-      for (const value::Deed& deed : staging_.deeds()) {
-        value::is_message(deed.operation.kind) ? changes->on_published(deed.operation)
-                                               : changes->on_done(deed);
-      }
-    }
     if (!repeat) session.add(std::move(reply));
   }
 
@@ -163,20 +157,46 @@ value::Now Machine::now_of(const RecordHeader& header) const {
 void Machine::apply_transaction(std::string_view bytes, const value::Now& now, NodeId origin,
                                 size_t& work_left, value::Reply& reply, ChangeSink* changes) {
   staging_.run(value::TransactionReader(bytes), now, origin, work_left, reply);
-  if (!staging_.changes()) return;
-  ++revision_;
-  staging_.apply(revision_, changes);
-  reply.revision = revision_;
+  if (reply.outcome != value::Outcome::kApplied) return;
+  if (!staging_.has_portions()) return take_effect(reply, changes);
+  value::TransactionReader rest(bytes);
+  while (const std::optional<value::TransactionReader> portion = rest.next_portion()) {
+    size_t paid_for = kTransactionBytesMax;
+    value::Reply answered;
+    staging_.run(*portion, now, origin, paid_for, answered);
+    take_effect(reply, changes);
+  }
 }
 
-void Machine::prefetch(std::string_view bytes) {
-  value::TransactionReader transaction(bytes);
-  value::Operation operation;
-  for (uint32_t i = 0; i < kPrefetchOperations && transaction.next(operation); ++i) {
-    if (!value::names_key(operation.kind)) continue;
-    const Tables::Table* table = tables_.find(operation.table);
-    if (table != nullptr) tables_.prefetch(*table, tables_.key(operation.key));
+void Machine::take_effect(value::Reply& reply, ChangeSink* changes) {
+  if (staging_.changes()) {
+    reply.revision = ++revision_;
+    staging_.apply(revision_, changes);
   }
+  if (changes == nullptr) return;
+  for (const value::Deed& deed : staging_.deeds()) {
+    value::is_message(deed.operation.kind) ? changes->on_published(deed.operation)
+                                           : changes->on_done(deed);
+  }
+}
+
+// All buckets are asked for, and then all entries: two waits for memory, and not two for each key.
+void Machine::prefetch(RecordReader record) {
+  const store::Store& store = tables_.store();
+  boost::container::static_vector<std::pair<const store::Table*, store::Key>, kPrefetchKeys> keys;
+  value::Operation operation;
+  std::string_view bytes;
+  for (uint32_t i = 0; i < kPrefetchTransactions && record.next(bytes); ++i) {
+    value::TransactionReader transaction(bytes);
+    while (keys.size() < kPrefetchKeys && transaction.next(operation)) {
+      if (!value::names_key(operation.kind)) continue;
+      const Tables::Table* const table = tables_.find(operation.table);
+      if (table == nullptr) continue;
+      keys.emplace_back(table->stored, store.key(operation.key));
+      store.prefetch(*table->stored, keys.back().second);
+    }
+  }
+  for (const auto& [table, key] : keys) store.prefetch_entry(*table, key);
 }
 
 value::KeyEvents Machine::key_events() const {

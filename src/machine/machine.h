@@ -134,9 +134,11 @@ class Machine {
                           ChangeSink* changes);
   void apply_transaction(std::string_view bytes, const value::Now& now, NodeId origin,
                          size_t& work_left, value::Reply& reply, ChangeSink* changes);
+  // Of what staging_ has worked out.
+  void take_effect(value::Reply& reply, ChangeSink* changes);
   value::Now now_of(const RecordHeader& header) const;
-  // Has the memory fetched that the transaction will look at first.
-  void prefetch(std::string_view bytes);
+  // Has the memory fetched that its next transactions will look at first.
+  void prefetch(RecordReader record);
   void publish(LogIndex index);
 
   Tables tables_;

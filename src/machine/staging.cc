@@ -46,6 +46,7 @@ void Staging::reset(const value::Now& now) {
   called_ = {};
   work_.reset(now);
   operation_ = 0;
+  portion_at_ = 0;
   all_cleared_at_ = 0;
   changes_ = false;
   step_at_ = 0;
@@ -111,6 +112,7 @@ value::Outcome Staging::room(size_t answered) const {
 
 value::Outcome Staging::operate(value::Operation& operation, value::AnswerWriter& answers) {
   ++operation_;
+  if (operation.step == value::Step::kPortion) portion_at_ = operation_;
   operation.revision = meant_by(operation.revision);
   const value::OperationRow& row = value::row_of(operation.kind);
   if (row.run != nullptr) return operate_on(item_of(operation).cell, operation, answers);
@@ -192,6 +194,11 @@ value::Outcome Staging::survey() {
       use.wanted = true;
       ++new_tables;
     }
+  }
+  if (has_portions()) {
+    // There has to be room for what only one of them leaves, too.
+    new_tables = static_cast<size_t>(std::ranges::count(uses_, nullptr, &TableUse::table));
+    has_owner = true;
   }
   if (has_owner && tables_.find(value::owned_table(origin_)) == nullptr) ++new_tables;
   for (const TableUse& use : uses_) {
@@ -324,6 +331,8 @@ Staging::Item& Staging::item_of(const value::Operation& operation) {
     item->base = cleared != 0 || table == nullptr ? nullptr : tables_.find(*table, name.key);
     item->cell = item->base == nullptr ? value::Cell() : cell_of(*item->base);
   }
+  // Each portion leaves a version of its own.
+  if (item->at < portion_at_ && item->cell.is_touched()) work_.spend(item->cell.value().size());
   item->at = operation_;
   return *item;
 }

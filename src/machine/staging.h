@@ -51,6 +51,8 @@ class Staging {
   void note_deeds(bool notes) { notes_deeds_ = notes; }
   // What it publishes and does, if it takes effect, in order. Of messages alone no revision comes.
   const std::vector<value::Deed>& deeds() const { return deeds_; }
+  // Then it has only been found out that it takes effect: each portion is to be run and applied.
+  bool has_portions() const { return portion_at_ > 1; }
   // True if apply() has anything to do.
   bool changes() const { return changes_; }
   // Writes what run() worked out, and tells `sink` of each key, if there is one. Requires:
@@ -141,8 +143,9 @@ class Staging {
   // Filled once there are more than a few, which are quicker to look through.
   boost::unordered_flat_map<std::string_view, uint32_t, NameHash> use_of_name_;
   boost::unordered_flat_map<ItemName, uint32_t, ItemHash> item_of_name_;
-  size_t work_left_ = 0;    // of the record
-  uint32_t operation_ = 0;  // number of the one at hand, from 1
+  size_t work_left_ = 0;     // of the record
+  uint32_t operation_ = 0;   // number of the one at hand, from 1
+  uint32_t portion_at_ = 0;  // of the one that began the portion at hand; 0: none did
   uint32_t all_cleared_at_ = 0;
   bool changes_ = false;
   bool notes_deeds_ = false;

@@ -52,8 +52,6 @@ class Tables {
   const store::Entry* find(const Table& table, store::Key key) const {
     return store_.find(*table.stored, key);
   }
-  // Has the memory fetched that find() will look at.
-  void prefetch(const Table& table, store::Key key) const { store_.prefetch(*table.stored, key); }
   size_t size(const Table& table) const { return store_.size(*table.stored); }
 
   // `old`: what find() says of `key` now.

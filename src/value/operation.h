@@ -69,6 +69,9 @@ enum class Step : uint8_t {
   kSame = 0,   // as the one before
   kAlone = 1,  // begins a step that, if one of its operations fails, has no effect
   kAll = 2,    // begins one that takes all with it
+  // The same, and a *portion*: what is changed from here on has a later revision, and is told
+  // apart. So one transaction carries what several callers did, one after the other.
+  kPortion = 3,
 };
 
 // When a key is to end: in so many milliseconds, or at a wall time; or when another does, which is

@@ -56,14 +56,6 @@ void put_key(Writer& writer, std::string_view key) {
   writer.bytes(key);
 }
 
-// As Reader::bytes(). Most are short: their length is one byte.
-[[gnu::always_inline]] inline std::string_view next_bytes(Reader& reader) {
-  const std::string_view rest = reader.rest();
-  const size_t size = rest.empty() ? rest.size() : static_cast<uint8_t>(rest.front());
-  if (size >= 0x80 || size >= rest.size()) return reader.bytes();
-  return reader.raw(1 + size).substr(1);
-}
-
 // What stands before the operations.
 void put_front(std::string& out, size_t conditions, std::string_view condition_section,
                size_t operations, Level level) {
@@ -186,22 +178,22 @@ TransactionReader::TransactionReader(std::string_view bytes) : reader_(bytes) {
   operations_ = operations_left_ = static_cast<uint32_t>(operations);
 }
 
-uint8_t TransactionReader::next_head(std::string_view& first_table, bool first,
-                                     std::string_view& table) {
+inline uint8_t TransactionReader::next_head(std::string_view& first_table, bool first,
+                                            std::string_view& table) {
   const uint8_t head = reader_.u8();
   if ((head & kSameTable) != 0) {
     if (first) reader_.fail();
     table = first_table;
   } else {
-    table = next_bytes(reader_);
+    table = reader_.bytes();
     if (!is_table_name(table) || level_of_table(table) > level_) reader_.fail();
     if (first) first_table = table;
   }
   return head;
 }
 
-std::string_view TransactionReader::next_key() {
-  const std::string_view key = next_bytes(reader_);
+inline std::string_view TransactionReader::next_key() {
+  const std::string_view key = reader_.bytes();
   if (key.size() > kKeyBytesMax) reader_.fail();
   return key;
 }
@@ -230,7 +222,7 @@ bool TransactionReader::next(Operation& operation) {
     for (Condition skipped; next(skipped);) {
     }
   }
-  if (operations_left_ == 0 || !reader_.ok()) return false;
+  if (operations_left_ == operations_beyond_ || !reader_.ok()) return false;
   const uint8_t head =
       next_head(operation_table_, operations_left_ == operations_, operation.table);
   operation.kind = static_cast<OperationKind>(head & kKindMask);
@@ -244,7 +236,7 @@ bool TransactionReader::next(Operation& operation) {
   operation.revision = Revision();
   operation.owner = 0;
   --operations_left_;
-  if (!is_known(operation.kind) || operation.step > Step::kAll) {
+  if (!is_known(operation.kind)) {
     reader_.fail();
     return false;
   }
@@ -257,13 +249,25 @@ bool TransactionReader::next(Operation& operation) {
     if (operand == Operand::kKey) {
       operation.key = next_key();
     } else if (operand == Operand::kValue) {
-      operation.value = next_bytes(reader_);
+      operation.value = reader_.bytes();
       if (operation.value.size() > kValueBytesMax) reader_.fail();
     } else {
       next_number(operand, operation);
     }
   }
   return reader_.ok();
+}
+
+std::optional<TransactionReader> TransactionReader::next_portion() {
+  for (Condition skipped; next(skipped);) {
+  }
+  TransactionReader portion = *this;
+  Operation operation;
+  if (!next(operation)) return std::nullopt;
+  for (auto ahead = *this; ahead.next(operation) && operation.step != Step::kPortion;)
+    *this = ahead;
+  portion.operations_beyond_ = operations_left_;
+  return portion;
 }
 
 void TransactionReader::next_number(Operand operand, Operation& operation) {

@@ -23,6 +23,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -74,12 +75,16 @@ class TransactionReader {
   bool next(Condition& condition);
   // Skips the conditions that were not read.
   bool next(Operation& operation);
+  // A reader of the operations up to the next portion, which this one passes over. Nothing: there
+  // is no further one, or the bytes are bad.
+  std::optional<TransactionReader> next_portion();
 
   // No error so far.
   bool ok() const { return reader_.ok(); }
   // All was read, and without an error.
   bool finished() const {
-    return conditions_left_ == 0 && operations_left_ == 0 && reader_.finished();
+    const bool is_at_end = operations_beyond_ > 0 ? reader_.ok() : reader_.finished();
+    return conditions_left_ == 0 && operations_left_ == operations_beyond_ && is_at_end;
   }
 
  private:
@@ -94,6 +99,7 @@ class TransactionReader {
   uint32_t operations_ = 0;
   uint32_t conditions_left_ = 0;
   uint32_t operations_left_ = 0;
+  uint32_t operations_beyond_ = 0;  // of those: in portions that are not this reader's
   std::string_view condition_table_;
   std::string_view operation_table_;
 };

@@ -327,7 +327,9 @@ Pieces encode_frame(const Heading& heading, const PeerMessage& message) {
   out.u64(heading.source.value);
   out.u64(heading.destination.value);
   out.u8(static_cast<uint8_t>(message.index() + 1));
-  Pieces frame(1);
+  Pieces frame;
+  frame.reserve(4);  // the head, the engine's, a record, what follows that
+  frame.emplace_back();
   write_body(out, frame, message);
   frame.front() = SharedBytes(std::move(head));
   return frame;

@@ -1,0 +1,99 @@
+// Transactions that carry what several callers did.
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "base/limits.h"
+#include "base/random.h"
+#include "machine/testing.h"
+
+namespace ram::machine {
+namespace {
+
+using testing::Changed;
+using testing::Node;
+using testing::Transaction;
+using value::Step;
+
+TEST(MachinePortions, EachHasARevisionAndIsTold) {
+  Node node;
+  EXPECT_EQ(node.run(Transaction()
+                         .if_absent("lock")
+                         .put("lock", "one")
+                         .step(Step::kPortion)
+                         .erase("lock")
+                         .step(Step::kPortion)
+                         .put("lock", "half")
+                         .put("lock", "other")),
+            "r3 - #1 - -");
+  const std::vector<Changed> told{
+      {1, "t", "lock", "one"}, {2, "t", "lock", std::nullopt}, {3, "t", "lock", "other"}};
+  EXPECT_EQ(node.changes(), told);
+}
+
+TEST(MachinePortions, AKeyThatCameAndWentHasChanged) {
+  Node node;
+  node.run(Transaction().put("k", "v").step(Step::kPortion).erase("k"));
+  EXPECT_EQ(node.run(Transaction().condition(
+                {.kind = value::ConditionKind::kUnchanged, .table = "t", .key = "k"})),
+            "condition failed");
+}
+
+TEST(MachinePortions, AllTakeEffectOrNone) {
+  Node node;
+  EXPECT_EQ(node.run(Transaction().put("a", "x").step(Step::kPortion).add("a", 1)), "not a number");
+  EXPECT_EQ(node.run(Transaction().if_present("b").put("a", "1").step(Step::kPortion).put("b", "")),
+            "condition failed");
+  EXPECT_TRUE(node.changes().empty());
+}
+
+TEST(MachinePortions, PayForTheVersionsThatTheyLeave) {
+  Node node;
+  node.run(Transaction().put("k", std::string(kValueBytesMax / 2, 'v')));
+  Transaction appends;
+  for (int i = 0; i < 100; ++i) appends.step(Step::kPortion).append("k", "v");
+  EXPECT_EQ(node.run(appends), "too large");
+}
+
+// The same to both.
+void add_any_edit(Random& random, Transaction& one, Transaction& other) {
+  const std::string table(1, static_cast<char>('s' + random.below(2)));
+  const std::string key(1, static_cast<char>('a' + random.below(3)));
+  const uint64_t kind = random.below(7);
+  for (Transaction* const transaction : {&one, &other}) {
+    transaction->in(table);
+    if (kind == 0) transaction->put(key, "v");
+    if (kind == 1) transaction->put_for(key, "w", 1'000);
+    if (kind == 2) transaction->append(key, "+");
+    if (kind == 3) transaction->end_in(key, 2'000);
+    if (kind == 4 || kind == 5) transaction->erase(key);
+    if (kind == 6) key == "a" ? transaction->clear_all() : transaction->clear();
+  }
+}
+
+TEST(MachinePortions, DoWhatTransactionsOfTheirOwnWould) {
+  Random random(1);
+  Node together;
+  Node apart;
+  for (int round = 0; round < 2'000; ++round) {
+    Transaction all;
+    for (uint64_t portions = 1 + random.below(4); portions > 0; --portions) {
+      Transaction one;
+      all.step(Step::kPortion);
+      for (uint64_t edits = 1 + random.below(3); edits > 0; --edits) add_any_edit(random, one, all);
+      apart.run(one, 10);
+    }
+    together.run(all, 10);
+    ASSERT_EQ(together.changes(), apart.changes()) << round;
+    ASSERT_EQ(together.machine().tables().digest(), apart.machine().tables().digest()) << round;
+    ASSERT_EQ(together.machine().tables().marks_digest(), apart.machine().tables().marks_digest());
+    together.changes().clear();
+    apart.changes().clear();
+  }
+}
+
+}  // namespace
+}  // namespace ram::machine
