@@ -43,6 +43,11 @@ class Bench(unittest.TestCase):
         self.assertEqual(self.node.ask("EXISTS", "bench:0000001000"), 1)
         self.assertTrue(100 < found["latencies"]["insert"]["count"] < 300)
 
+    def test_ranges_are_read(self):
+        found = self.bench("ycsb-e", *self.addresses, "--requests", "1000", "--records", "500")
+        self.assertEqual(found["errors"], 0)
+        self.assertTrue(900 < found["latencies"]["scan"]["count"] < 990)
+
     def test_a_pause_is_seen_by_all_who_would_have_come_meanwhile(self):
         rate, seconds = 1000, 4
         found = {}

@@ -124,14 +124,18 @@ void Crew::send_due(BenchTime now) {
 
 void Crew::begin(Client& client, BenchTime due) {
   const Act act = load_.workload.next(random_);
-  const Next next = act == Act::kReadModifyWrite ? Next::kWrite
-                    : act == Act::kRead          ? Next::kNothing
-                                                 : after_write();
-  const uint64_t record = act == Act::kInsert
-                              ? load_.inserted.fetch_add(1)
-                              : choice_.next(random_, std::max<uint64_t>(load_.acknowledged, 1));
+  const Next next = act == Act::kReadModifyWrite             ? Next::kWrite
+                    : act == Act::kRead || act == Act::kScan ? Next::kNothing
+                                                             : after_write();
+  const uint64_t records = std::max<uint64_t>(load_.acknowledged, 1);
+  const uint64_t record =
+      act == Act::kInsert ? load_.inserted.fetch_add(1) : choice_.next(random_, records);
   if (client.out.empty()) filled_.push_back(&client);
-  load_.requests[static_cast<size_t>(act)].write(record, client.out);
+  if (act == Act::kScan) {
+    write_scan(record, records, random_, client.out);
+  } else {
+    load_.requests[static_cast<size_t>(act)].write(record, client.out);
+  }
   client.flights.push_back({act, next, record, due});
   client.owes_wait |= next == Next::kWait;
   ++sent_;

@@ -34,7 +34,7 @@ using BenchTime = std::chrono::steady_clock::time_point;
 // What all threads do, and know together.
 struct Load {
   Workload workload;
-  std::vector<Request> requests;  // by Act; those that the workload has not are empty ones
+  std::vector<Request> requests;  // by Act, but for scans, which differ each time
   size_t pipeline = 1;
   std::string wait;  // the command that writes wait for; empty: none
   double rate = 0;   // of all threads together; 0: as fast as answers come

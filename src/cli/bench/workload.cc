@@ -9,15 +9,23 @@ namespace ram::cli {
 namespace {
 
 constexpr size_t kYcsbRecordBytes = 1000;
+constexpr uint64_t kYcsbScanMax = 100;
 
 constexpr std::string_view kKeyPrefix = "bench:";
 constexpr size_t kKeyDigits = 10;
 
+// Over the zeros at `digits`.
+void write_number(uint64_t record, char* digits) {
+  for (size_t digit = kKeyDigits; digit > 0 && record > 0; --digit, record /= 10) {
+    digits[digit - 1] = static_cast<char>('0' + record % 10);
+  }
+}
+
 }  // namespace
 
 std::string_view name_of(Act act) {
-  constexpr std::array<std::string_view, kActs> kNames = {"read", "update", "insert",
-                                                          "read-modify-write", "command"};
+  constexpr std::array<std::string_view, kActs> kNames = {
+      "read", "update", "insert", "read-modify-write", "command", "scan"};
   return kNames[static_cast<size_t>(act)];
 }
 
@@ -43,6 +51,11 @@ const std::vector<Workload>& workloads() {
        {95, 0, 5},
        Popularity::kLatest,
        kYcsbRecordBytes},
+      {"ycsb-e",
+       "short ranges, 5 % new ones: conversations",
+       {0, 0, 5, 0, 0, 95},
+       Popularity::kZipfian,
+       kYcsbRecordBytes},
       {"ycsb-f",
        "half of them read, change, write",
        {50, 0, 0, 50},
@@ -57,9 +70,6 @@ Result<Workload> find_workload(std::string_view name) {
   for (const Workload& workload : workloads()) {
     if (workload.name == name) return workload;
     names += (names.empty() ? "" : ", ") + std::string(workload.name);
-  }
-  if (name == "ycsb-e") {
-    return Status::invalid("ycsb-e asks for ranges of keys, which ram does not have yet");
   }
   return Status::invalid("there is no workload '" + std::string(name) + "'; there are " + names);
 }
@@ -100,11 +110,17 @@ Request::Request(const std::vector<std::string>& words, std::string_view value) 
 void Request::write(uint64_t record, std::string& out) const {
   const size_t begin = out.size();
   out += bytes_;
-  for (const size_t key : keys_) {
-    uint64_t left = record;
-    for (size_t digit = kKeyDigits; digit > 0 && left > 0; --digit, left /= 10) {
-      out[begin + key + digit - 1] = static_cast<char>('0' + left % 10);
-    }
+  for (const size_t key : keys_) write_number(record, &out[begin + key]);
+}
+
+void write_scan(uint64_t first, uint64_t end, Random& random, std::string& out) {
+  const uint64_t count = std::min(1 + random.below(kYcsbScanMax), end - first);
+  const std::string head = "$" + std::to_string(kKeyPrefix.size() + kKeyDigits) + "\r\n";
+  out += "*" + std::to_string(1 + count) + "\r\n$4\r\nMGET\r\n";
+  for (uint64_t record = first; record < first + count; ++record) {
+    out.append(head).append(kKeyPrefix).append(kKeyDigits, '0');
+    write_number(record, &out[out.size() - kKeyDigits]);
+    out += "\r\n";
   }
 }
 

@@ -3,7 +3,8 @@
 //
 // Those of YCSB are its core workloads (Cooper et al., "Benchmarking Cloud Serving Systems with
 // YCSB", SoCC 2010, table 1): its records are ten fields of 100 bytes, which here are one value,
-// read and written whole. E, short ranges, is missing: there are no ranges yet.
+// read and written whole. Records are numbered without gaps, so a short range of E is one MGET: any
+// server can answer that, and none has to keep them in order.
 //
 // Pure.
 #pragma once
@@ -21,8 +22,8 @@
 
 namespace ram::cli {
 
-enum class Act : uint8_t { kRead, kUpdate, kInsert, kReadModifyWrite, kCommand };
-inline constexpr size_t kActs = 5;
+enum class Act : uint8_t { kRead, kUpdate, kInsert, kReadModifyWrite, kCommand, kScan };
+inline constexpr size_t kActs = 6;
 std::string_view name_of(Act act);
 
 struct Workload {
@@ -56,6 +57,9 @@ class Request {
   std::string bytes_;
   std::vector<size_t> keys_;  // where the digits of each are
 };
+
+// Asks for the records from `first` on, of those below `end`: for 1 to 100, each as likely.
+void write_scan(uint64_t first, uint64_t end, Random& random, std::string& out);
 
 // The words of a line as redis-cli reads it. kInvalid: a quote is open, or there are none.
 Result<std::vector<std::string>> words_of(std::string_view line);
