@@ -16,6 +16,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string_view>
 
 #include "ram/until.h"
@@ -37,6 +38,11 @@ class Moment {
 
   // Cost: a lookup.
   std::optional<Found> get(std::string_view table, std::string_view key) const;
+
+  // These keys are about to be looked up: has their memory fetched, for all of them at once, where
+  // each lookup would wait for its own. Of use for 2 to some hundred keys of a table that is larger
+  // than the processor's cache. Cost: less than their lookups.
+  void prefetch(std::string_view table, std::span<const std::string_view> keys) const;
 
   // When `key` ends; nothing: it has no end, or does not exist. `left` is by the time that this
   // node last heard from the leader, and up to a heartbeat more than is left. Cost: a lookup.

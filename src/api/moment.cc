@@ -1,6 +1,7 @@
 #include "ram/moment.h"
 
 #include <algorithm>
+#include <array>
 #include <new>
 #include <type_traits>
 
@@ -42,6 +43,22 @@ std::optional<Found> Moment::get(std::string_view table, std::string_view key) c
   const store::Entry* const entry = inside.find(table, key);
   if (entry == nullptr) return std::nullopt;
   return found_in(*entry);
+}
+
+void Moment::prefetch(std::string_view table, std::span<const std::string_view> keys) const {
+  const std::optional<store::Reading>& reading = Inside::of(*this).reading;
+  const store::Table* const at = reading ? reading->table(table) : nullptr;
+  if (at == nullptr) return;
+  std::array<store::Key, 16> some;  // about as many as a processor waits for at a time
+  while (!keys.empty()) {
+    const size_t count = std::min(keys.size(), some.size());
+    for (size_t i = 0; i < count; ++i) {
+      some[i] = reading->store().key(keys[i]);
+      reading->prefetch(*at, some[i]);
+    }
+    for (size_t i = 0; i < count; ++i) reading->prefetch_entry(*at, some[i]);
+    keys = keys.subspan(count);
+  }
 }
 
 std::optional<Ending> Moment::ending(std::string_view table, std::string_view key) const {

@@ -1,5 +1,6 @@
 #include "ram/table.h"
 
+#include <algorithm>
 #include <memory>
 #include <type_traits>
 #include <utility>
@@ -100,11 +101,17 @@ bool is_in(const Moment& moment, std::string_view table, std::string_view key) {
   return moment.get(table, key).has_value();
 }
 
-template <class Keys>
-Values values_in(const Moment& moment, std::string_view table, const Keys& keys) {
+Values values_in(const Moment& moment, std::string_view table,
+                 std::span<const std::string_view> keys) {
+  constexpr size_t kTogether = 64;
   Values values;
   values.reserve(keys.size());
-  for (const std::string_view key : keys) values.push_back(value_in(moment, table, key));
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (i % kTogether == 0) {
+      moment.prefetch(table, keys.subspan(i, std::min(kTogether, keys.size() - i)));
+    }
+    values.push_back(value_in(moment, table, keys[i]));
+  }
   return values;
 }
 
@@ -144,7 +151,8 @@ void Table::get(std::vector<std::string> keys, ReadOptions options,
               [node = node_, name = name_, keys = std::move(keys),
                callback = std::move(callback)](const Status& status) {
                 if (!status.ok()) return callback(status);
-                callback(values_in(node->moment(), name, keys));
+                const std::vector<std::string_view> views(keys.begin(), keys.end());
+                callback(values_in(node->moment(), name, views));
               });
 }
 

@@ -40,6 +40,7 @@ bool mget_few(ReadCall& call, Reply& reply) {
   std::array<std::optional<Found>, kReadKeysAtOnce> found;
   const size_t count = call.words.size() - 1;
   size_t bytes = 0;
+  call.moment.prefetch(call.table, call.words.subspan(1));
   for (size_t i = 0; i < count; ++i) {
     found[i] = call.get(call.words[1 + i]);
     if (found[i]) bytes += found[i]->value.size();

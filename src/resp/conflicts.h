@@ -1,37 +1,40 @@
-// Which commands of one connection touch the same keys.
+// Which commands of one connection may touch the same keys.
 //
-// The commands of a connection are numbered. Each cell holds the number of the last read, and of
-// the last write, of any key that falls into it; a command conflicts with one that is not done yet
-// if the cell says so. There is no counter to take back when a command is done, and keys that share
-// a cell only wait longer than they must.
+// Each key falls into one of some hundred bits, which are set for the reads, and for the writes,
+// that are under way. They are taken back all at once, when none of that kind is any more: keys
+// that share a bit, or were done with earlier, only wait longer than they must.
 //
 // Not thread-safe.
 #pragma once
 
-#include <array>
+#include <bitset>
 #include <cstdint>
 #include <functional>
 #include <string_view>
 
 namespace ram::resp {
 
-class Conflicts {
+// The keys of one kind of commands. These are numbered, and all up to `done` are answered.
+class KeysUnderWay {
  public:
-  // Whether a read (write) of `key` must wait, when all up to `done` are done: a read for writes, a
-  // write for reads. Writes are ordered among each other by the log, reads need no order.
-  bool read_waits(std::string_view key, uint64_t done) const { return writes_[cell(key)] > done; }
-  bool write_waits(std::string_view key, uint64_t done) const { return reads_[cell(key)] > done; }
+  void begin(uint64_t number, uint64_t done) {
+    if (!has_any(done)) bits_.reset();
+    last_ = number;
+  }
+  // Of the command that began last.
+  void add(std::string_view key) { bits_.set(bit_of(key)); }
 
-  void on_read(std::string_view key, uint64_t number) { reads_[cell(key)] = number; }
-  void on_write(std::string_view key, uint64_t number) { writes_[cell(key)] = number; }
+  bool has_any(uint64_t done) const { return last_ > done; }
+  // Requires: has_any().
+  bool may_have(std::string_view key) const { return bits_[bit_of(key)]; }
 
  private:
-  static constexpr size_t kCells = 256;
+  static constexpr size_t kBits = 512;  // a cache line
 
-  static size_t cell(std::string_view key) { return std::hash<std::string_view>()(key) % kCells; }
+  static size_t bit_of(std::string_view key) { return std::hash<std::string_view>()(key) % kBits; }
 
-  std::array<uint64_t, kCells> reads_{};
-  std::array<uint64_t, kCells> writes_{};
+  std::bitset<kBits> bits_;
+  uint64_t last_ = 0;
 };
 
 }  // namespace ram::resp

@@ -86,6 +86,7 @@ void Connection::flush() {
   if (queue_.empty() && (stopped_ || (ended_ && !stalled_))) closing_ = true;
   if (closing_) {
     gone_ = true;
+    owner_.reset();  // however long the client keeps its end open
     wire_.finish();
   }
 }
@@ -164,7 +165,6 @@ void Connection::sweep(Instant now) {
     input_.release();
     queue_.release();
     words_.release();
-    conflicts_.reset();
     if (output_.empty()) output_.shrink_to_fit();
     if (pieces_.empty()) pieces_.shrink_to_fit();
   }
@@ -196,24 +196,21 @@ bool Connection::has_room() {
 
 bool Connection::must_wait(const Command& command, Words words) {
   const bool reads = std::holds_alternative<ReadHandler>(command.handler);
-  if ((reads ? last_write_ : last_read_) <= done_) return false;  // nothing of the other kind
+  const KeysUnderWay& others = reads ? writes_ : reads_;
+  if (!others.has_any(done_)) return false;
   bool waits = false;
-  for_each_key(command, words, [&](std::string_view key) {
-    waits |= reads ? conflicts_->read_waits(key, done_) : conflicts_->write_waits(key, done_);
-  });
+  for_each_key(command, words, [&](std::string_view key) { waits |= others.may_have(key); });
   return waits;
 }
 
 void Connection::enqueue(const Queued& queued, Words words) {
   ++number_;
   ++front_.waiting_;
-  if (queued.kind == Kind::kRead) last_read_ = number_;
-  if (queued.kind == Kind::kWrite) last_write_ = number_;
-  if (conflicts_ == nullptr) conflicts_ = std::make_unique<Conflicts>();
-  for_each_key(*queued.command, words, [&](std::string_view key) {
-    if (queued.kind == Kind::kRead) conflicts_->on_read(key, number_);
-    if (queued.kind == Kind::kWrite) conflicts_->on_write(key, number_);
-  });
+  if (queued.kind != Kind::kCall) {
+    KeysUnderWay& keys = queued.kind == Kind::kRead ? reads_ : writes_;
+    keys.begin(number_, done_);
+    for_each_key(*queued.command, words, [&keys](std::string_view key) { keys.add(key); });
+  }
   if (queued.words > 0) {
     for (const Span span : parser_.words()) words_.push(span);
   }

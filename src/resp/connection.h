@@ -127,7 +127,7 @@ class Connection {
   void flush();
   // For the front, each second or so: closes a client that does not read, gives memory back.
   void sweep(Instant now);
-  // Ends a client that listens to what it may not hear any more.
+  // Ends a client that listens to what it may not hear any more, or owns keys and has no user.
   void look_at_rights();
 
   Client& client() { return client_; }
@@ -254,6 +254,7 @@ class Connection {
   // Whether the reply was written; false: it is not known yet.
   bool answer(Queued& queued, std::optional<Taken>& taken);
   bool answer_read(Queued& read, std::optional<Taken>& taken);
+  void prefetch_reads(const Moment& moment);
   bool answer_write(Queued& write);
   bool answer_call(Queued& call);
 
@@ -308,11 +309,11 @@ class Connection {
   Fifo<Span> words_;     // of queued commands that need them, in order; counted from their `begin`
   uint64_t number_ = 0;  // of the last command queued
   uint64_t done_ = 0;    // of the last command answered
-  uint64_t last_read_ = 0;
-  uint64_t last_write_ = 0;
-  bool solo_ = false;  // the one queued runs alone
-  // From the first command on; given back while the client is idle.
-  std::unique_ptr<Conflicts> conflicts_;
+  uint64_t prefetched_ = 0;  // of the last one whose key was asked for ahead of its reply
+  // A read waits for writes, a write for reads: the log orders writes, and reads need no order.
+  KeysUnderWay reads_;
+  KeysUnderWay writes_;
+  bool solo_ = false;                     // the one queued runs alone
   std::unique_ptr<Taken> slow_;           // of the read at the front, if it may take several turns
   std::unique_ptr<Execution> execution_;  // of the EXEC at the front
   std::shared_ptr<Transaction> scripts_;  // that were taken in this turn

@@ -1,5 +1,6 @@
 // What a client is answered: from the front of the queue, as far as it is known.
 #include <algorithm>
+#include <array>
 #include <memory>
 #include <utility>
 
@@ -120,6 +121,7 @@ bool Connection::answer_read(Queued& read, std::optional<Taken>& taken) {
   if (own_moment && slow_ == nullptr) slow_ = std::make_unique<Taken>(front_.node());
   if (!own_moment && !taken.has_value()) taken.emplace(front_.node());
   Taken& state = own_moment ? *slow_ : *taken;
+  if (prefetched_ <= done_ && queue_.size() > 1) prefetch_reads(state.moment);
   ReadCall call{.moment = state.moment,
                 .table = client_.table,
                 .words = words_of(read),
@@ -149,6 +151,22 @@ bool Connection::answer_read(Queued& read, std::optional<Taken>& taken) {
   }
   slow_.reset();
   return true;
+}
+
+// The first keys of the next reads of a pipeline: they wait for memory together.
+void Connection::prefetch_reads(const Moment& moment) {
+  std::array<std::string_view, 32> keys;
+  const size_t commands = std::min(queue_.size(), keys.size());
+  size_t count = 0;
+  for (size_t i = 0, word = 0; i < commands; word += queue_[i++].words) {
+    const Queued& queued = queue_[i];
+    const auto first = static_cast<size_t>(queued.command->keys.first);
+    if (queued.kind != Kind::kRead || first == 0 || first >= queued.words) continue;
+    const Span key = words_[word + first];
+    keys[count++] = {input_.from(queued.begin).data() + key.offset, key.size};
+  }
+  prefetched_ = done_ + commands;
+  moment.prefetch(client_.table, std::span(keys).first(count));
 }
 
 bool Connection::answer_write(Queued& write) {

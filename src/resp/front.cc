@@ -14,6 +14,8 @@ namespace ram::resp {
 namespace {
 
 const Status kOkStatus;
+// Room is kept for as many writes as the last turn had, up to this.
+constexpr size_t kCommitsExpectedMax = 4096;
 
 // What who founds a cluster from a dump waits for.
 std::string_view founding_waits_for(const Node& node, bool has_dump) {
@@ -377,7 +379,9 @@ void Front::hand_over() {
   scripts_->go();
   if (!commits_.empty()) {
     completions_->expect(commits_.size());
+    const size_t count = commits_.size();
     node_.commit(std::exchange(commits_, {}), {.timeout = options_.request_timeout});
+    commits_.reserve(std::min(count, kCommitsExpectedMax));
   }
   // After the commits, so that the reads do not wait for a pass of the node more than the writes.
   if (fence_wanted_) {

@@ -52,6 +52,16 @@ class Own(unittest.TestCase):
         third = nodes.wait_until(lambda: next(one), "who goes gives it back")
         self.assertGreater(third, second)
 
+    def test_the_keys_of_a_user_who_is_no_more_go(self):
+        here, there, _ = self.enterContext(nodes.Nodes()).cluster(3)
+        there.ask("ACL", "SETUSER", "shop", "on", ">secret", "~*", "+@all")
+        owner = redis.Connection(port=here.client_port, username="shop", password="secret")
+        self.addCleanup(owner.disconnect)
+        owner.send_command("RAM.OWN", "lock", "shop")
+        self.assertGreater(owner.read_response(), 0)
+        there.ask("ACL", "DELUSER", "shop")
+        nodes.wait_until(lambda: there.ask("GET", "lock") is None, "its keys go")
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
