@@ -5,6 +5,8 @@
 //   build/release/bench/bench_reads --benchmark_repetitions=9
 //       --benchmark_enable_random_interleaving=true --benchmark_report_aggregates_only=true
 //
+// ENTRIES=10000000 in its environment: so many, which take 8 GB.
+//
 // Look at CPU time and compare only within one run. Every read copies the value out.
 #include <benchmark/benchmark.h>
 
@@ -27,7 +29,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr size_t kEntries = 1'000'000;
+const char* const kAsked = std::getenv("ENTRIES");
+const size_t kEntries = kAsked == nullptr ? 1'000'000 : std::stoull(kAsked);
 constexpr uint64_t kSeed = 1;
 
 struct Name {  // 16 bytes, spread over all of them
@@ -205,6 +208,25 @@ void linearizable_get(benchmark::State& state) {
   run(state, [&](std::string_view key, char* out) { return linearizable(node, key, out); });
 }
 BENCHMARK(linearizable_get)->ArgName("chained")->Arg(0)->Arg(1)->Threads(1)->Threads(2);
+
+// The same of 16 keys at once, for which the clock is read once.
+void linearizable_get_of_16(benchmark::State& state) {
+  ram::Node& node = *cluster().follower;
+  ram::Random random(7);
+  std::vector<Name> names(16, Name(0));
+  std::vector<std::string_view> keys;
+  for (const Name& name : names) keys.push_back(name.view());
+  char out[128];
+  while (state.KeepRunningBatch(16)) {
+    for (Name& name : names) name = Name(random.below(kEntries));
+    while (!node.may_read("0", keys)) check(node.fence().ok());
+    const ram::Moment moment = node.moment();
+    moment.prefetch("0", keys);
+    for (const std::string_view key : keys) copy(moment.get("0", key)->value, out);
+    benchmark::DoNotOptimize(out);
+  }
+}
+BENCHMARK(linearizable_get_of_16);
 
 // The same through Table, which returns a string.
 void table_get(benchmark::State& state) {

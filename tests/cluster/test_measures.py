@@ -46,6 +46,17 @@ class Measures(unittest.TestCase):
         self.assertEqual(len(figures), len(growth.COLUMNS))
         self.assertTrue(all(figure > 0 for figure in figures), figures)
 
+    def test_ways_counts_what_a_request_takes(self):
+        ways = script("ways")
+        with nodes.Nodes() as all_nodes:
+            ram, = peers.start(["ram"], [nodes.BINARY], all_nodes, BENCH)
+            spent = dict(zip(ways.SPENT, ways.spent_on_each(ram, Load("", WRITE, 1), 1, 100)))
+        # To the client, and between nodes at least there and back.
+        self.assertGreater(spent["writes"], 3)
+        self.assertGreater(spent["wake-ups"], 0)
+        profile = "cfn=malloc\ncalls=3 0\ncfn=free\ncalls=9 0\ncfn=malloc\ncalls=4 0\n"
+        self.assertEqual(ways.calls_in(profile), {"allocations": 7, "copies": 0, "hashes": 0})
+
     def test_tables_go_to_their_place_in_a_page(self):
         with tempfile.TemporaryDirectory() as directory:
             page = pathlib.Path(directory) / "page.md"
