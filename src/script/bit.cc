@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <lua.hpp>
 
+#include "script/inside.h"
 #include "script/libraries.h"
 
 namespace ram::script {
@@ -35,7 +36,10 @@ int bnot(lua_State* lua) {
 template <class Join>
 int join(lua_State* lua, Join one) {
   uint32_t bits = bits_of(lua, 1);
-  for (int i = lua_gettop(lua); i > 1; --i) bits = one(bits, bits_of(lua, i));
+  for (int i = lua_gettop(lua); i > 1; --i) {
+    convert_to_number(lua, i);
+    bits = one(bits, bits_of(lua, i));
+  }
   return push(lua, bits);
 }
 int band(lua_State* lua) {

@@ -1,5 +1,6 @@
 #include "script/budget.h"
 
+#include <algorithm>
 #include <cstdlib>
 
 namespace ram::script {
@@ -7,6 +8,10 @@ namespace {
 
 // Some ten microseconds.
 constexpr size_t kWorkBetweenLooks = 65'536;
+// A few microseconds, if each takes as long as most do.
+constexpr size_t kInstructionsMax = 1'000;
+// A table is searched so many times faster than a string of its bytes is compared, at worst.
+constexpr size_t kTableSpeed = 32;
 
 }  // namespace
 
@@ -24,6 +29,12 @@ bool Budget::look() {
   return false;
 }
 
+int Budget::instructions_between_looks() const {
+  const size_t string_bytes = long_blocks_.empty() ? 0 : long_blocks_.rbegin()->first;
+  const size_t work = std::max({kLongBytes, string_bytes, used_ / kTableSpeed});
+  return static_cast<int>(std::max<size_t>(kInstructionsMax * kLongBytes / work, 1));
+}
+
 bool Budget::take(size_t bytes) {
   if (!spend(bytes)) return false;
   if (bytes > bytes_max_ - used_) {
@@ -39,11 +50,13 @@ void* Budget::allocate(void* block, size_t size, size_t wanted) {
   // What shrinks may not fail, also when it is over.
   if (wanted > size && !take(wanted - size)) return nullptr;
   if (wanted < size) give_back(size - wanted);
+  if (size > kLongBytes) long_blocks_.erase({size, block});
   if (wanted == 0) {
     std::free(block);
     return nullptr;
   }
   void* const moved = std::realloc(block, wanted);
+  if (size == 0 && wanted > kLongBytes && moved != nullptr) long_blocks_.emplace(wanted, moved);
   return moved == nullptr && wanted <= size ? block : moved;
 }
 

@@ -7,14 +7,22 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <set>
+#include <utility>
 
 #include "base/clock.h"
 
 namespace ram::script {
 
+// The work of reading or writing one value of a table, as Budget::spend() counts.
+inline constexpr size_t kValueWork = 64;
+
 class Budget {
  public:
   enum class End : uint8_t { kNone, kTime, kMemory, kStopped };
+
+  // A shorter block of memory makes no instruction slow.
+  static constexpr size_t kLongBytes = size_t{32} << 10;
 
   Budget(const Clock& clock, size_t bytes_max) : clock_(clock), bytes_max_(bytes_max) {}
 
@@ -36,6 +44,9 @@ class Budget {
   }
   // Looks at the clock. False: it is over.
   bool look();
+  // How many instructions may pass until the next look. One of them may compare a whole string or
+  // read it as a number, or search a whole table: the longer those may be, the fewer.
+  int instructions_between_looks() const;
 
   // Memory, which is work to fill. False: there is not so much, and it is over.
   bool take(size_t bytes);
@@ -53,6 +64,8 @@ class Budget {
   End end_ = End::kNone;
   size_t left_ = 0;  // work until the next look
   size_t used_ = 0;
+  // The long blocks that may be strings, by size: a list grows, a string never does.
+  std::set<std::pair<size_t, const void*>> long_blocks_;
 };
 
 }  // namespace ram::script

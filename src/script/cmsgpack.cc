@@ -88,8 +88,9 @@ ptrdiff_t length_of(lua_State* lua, size_t& count) {
   double largest = 0;
   bool is_list = true;
   count = 0;
+  spend_on_table(lua);
   for (lua_pushnil(lua); lua_next(lua, -2) != 0; lua_pop(lua, 1)) {
-    spend(lua, 1);
+    spend(lua, kValueWork);
     ++count;
     if (!is_list) continue;
     const double key = lua_type(lua, -2) == LUA_TNUMBER ? lua_tonumber(lua, -2) : 0;
@@ -101,7 +102,7 @@ ptrdiff_t length_of(lua_State* lua, size_t& count) {
 
 // Takes the value from the stack.
 void pack_value(lua_State* lua, Output& output, int depth) {
-  spend(lua, 1);
+  spend(lua, kValueWork);
   switch (lua_type(lua, -1)) {
     case LUA_TSTRING:
       pack_string(lua, output);
@@ -255,7 +256,7 @@ void unpack_tagged(lua_State* lua, Input& input, unsigned tag) {
 
 // Leaves it on the stack.
 void unpack_value(lua_State* lua, Input& input) {
-  spend(lua, 1);
+  spend(lua, kValueWork);
   luaL_checkstack(lua, 1,
                   "too many return values at once; use unpack_one or unpack_limit instead.");
   const auto tag = static_cast<unsigned char>(input.take(1)[0]);

@@ -14,7 +14,26 @@ Inside& inside_of(lua_State* lua) {
 }
 
 void* allocate(void* inside, void* block, size_t size, size_t wanted) {
-  return static_cast<Inside*>(inside)->budget.allocate(block, size, wanted);
+  Inside& behind = *static_cast<Inside*>(inside);
+  void* const moved = behind.budget.allocate(block, size, wanted);
+  if (wanted > Budget::kLongBytes) keep_pace(behind);
+  return moved;
+}
+
+void keep_pace(const Inside& inside) {
+  lua_State* const lua = inside.running;
+  if (lua == nullptr) return;
+  // Setting it begins the count anew: done each time, it might never run out.
+  const int count = inside.budget.instructions_between_looks();
+  if (count < lua_gethookcount(lua)) lua_sethook(lua, lua_gethook(lua), LUA_MASKCOUNT, count);
+}
+
+void convert_to_number(lua_State* lua, int index) {
+  if (lua_type(lua, index) != LUA_TSTRING) return;
+  spend(lua, lua_objlen(lua, index));
+  if (lua_isnumber(lua, index) == 0) return;
+  lua_pushnumber(lua, lua_tonumber(lua, index));
+  lua_replace(lua, index);
 }
 
 std::string_view string_at(lua_State* lua, int index) {

@@ -43,8 +43,9 @@ struct Inside {
       : budget(clock, bytes_max), redis_version(version_of_redis) {}
 
   Budget budget;
-  const Run* run = nullptr;  // the one at hand
-  int version = 2;           // of RESP, as its calls are answered
+  const Run* run = nullptr;      // the one at hand
+  lua_State* running = nullptr;  // the state itself, or a coroutine of it
+  int version = 2;               // of RESP, as its calls are answered
   JsonOptions json;
   uint64_t chance = 0;  // of math.random
   int coroutines = 0;   // one within the other
@@ -61,6 +62,9 @@ std::string_view string_at(lua_State* lua, int index);
 std::string_view argument_at(lua_State* lua, int index);
 void* allocate(void* inside, void* block, size_t size, size_t wanted);
 
+// Has what is running look at the limits sooner, if its instructions may have become slower.
+void keep_pace(const Inside& inside);
+
 // Ends the run, which is over: no handler of the script's hears of it.
 void end(lua_State* lua);
 
@@ -68,6 +72,21 @@ void end(lua_State* lua);
 inline void spend(lua_State* lua, size_t work) {
   if (!inside_of(lua).budget.spend(work)) end(lua);
 }
+
+// As Budget::look(); ends the run.
+inline void look_at_limits(lua_State* lua) {
+  if (!inside_of(lua).budget.look()) end(lua);
+}
+
+// For going through a table. One that was emptied keeps its places, and nothing tells how many.
+inline void spend_on_table(lua_State* lua) {
+  constexpr size_t kPlaceBytes = 16;
+  spend(lua, inside_of(lua).budget.used() / kPlaceBytes);
+}
+
+// Puts a number in the place of an argument that is a string and can be read as one. For functions
+// that take any count of numbers: each may be the same string of many megabytes.
+void convert_to_number(lua_State* lua, int index);
 
 // Bytes that become a string of a script, at its expense meanwhile.
 class Output {

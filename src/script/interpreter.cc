@@ -61,9 +61,10 @@ int describe_error(lua_State* lua) {
     push_text(lua, 1);
     lua_concat(lua, 2);
   }
-  // If a function of ours or of Lua's raised it, then where that was called.
+  // If a function of ours or of Lua's raised it, then where that was called: one of ours may stand
+  // between, as what compares for table.sort.
   lua_Debug where{};
-  for (int level = 1; level <= 2; ++level) {
+  for (int level = 1; level <= 3; ++level) {
     if (lua_getstack(lua, level, &where) == 0) return 1;
     lua_getinfo(lua, "Sl", &where);
     if (*where.what != 'C') break;

@@ -195,7 +195,7 @@ class Decoder {
 
   // Leaves what begins with the token at hand on the stack.
   void value(int depth) {
-    spend(lua_, 1);
+    spend(lua_, kValueWork);
     switch (token_) {
       case Token::kString:
         return;  // it is there

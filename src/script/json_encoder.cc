@@ -21,7 +21,7 @@ class Encoder {
 
   // What is on the stack.
   void value(int depth) {
-    spend(lua_, 1);
+    spend(lua_, kValueWork);
     switch (lua_type(lua_, -1)) {
       case LUA_TSTRING:
         return string(-1);
@@ -60,8 +60,9 @@ class Encoder {
   int length_of_array() {
     double largest = 0;
     int64_t count = 0;
+    spend_on_table(lua_);
     for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; lua_pop(lua_, 1)) {
-      spend(lua_, 1);
+      spend(lua_, kValueWork);
       const double key = lua_type(lua_, -2) == LUA_TNUMBER ? lua_tonumber(lua_, -2) : 0;
       if (key < 1 || std::floor(key) != key) {
         lua_pop(lua_, 2);

@@ -20,6 +20,21 @@ class Limits : public ScriptTest {
     EXPECT_EQ(run("return 1"), ":1") << source;
     return ending;
   }
+
+  // How often the limits are looked at from the end of `before` on: in `work`, and for its reply.
+  int64_t looks_in(const std::string& before, const std::string& work) {
+    Instant began{};
+    host_.answer = [&](Words) {
+      began = clock_.now();
+      return "+OK\r\n";
+    };
+    std::string reply;
+    const std::string source =
+        "local function many(v) local t = {} for i = 1, 100 do t[i] = v end return t end " +
+        before + " redis.call('x') " + work;
+    EXPECT_EQ(run_for(std::chrono::hours(1), source, reply), Ending::kDone) << reply;
+    return (clock_.now() - began) / std::chrono::microseconds(1);
+  }
 };
 
 TEST_F(Limits, TimeEndsIt) {
@@ -44,6 +59,81 @@ TEST_F(Limits, TimeEndsIt) {
        }) {
     EXPECT_EQ(end_of(source), Ending::kTime) << source;
   }
+}
+
+TEST_F(Limits, TimeEndsWhatIsDoneToAListOfAnyLength) {
+  // Few keys, all in the part that is hashed, and the length is the last of them.
+  std::string list = "local t = {";
+  for (int i = 0; i <= 22; ++i) list += "[2^" + std::to_string(i) + "] = 1, ";
+  list += "} assert(#t == 2^22) ";
+  for (const char* const work : {
+           "table.insert({}, -2^22, 1)",
+           "table.insert(t, 1, 1)",
+           "table.remove(t, 1)",
+           "table.foreachi(t, math.randomseed)",
+           "table.sort(t, redis.debug)",
+       }) {
+    EXPECT_EQ(end_of(list + work), Ending::kTime) << work;
+  }
+  EXPECT_EQ(end_of("table.insert({}, -2^31, 1)"), Ending::kTime);
+}
+
+// Each does a hundred times what may take as long as memory allows, in few instructions or none.
+TEST_F(Limits, AreLookedAtBetweenStepsThatMayBeLong) {
+  const std::string digits = "local s = ('0'):rep(1e5) ";
+  const std::string emptied =
+      "local t = {} for i = 1, 1e5 do t[i] = 1 end for i = 1, 1e5 do t[i] = nil end ";
+  const struct {
+    std::string before;
+    std::string work;
+  } cases[] = {
+      {digits, "math.max(unpack(many(s)))"},
+      {digits, "math.min(unpack(many(s)))"},
+      {digits, "string.char(unpack(many(s)))"},
+      {digits, "string.format(('%%%5d'):rep(100), unpack(many(s)))"},
+      {digits, "bit.bor(0, unpack(many(s)))"},
+      {digits, "struct.pack(('bfd'):rep(33) .. 'b', unpack(many(s)))"},
+      {emptied, "cjson.encode(many(t))"},
+      {emptied, "cmsgpack.pack(many(t))"},
+      {emptied, "return many({map = t})"},
+      {emptied, "for i = 1, 100 do table.maxn(t) end"},
+      {emptied, "for i = 1, 100 do table.concat(t) end"},
+      {emptied, "string.gsub(('x'):rep(100), '.', setmetatable(t, {__index = rawequal}))"},
+      {"", "table.foreach(many(1), math.randomseed)"},
+      {"", "table.sort(many(setmetatable({}, {__lt = redis.debug})))"},
+      {"local t = {} for i = 1, 2e4 do t[i] = -i end", "table.sort(t)"},
+      {"local s = ('\\n'):rep(1e5)", "return many({err = s})"},
+      {"local s = ('%1'):rep(2e3)", "string.gsub(('x'):rep(100), '(y?)', s)"},
+      {"local s = '[' .. ('x'):rep(1e5) .. ']?'", "for i = 1, 100 do string.find('', s) end"},
+      {"local s = 'if a then ' .. ('elseif a then '):rep(8e3) .. 'end'", "loadstring(s)"},
+      {"local f = coroutine.wrap(function() while true do coroutine.yield() end end)",
+       "for i = 1, 100 do f() end"},
+      {"local f = string.gmatch(('-'):rep(100), '.')", "load(f)"},
+  };
+  for (const auto& [before, work] : cases) EXPECT_GE(looks_in(before, work), 100) << work;
+}
+
+TEST_F(Limits, AreLookedAtSoonerOnceAStringIsLong) {
+  const std::string make = "s = ('0'):rep(4e6) ";
+  const std::string use = "for i = 1, 100 do local _ = s < s end ";
+  const auto wrapped = [](const std::string& body) {
+    return "coroutine.wrap(function() " + body + "end) ";
+  };
+  const struct {
+    std::string before;
+    std::string work;
+  } cases[] = {
+      {"", make + use},
+      {"local f = " + wrapped(make + use), "f()"},
+      {"local f = " + wrapped(make), "f() " + use},
+      {"local f = " + wrapped(use), make + "f()"},
+      {"local c = coroutine.create(function() " + use + "end)", make + "coroutine.resume(c)"},
+  };
+  for (const auto& [before, work] : cases) {
+    EXPECT_GE(looks_in("collectgarbage() local s " + before, work), 30) << before << work;
+  }
+  // And no longer than it is there.
+  EXPECT_LE(looks_in("collectgarbage()", "for i = 1, 1e4 do end"), 20);
 }
 
 TEST_F(Limits, MemoryEndsIt) {

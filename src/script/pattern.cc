@@ -88,11 +88,13 @@ const char* Matcher::item_end(const char* pattern) const {
     return pattern + 1;
   }
   if (first != '[') return pattern;
+  const char* const set = pattern;
   if (*pattern == '^') ++pattern;
   do {
     if (*pattern == '\0') luaL_error(lua_, "malformed pattern (missing ']')");
     if (*pattern++ == kEscape && *pattern != '\0') ++pattern;
   } while (*pattern != ']');
+  spend(static_cast<size_t>(pattern - set));
   return pattern + 1;
 }
 

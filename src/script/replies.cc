@@ -144,7 +144,7 @@ class Writer {
 
   // Takes it from the stack.
   void value() {
-    spend(lua_, 1);
+    spend(lua_, kValueWork);
     if (lua_checkstack(lua_, 4) == 0) {
       write_error("ERR reached lua stack limit", output_);
       return lua_pop(lua_, 1);
@@ -203,6 +203,7 @@ class Writer {
   // What a table means by the name of its one field. False: it is a list.
   bool named() {
     if (has("err", LUA_TSTRING)) {
+      spend(lua_, lua_objlen(lua_, -1));  // ends of lines are read, and not written
       write_error(string_at(lua_, -1), output_);
     } else if (has("ok", LUA_TSTRING)) {
       clean_line('+');
@@ -269,6 +270,7 @@ class Writer {
   // Of the table on the stack: its keys, and what they hold if they are pairs.
   void members(char type, bool are_pairs) {
     int64_t count = 0;
+    spend_on_table(lua_);
     for (lua_pushnil(lua_); lua_next(lua_, -2) != 0; lua_pop(lua_, 1)) ++count;
     version_ == 2 ? header('*', are_pairs ? 2 * count : count) : header(type, count);
     lua_pushnil(lua_);
@@ -283,7 +285,7 @@ class Writer {
   void array() {
     int count = 0;
     for (;; ++count) {
-      spend(lua_, 1);
+      spend(lua_, kValueWork);
       lua_rawgeti(lua_, -1, count + 1);
       const bool is_end = lua_isnil(lua_, -1);
       lua_pop(lua_, 1);

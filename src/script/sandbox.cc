@@ -48,15 +48,10 @@ void show(lua_State* lua) {
 
 // ---- functions of Lua with one of ours before them, which has them as its first upvalue ----
 
-int go_on(lua_State* lua) {
-  return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
-}
-
 // Those that write past what guards a table.
 int write(lua_State* lua) {
-  if (shown_at(lua, 1) == nullptr) return go_on(lua);
-  lua_pushliteral(lua, "Attempt to modify a readonly table");
-  return lua_error(lua);
+  check_writable(lua);
+  return go_on(lua);
 }
 
 // Those that read past it.
@@ -77,63 +72,50 @@ int pairs(lua_State* lua) {
   return 3;
 }
 
-int is_less(lua_State* lua) {
-  spend(lua, lua_objlen(lua, 1));
-  lua_pushboolean(lua, lua_lessthan(lua, 1, 2));
-  return 1;
-}
-
-// Strings may be long, and then what compares them is seen by nobody.
-int sort(lua_State* lua) {
-  if (lua_istable(lua, 1) && lua_isnoneornil(lua, 2)) {
-    lua_settop(lua, 1);
-    lua_rawgeti(lua, 1, 1);
-    const bool is_text = lua_type(lua, -1) == LUA_TSTRING;
-    lua_settop(lua, 1);
-    if (is_text) lua_pushcfunction(lua, is_less);
-  }
-  return write(lua);
-}
-
 // Each takes some of the thread's own stack.
 constexpr int kCoroutinesMax = 8;
 
+// While one runs. Each has its own count of instructions, which a short one never uses up.
 class Coroutine {
  public:
-  explicit Coroutine(lua_State* lua) : depth_(inside_of(lua).coroutines) {
-    if (depth_ >= kCoroutinesMax) luaL_error(lua, "C stack overflow");
-    ++depth_;
+  // `resumed` is null if what the script gave is none.
+  Coroutine(lua_State* lua, lua_State* resumed) : lua_(lua), inside_(inside_of(lua)) {
+    if (inside_.coroutines >= kCoroutinesMax) luaL_error(lua, "C stack overflow");
+    look_at_limits(lua);
+    ++inside_.coroutines;
+    turn_to(resumed != nullptr ? resumed : lua);
   }
-  ~Coroutine() { --depth_; }
+  ~Coroutine() {
+    --inside_.coroutines;
+    turn_to(lua_);
+  }
   Coroutine(const Coroutine&) = delete;
   Coroutine& operator=(const Coroutine&) = delete;
 
  private:
-  int& depth_;
+  void turn_to(lua_State* lua) {
+    inside_.running = lua;
+    keep_pace(inside_);
+  }
+
+  lua_State* const lua_;
+  Inside& inside_;
 };
 
 int resume(lua_State* lua) {
-  const Coroutine coroutine(lua);
+  const Coroutine coroutine(lua, lua_tothread(lua, 1));
   return go_on(lua);
 }
+// Has what Lua made of the coroutine, and that itself.
 int resume_wrapped(lua_State* lua) {
-  const Coroutine coroutine(lua);
-  lua_pushvalue(lua, lua_upvalueindex(1));
-  lua_insert(lua, 1);
-  lua_call(lua, lua_gettop(lua) - 1, LUA_MULTRET);
-  return lua_gettop(lua);
+  const Coroutine coroutine(lua, lua_tothread(lua, lua_upvalueindex(2)));
+  return call_upvalue(lua);
 }
 int wrap(lua_State* lua) {
   (void)go_on(lua);
-  lua_pushcclosure(lua, resume_wrapped, 1);
+  (void)lua_getupvalue(lua, -1, 1);
+  lua_pushcclosure(lua, resume_wrapped, 2);
   return 1;
-}
-
-// Puts `function` before the one of that name in the table on the stack.
-void stand_before(lua_State* lua, const char* name, lua_CFunction function) {
-  lua_getfield(lua, -1, name);
-  lua_pushcclosure(lua, function, 1);
-  lua_setfield(lua, -2, name);
 }
 
 // ---- functions that are ours ----
@@ -175,6 +157,7 @@ int load(lua_State* lua) {
   luaL_checktype(lua, 1, LUA_TFUNCTION);
   Output source(lua);
   for (;;) {
+    look_at_limits(lua);
     lua_pushvalue(lua, 1);
     lua_call(lua, 0, 1);
     if (lua_isnil(lua, -1)) break;
@@ -236,10 +219,8 @@ int randomseed(lua_State* lua) {
 
 // ---- limits ----
 
-// A few microseconds, if each takes as long as most do.
-constexpr int kInstructions = 1'000;
-// A script with much in memory may have strings that take long to compare or convert.
-constexpr int kLongInstructions = 50;
+// The compiler takes the square of the time for some texts, as a long row of `elseif`.
+constexpr size_t kSourceBytesBetweenLooks = 1'024;
 constexpr size_t kMuch = size_t{4} << 20;
 // In percent of what was left by the last collection. Little is not worth the work.
 constexpr int kPause = 1'000;
@@ -252,10 +233,8 @@ void look(lua_State* lua, lua_Debug*) {
     lua_sethook(lua, look, LUA_MASKCOUNT, 1);
     end(lua);
   }
-  if (budget.used() > kMuch) {
-    lua_sethook(lua, look, LUA_MASKCOUNT, kLongInstructions);
-    lua_gc(lua, LUA_GCSETPAUSE, kPauseWithMuch);
-  }
+  lua_sethook(lua, look, LUA_MASKCOUNT, budget.instructions_between_looks());
+  if (budget.used() > kMuch) lua_gc(lua, LUA_GCSETPAUSE, kPauseWithMuch);
 }
 
 void open(lua_State* lua, const char* name, lua_CFunction function) {
@@ -278,21 +257,54 @@ void push_functions(lua_State* lua, std::initializer_list<Function> functions) {
   add_functions(lua, functions);
 }
 
+void stand_before(lua_State* lua, const char* name, lua_CFunction function) {
+  lua_getfield(lua, -1, name);
+  lua_pushcclosure(lua, function, 1);
+  lua_setfield(lua, -2, name);
+}
+
+int go_on(lua_State* lua) {
+  return lua_tocfunction(lua, lua_upvalueindex(1))(lua);
+}
+
+int go_on_with_numbers(lua_State* lua) {
+  for (int i = lua_gettop(lua); i > 0; --i) convert_to_number(lua, i);
+  return go_on(lua);
+}
+
+int call_upvalue(lua_State* lua) {
+  lua_pushvalue(lua, lua_upvalueindex(1));
+  lua_insert(lua, 1);
+  lua_call(lua, lua_gettop(lua) - 1, LUA_MULTRET);
+  return lua_gettop(lua);
+}
+
+void check_writable(lua_State* lua) {
+  if (shown_at(lua, 1) == nullptr) return;
+  lua_pushliteral(lua, "Attempt to modify a readonly table");
+  lua_error(lua);
+}
+
 void watch_instructions(lua_State* lua) {
-  lua_sethook(lua, look, LUA_MASKCOUNT, kInstructions);
+  Inside& inside = inside_of(lua);
+  inside.running = lua;
+  lua_sethook(lua, look, LUA_MASKCOUNT, inside.budget.instructions_between_looks());
   lua_gc(lua, LUA_GCSETPAUSE, kPause);
 }
 
 bool compile(lua_State* lua, std::string_view source, const char* name) {
   struct Pieces {
     std::string_view next;
-    std::string_view last;
+    std::string_view rest;
   };
   // Behind a blank everything is text.
-  Pieces pieces{.next = " ", .last = source};
-  const auto read = [](lua_State*, void* data, size_t* size) {
+  Pieces pieces{.next = " ", .rest = source};
+  const auto read = [](lua_State* reading, void* data, size_t* size) {
     Pieces& from = *static_cast<Pieces*>(data);
-    const std::string_view piece = std::exchange(from.next, std::exchange(from.last, {}));
+    if (!from.rest.empty()) look_at_limits(reading);
+    const std::string_view piece =
+        std::exchange(from.next, from.rest.substr(0, kSourceBytesBetweenLooks));
+    from.rest.remove_prefix(from.next.size());
     *size = piece.size();
     return piece.data();
   };
@@ -339,13 +351,10 @@ void open_sandbox(lua_State* lua) {
       {"math",
        [](lua_State* its) {
          add_functions(its, {{"random", random}, {"randomseed", randomseed}});
+         for (const char* const name : {"max", "min"}) stand_before(its, name, go_on_with_numbers);
        }},
       {"string", replace_in_string},
-      {"table",
-       [](lua_State* its) {
-         for (const char* const name : {"insert", "remove", "setn"}) stand_before(its, name, write);
-         stand_before(its, "sort", sort);
-       }},
+      {"table", replace_in_table},
   };
   for (const Library& library : of_lua) {
     lua_getfield(lua, -1, library.name);

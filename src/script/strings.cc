@@ -119,7 +119,8 @@ void add_text(lua_State* lua, Matcher& matcher, Output& output, const char* from
       output.add(text[i]);
       continue;
     }
-    ++i;  // a zero byte follows the last
+    spend(lua, kValueWork);  // a capture may be empty, and then no memory runs out
+    ++i;                     // a zero byte follows the last
     if (std::isdigit(static_cast<unsigned char>(text[i])) == 0) {
       output.add(text[i]);
     } else if (text[i] == '0') {
@@ -146,6 +147,8 @@ void add_instead(lua_State* lua, Matcher& matcher, Output& output, const char* f
     default:
       return add_text(lua, matcher, output, from, to);
   }
+  // A function of a library may have been called, whose work nobody counted.
+  spend_on_table(lua);
   if (lua_toboolean(lua, -1) == 0) {
     lua_pop(lua, 1);
     output.add(std::string_view(from, static_cast<size_t>(to - from)));
@@ -209,6 +212,21 @@ int rep(lua_State* lua) {
   return 1;
 }
 
+// Stands before Lua's, and reads the numbers for it.
+int format(lua_State* lua) {
+  const std::string_view text = argument_at(lua, 1);
+  size_t at = 0;
+  for (int index = 2; index <= lua_gettop(lua); ++at) {
+    at = text.find('%', at);
+    if (at != std::string_view::npos) at = text.find_first_not_of("-+ #.0123456789", at + 1);
+    if (at == std::string_view::npos) break;
+    if (text[at] == '%') continue;
+    if (text[at] != 's' && text[at] != 'q') convert_to_number(lua, index);
+    ++index;
+  }
+  return go_on(lua);
+}
+
 }  // namespace
 
 void replace_in_string(lua_State* lua) {
@@ -218,6 +236,8 @@ void replace_in_string(lua_State* lua) {
                       {"gsub", gsub},
                       {"match", match},
                       {"rep", rep}});
+  stand_before(lua, "char", go_on_with_numbers);
+  stand_before(lua, "format", format);
 }
 
 }  // namespace ram::script

@@ -142,6 +142,11 @@ void add_integer(Output& output, const Format& format, double number) {
   output.add(std::string_view(bytes, format.size()));
 }
 
+double number_to_pack(lua_State* lua, int index) {
+  convert_to_number(lua, index);
+  return luaL_checknumber(lua, index);
+}
+
 int pack(lua_State* lua) {
   Format format(lua);
   Output output(lua);
@@ -151,14 +156,14 @@ int pack(lua_State* lua) {
     for (size_t i = format.padding(output.bytes().size()); i > 0; --i) output.add('\0');
     const char option = format.option();
     if (is_integer(option)) {
-      add_integer(output, format, luaL_checknumber(lua, argument++));
+      add_integer(output, format, number_to_pack(lua, argument++));
     } else if (option == 'x') {
       output.add('\0');
     } else if (option == 'f') {
-      const auto number = static_cast<float>(luaL_checknumber(lua, argument++));
+      const auto number = static_cast<float>(number_to_pack(lua, argument++));
       add_number(output, format, &number);
     } else if (option == 'd') {
-      const double number = luaL_checknumber(lua, argument++);
+      const double number = number_to_pack(lua, argument++);
       add_number(output, format, &number);
     } else if (option == 'c' || option == 's') {
       size_t size = 0;
