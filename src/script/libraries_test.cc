@@ -47,6 +47,9 @@ constexpr struct {
      "-user_script:1: bad argument #1 to 'insert' (table expected, got nil)"},
     {"table.sort({'b', 1})", "-attempt to compare number with string"},
     {"table.foreach({7}, math.max) .. table.foreachi({8}, math.max)", "78"},
+    // Not asked of 7.0.15: these end a process that has Lua 5.1.5 as it is.
+    {"unpack({}, 0, 2^31 - 1)", "-user_script:1: too many results to unpack"},
+    {"unpack({}, -2^31, 2^31 - 1)", "-user_script:1: too many results to unpack"},
     {"cjson.encode({1, 2, {a = 1}, cjson.null, true, false})", "[1,2,{\"a\":1},null,true,false]"},
     {"cjson.encode({}) .. cjson.encode('') .. cjson.encode(nil)", "{}\"\"null"},
     {"cjson.encode({1/3, 1e15, 123456789012345678, 0.1, -0, 1e-7, 100000000000000})",

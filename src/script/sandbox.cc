@@ -72,6 +72,20 @@ int pairs(lua_State* lua) {
   return 3;
 }
 
+// Lua's own counts them in an int: if that runs over, it writes beyond its stack.
+int unpack_range(lua_State* lua) {
+  luaL_checktype(lua, 1, LUA_TTABLE);
+  const int64_t first = luaL_optint(lua, 2, 1);
+  const int64_t last = luaL_opt(lua, luaL_checkint, 3, static_cast<int>(lua_objlen(lua, 1)));
+  if (first > last) return 0;
+  const int64_t count = last - first + 1;
+  if (count > LUAI_MAXCSTACK || lua_checkstack(lua, static_cast<int>(count)) == 0) {
+    return luaL_error(lua, "too many results to unpack");
+  }
+  for (int64_t i = first; i <= last; ++i) lua_rawgeti(lua, 1, static_cast<int>(i));
+  return static_cast<int>(count);
+}
+
 // Each takes some of the thread's own stack.
 constexpr int kCoroutinesMax = 8;
 
@@ -329,7 +343,8 @@ void open_sandbox(lua_State* lua) {
                       {"gcinfo", gcinfo},
                       {"load", load},
                       {"loadstring", loadstring},
-                      {"pcall", pcall}});
+                      {"pcall", pcall},
+                      {"unpack", unpack_range}});
   stand_before(lua, "next", read);
   stand_before(lua, "rawget", read);
   stand_before(lua, "rawset", write);
