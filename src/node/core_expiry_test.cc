@@ -16,6 +16,13 @@ class Endings : public NodeCoreMembers {
   }
   size_t ending(size_t at) { return village.ending(at); }
   bool all_gone() { return ending(0) + ending(1) + ending(2) == 0; }
+  // Returns as soon as another leads.
+  void hand_over() {
+    const size_t next = follower();
+    const Ended ended = transfer(next, "n" + std::to_string(next));
+    ASSERT_TRUE(village.until([&] { return ended->has_value(); }));
+    ASSERT_EQ(village.leader(), next);
+  }
 };
 
 TEST_F(Endings, AKeyLastsAsLongAsItWasToldAndNotMuchLonger) {
@@ -50,6 +57,39 @@ TEST_F(Endings, ANewLeaderGoesOnWhereTheOldOneWas) {
   EXPECT_GE(village.now() - begun, 2'000ms);
   // What the last heartbeat did not tell, and the election, are not counted.
   EXPECT_LE(village.now() - begun, 2'600ms);
+}
+
+TEST_F(Endings, LeadersThatFollowEachOtherAtOnceLoseNoTime) {
+  const Instant begun = village.now();
+  write(0, Transaction().put_for("k", "v", 1'900));
+  village.run(1s);
+  // At each point between two heartbeats.
+  for (int i = 0; i < 10; ++i) {
+    village.run(i * 1ms);
+    hand_over();
+    hand_over();
+  }
+  ASSERT_TRUE(village.until([&] { return all_gone(); }));
+  EXPECT_GE(village.now() - begun, 1'900ms);
+  EXPECT_LE(village.now() - begun, 2'200ms);
+}
+
+TEST_F(Endings, TheLogHasTheTimeWhileKeysHaveEndsAndNobodyWrites) {
+  const size_t leader = village.leader();
+  const auto entries_in = [&](Duration time) {
+    const LogIndex before = village.visible(leader);
+    village.run(time);
+    return village.visible(leader) - before;
+  };
+  EXPECT_EQ(entries_in(5s), 0U);
+  write(leader, Transaction().put_for("k", "v", 60'000));
+  const uint64_t writes = status(leader).writes;
+  EXPECT_EQ(entries_in(7s), 3U);
+  EXPECT_EQ(status(leader).writes, writes);
+  for (int i = 0; i < 5; ++i) {
+    write(leader, Transaction().put("other", "v"));
+    EXPECT_EQ(entries_in(1s), 0U);
+  }
 }
 
 TEST_F(Endings, ManyThatEndAtOnceGoSomeAtATime) {

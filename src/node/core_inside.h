@@ -10,6 +10,7 @@
 // keys end, core_report.cc what it says of itself.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <map>
 #include <memory>
@@ -250,6 +251,7 @@ class NodeCore::Inside final : public consensus::Transport,
   ElapsedMs time_known() const;
   SharedBytes record_of(const consensus::LogEntry& entry) const;
   void tell_time();
+  void log_time(Instant now, std::chrono::milliseconds lag_max);
   void turn_expiry(Instant now);
 
   bool clock_trusted() const { return leases_ ? leases_->clock_trusted() : options_.clock_trusted; }

@@ -45,6 +45,7 @@ void NodeCore::Inside::heartbeat(Instant now) {
   manage(now);
   watch_level(now);
   tell_time();
+  log_time(now, ClusterClock::kStampEvery);
   close_sessions(now);
 }
 

@@ -116,6 +116,8 @@ void NodeCore::Inside::follow_leadership(Instant now) {
   reads_.asker().ask_again(kNever);
   own_.doubt();
   report_transfers(now);
+  // What we were told counts for nobody whose log has an entry of our term.
+  if (begins) log_time(now, {});
 }
 
 void NodeCore::Inside::turn_owned(Instant now) {

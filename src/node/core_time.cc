@@ -61,6 +61,17 @@ void NodeCore::Inside::tell_time() {
   }
 }
 
+// Sees to it that the log is no further behind cluster time, while that matters. The record raises
+// the level to what it is: it changes nothing, and needs no session. Requires: we lead.
+void NodeCore::Inside::log_time(Instant now, milliseconds lag_max) {
+  if (slot_.current().ending() == 0 || hand_over_.under_way()) return;
+  const int64_t lag = static_cast<int64_t>(count_time()) - static_cast<int64_t>(stamp_in_log());
+  if (lag <= lag_max.count()) return;
+  SharedBytes record(
+      machine::encode_raise(options_.id, machine_->level(), machine_->parameters().order));
+  submit_record(now, record);
+}
+
 void NodeCore::Inside::turn_expiry(Instant now) {
   if (!leads() || hand_over_.under_way() || !replica_->barrier_committed() || departure_.closed()) {
     expiry_.rest();

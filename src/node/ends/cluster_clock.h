@@ -11,6 +11,10 @@
 // while the last entry of our log is of the term in which it was told. Then that leader's log had
 // all that ours has, and its time is not ahead of any stamp in it by more than has passed since.
 //
+// So what was told is lost to a leader whose predecessor had no time to tell it again, and to one
+// that has just joined. While keys have ends the log is therefore kept near the time: who begins to
+// lead stamps what it was told, and a stamp follows whenever the last is kStampEvery old.
+//
 // One thread.
 #pragma once
 
@@ -25,6 +29,8 @@ namespace ram::node {
 
 class ClusterClock {
  public:
+  static constexpr std::chrono::milliseconds kStampEvery = std::chrono::seconds(2);
+
   // The leader of `term` said so. Words of one term may overtake one another.
   void hear(Term term, ElapsedMs time) {
     if (term < told_in_) return;
