@@ -92,6 +92,34 @@ TEST_F(Endings, TheLogHasTheTimeWhileKeysHaveEndsAndNobodyWrites) {
   }
 }
 
+TEST_F(Endings, RemovalsKeepUpWithWrites) {
+  constexpr size_t kEachMs = kExpiredPerRecordMax;
+  const size_t leader = village.leader();
+  size_t most = 0;
+  for (size_t i = 0; i < 80 * kEachMs;) {
+    Transaction transaction;
+    for (const size_t end = i + kEachMs; i < end; ++i) {
+      transaction.put_for("k" + std::to_string(i), "v", 5);
+    }
+    village.write(i / kEachMs % 3, transaction.bytes());
+    village.run(1ms);
+    most = std::max(most, ending(leader));
+  }
+  EXPECT_LE(most, 20 * kEachMs);
+  EXPECT_TRUE(village.until([&] { return all_gone(); }));
+}
+
+TEST(EndingsInAQueue, ARemovalGoesBeforeTheWritesThatWait) {
+  Village village(3, {.transactions_in_flight = 1});
+  ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
+  const size_t leader = village.leader();
+  village.write(leader, Transaction().put_for("k", "v", 20).bytes());
+  for (int i = 0; i < 200; ++i) village.write(leader, put("other", "v"));
+  ASSERT_TRUE(village.until([&] { return village.ending(leader) == 1; }));
+  village.run(50ms);
+  EXPECT_EQ(village.ending(leader), 0U);
+}
+
 TEST_F(Endings, ManyThatEndAtOnceGoSomeAtATime) {
   constexpr size_t kKeys = 4 * kExpiredPerRecordMax;
   for (size_t i = 0; i < kKeys;) {

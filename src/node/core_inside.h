@@ -252,7 +252,7 @@ class NodeCore::Inside final : public consensus::Transport,
   SharedBytes record_of(const consensus::LogEntry& entry) const;
   void tell_time();
   void log_time(Instant now, std::chrono::milliseconds lag_max);
-  void turn_expiry(Instant now);
+  void remove_due(Instant now, const OwnRecords::Send& carry);
 
   bool clock_trusted() const { return leases_ ? leases_->clock_trusted() : options_.clock_trusted; }
 

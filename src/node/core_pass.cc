@@ -50,7 +50,6 @@ void NodeCore::Inside::turn(Instant now) {
       const auto silent = [&](NodeId receiver) { return admission_.silent(now, receiver); };
       pacing_.turn(context(now), {state_bytes(), silent});
     }
-    turn_expiry(now);
     turn_owned(now);
     send_own_records(now);
     replica_->flush(now);
@@ -101,6 +100,7 @@ void NodeCore::Inside::follow_leadership(Instant now) {
     stable_ = std::min(stable_, what_is_known().last);
     admission_.restart(now);
     level_watch_.restart(now);
+    expiry_.restart();
     closing_.clear();
     outbox_.restart();
   }
@@ -139,6 +139,7 @@ void NodeCore::Inside::turn_owned(Instant now) {
 
 void NodeCore::Inside::send_own_records(Instant now) {
   const auto carry = [&](SharedBytes& record) { carry_record(now, record); };
+  expiry_.rest();
   if (no_quorum(now)) {
     own_.fail_waiting(no_majority());
   }
@@ -151,8 +152,11 @@ void NodeCore::Inside::send_own_records(Instant now) {
   // no session then.
   own_.raise_to(machine_->level());
   if (replica_->installing() || hand_over_.under_way() || !is_member()) return;
-  if (makes_room(now, carry)) return;
-  own_.pack(now, pacing_.window(context(now)), carry);
+  // Room is for both, what waits and what is due: neither can keep the other out.
+  const size_t window = pacing_.window(context(now));
+  const bool has_room = own_.has_room(window);
+  if (!makes_room(now, carry)) own_.pack(now, window, carry);
+  if (has_room) remove_due(now, carry);
 }
 
 bool NodeCore::Inside::makes_room(Instant now, const OwnRecords::Send& carry) {

@@ -72,17 +72,17 @@ void NodeCore::Inside::log_time(Instant now, milliseconds lag_max) {
   submit_record(now, record);
 }
 
-void NodeCore::Inside::turn_expiry(Instant now) {
-  if (!leads() || hand_over_.under_way() || !replica_->barrier_committed() || departure_.closed()) {
-    expiry_.rest();
-    return;
-  }
-  std::string removal = expiry_.next_removal(slot_.current(), now, count_time());
-  if (removal.empty()) return;
-  own_.add(std::move(removal), kNever, [this](const Status& status, const value::Reply*) {
+// Requires: own records may be sent.
+void NodeCore::Inside::remove_due(Instant now, const OwnRecords::Send& carry) {
+  if (!leads() || !replica_->barrier_committed() || departure_.closed()) return;
+  const auto done = [this](const Status& status, const value::Reply*) {
     expiry_.ended();
     again_ |= status.ok();  // else the next pass comes soon enough
-  });
+  };
+  for (std::string& removal :
+       expiry_.next_round(slot_.current(), machine_->expired_keys(), now, count_time())) {
+    own_.send_first(now, std::move(removal), done, carry);
+  }
 }
 
 void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& heading,

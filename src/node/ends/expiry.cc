@@ -17,27 +17,49 @@ constexpr ElapsedMs kEver{std::numeric_limits<int64_t>::max()};
 // What the clocks of leader and loop may differ by in this time does not matter.
 constexpr milliseconds kLookAgain = std::chrono::minutes(1);
 
-}  // namespace
-
-std::string Expiry::next_removal(const store::Store& store, Instant now, ElapsedMs time) {
-  next_look_ = kNever;
-  if (is_under_way_ || store.ending() == 0) return {};
+// Of keys that end by `until`, nearest first: as many as one record holds, and `more`.
+std::vector<std::string> removals_of(const store::Store& store, ElapsedMs until, size_t more) {
+  std::vector<std::string> removals;
   std::string operations;
   size_t count = 0;
   Level level{};
+  const auto close = [&] {
+    removals.push_back(value::encode_transaction(0, {}, count, operations, level));
+    operations.clear();
+    count = 0;
+  };
+  const auto add = [&](const store::Table& table, const store::Entry& entry) {
+    if (!removals.empty()) {  // the first is full early if keys are long
+      if (more == 0) return;
+      --more;
+    }
+    level = value::encode(
+        operations,
+        {.kind = value::OperationKind::kExpire, .table = table.name(), .key = entry.key()});
+    if (++count == kExpiredPerRecordMax || operations.size() >= kRecordBytesWanted) close();
+  };
+  store.due(until, kExpiredPerRecordMax + more, add);
+  if (count > 0) close();
+  return removals;
+}
+
+}  // namespace
+
+std::vector<std::string> Expiry::next_round(const store::Store& store, uint64_t expired,
+                                            Instant now, ElapsedMs time) {
+  next_look_ = kNever;
+  if (under_way_ > 0) return {};
+  const uint64_t ends = store.ending() + expired;
+  const uint64_t added = ends - std::min(ends, ends_at_round_.value_or(ends));
+  ends_at_round_.reset();
+  if (store.ending() == 0) return {};
   // Whole milliseconds: what began late in one lasts until that much into another.
   const ElapsedMs passed{static_cast<int64_t>(time) - 1};
-  store.due(
-      passed, kExpiredPerRecordMax, [&](const store::Table& table, const store::Entry& entry) {
-        if (operations.size() >= kRecordBytesWanted) return;  // keys may be long
-        level = value::encode(
-            operations,
-            {.kind = value::OperationKind::kExpire, .table = table.name(), .key = entry.key()});
-        ++count;
-      });
-  if (count > 0) {
-    is_under_way_ = true;
-    return value::encode_transaction(0, {}, count, operations, level);
+  std::vector<std::string> removals = removals_of(store, passed, added);
+  if (!removals.empty()) {
+    under_way_ = removals.size();
+    ends_at_round_ = ends;
+    return removals;
   }
   store.due(kEver, 1, [&](const store::Table&, const store::Entry& entry) {
     const int64_t left = static_cast<int64_t>(entry.end()->at) - static_cast<int64_t>(passed);

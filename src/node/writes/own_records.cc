@@ -21,13 +21,15 @@ void OwnRecords::add(Parcel transaction, Instant deadline, Done done) {
   waiting_.push_back({std::move(transaction), deadline, std::move(done)});
 }
 
-void OwnRecords::pack(Instant now, size_t records_max, const Send& send) {
+bool OwnRecords::has_room(size_t records_max) const {
   const size_t bytes_max = std::min(
       limits_.bytes_in_flight, std::min(records_max, kRecordsInFlightMax) * kRecordBytesWanted);
-  while (!waiting_.empty() && records_.size() < std::min(limits_.records_in_flight, records_max) &&
-         record_bytes_ < bytes_max && unanswered_.size() < limits_.transactions_in_flight) {
-    send_next(now, waiting_.size(), send);
-  }
+  return records_.size() < std::min(limits_.records_in_flight, records_max) &&
+         record_bytes_ < bytes_max && unanswered_.size() < limits_.transactions_in_flight;
+}
+
+void OwnRecords::pack(Instant now, size_t records_max, const Send& send) {
+  while (!waiting_.empty() && has_room(records_max)) send_next(now, waiting_.size(), send);
 }
 
 void OwnRecords::send_first(Instant now, Parcel transaction, Done done, const Send& send) {

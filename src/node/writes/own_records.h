@@ -40,8 +40,10 @@ class OwnRecords {
   // Takes a write in; kOverloaded at once if too many wait.
   void add(Parcel transaction, Instant deadline, Done done);
 
-  // Packs what waits, as far as what is in flight allows, and sends it. `records_max`: in flight,
-  // if that is less than usual.
+  // Whether what is in flight allows another record. `records_max`: in flight, if that is less than
+  // usual.
+  bool has_room(size_t records_max) const;
+  // Packs what waits, while there is room, and sends it.
   void pack(Instant now, size_t records_max, const Send& send);
   // Sends `transaction` at once, before all that waits.
   void send_first(Instant now, Parcel transaction, Done done, const Send& send);
