@@ -38,6 +38,7 @@
 #include "node/membership/leader_watch.h"
 #include "node/membership/level_watch.h"
 #include "node/membership/other_clusters.h"
+#include "node/membership/own_orders.h"
 #include "node/membership/recovery.h"
 #include "node/membership/removal.h"
 #include "node/memory/memory_budget.h"
@@ -182,7 +183,6 @@ class NodeCore::Inside final : public consensus::Transport,
   void watch_level(Instant now);
   void raise_to(Instant now, Level level);
   std::string raise(Instant now);
-  void tell_own_order(Instant now);
   bool has_own_order(NodeId member) const;
 
   // ---- what operators ask for (core_errands.cc) ----
@@ -307,7 +307,6 @@ class NodeCore::Inside final : public consensus::Transport,
   // Before membership.
   Founding founding_;
   Joining joining_;
-  std::map<NodeId, Instant> own_orders_;  // members that said so of late, and when
 
   // Membership.
   ClusterId cluster_;
@@ -351,6 +350,7 @@ class NodeCore::Inside final : public consensus::Transport,
   LeaderWatch leader_watch_;
   Admission admission_;
   LevelWatch level_watch_;
+  OwnOrders own_orders_;
   StateTimes state_times_;    // of members
   std::set<NodeId> closing_;  // sessions whose end was submitted
   Removal removal_;

@@ -35,7 +35,7 @@ void NodeCore::Inside::heartbeat(Instant now) {
                [&](const Peer& node, ClusterId ancestor) { tell_refounded(now, node, ancestor); });
   ask_errands(now);
   peers_.beat(now, leads() && leader_watch_.led());
-  tell_own_order(now);
+  own_orders_.beat(context(now), has_own_order(options_.id));
   headcounts_.beat(context(now), machine_->level() != kLevelZero);
   if (!leader_watch_.leads(*replica_)) return;
   if (!leases_->clock_trusted()) begin_hand_over(now, NodeId());

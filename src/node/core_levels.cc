@@ -68,24 +68,14 @@ void NodeCore::Inside::raise_to(Instant now, Level level) {
 
 // ---- the order of keys: the cluster's, at who has started since it had one ----
 
-// With each heartbeat. Requires: a state.
-void NodeCore::Inside::tell_own_order(Instant now) {
-  std::erase_if(own_orders_,
-                [&](const auto& told) { return now - told.second >= 2 * failover_after_; });
-  if (leader() && !leads() && has_own_order(options_.id)) {
-    peers_.post_to(leader(), OwnOrder{replica_->term()});
-  }
-}
-
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
                                   const OwnOrder& told) {
-  if (!among_members(from, heading) || told.term != replica_->term()) return;
-  own_orders_[from.id] = now;
+  if (among_members(from, heading)) own_orders_.hear(context(now), from.id, told);
 }
 
 // Of others the leader knows.
 bool NodeCore::Inside::has_own_order(NodeId member) const {
-  if (member != options_.id) return own_orders_.contains(member);
+  if (member != options_.id) return own_orders_.has_own(member);
   return machine_->level() != kLevelZero && !machine_->has_order();
 }
 
