@@ -1,4 +1,5 @@
 // How much the data may take, and what happens then.
+#include "node/memory/memory_budget.h"
 #include "node/test_village.h"
 #include "value/testing.h"
 
@@ -102,6 +103,28 @@ TEST_F(Memory, WhatEndsFirstMakesRoom) {
   EXPECT_EQ(village.core(0).status(village.now()).memory_bytes_max, 8 * kMiB);
   ASSERT_TRUE(village.until([&] { return village.visible(0) == village.visible(1); }));
   EXPECT_EQ(village.core(0).digest().digest, village.core(1).digest().digest);
+}
+
+TEST(Eviction, NamesTheKeysThatEndNextOnceEachAndNoMoreThanItNeeds) {
+  constexpr size_t kKeys = kExpiredPerRecordMax + 100;
+  const auto name = [](size_t i) { return std::to_string(10'000 + i); };
+  store::Store store(1);
+  store::Table& table = *store.make_table("t");
+  size_t each = 0;
+  for (size_t i = 0; i < kKeys; ++i) {
+    const End end{.at = ElapsedMs(static_cast<int64_t>(1 + i))};
+    each = store.put(table, store.key(name(i)), "v", Revision(1), 0, end).bytes();
+  }
+  store.publish(Revision(1), LogIndex(1));
+  for (const size_t needed : {1U, 4U, 5U, 100U, 999U, 5'000U}) {
+    MemoryBudget budget(store.memory_bytes(), WhenFull::kExpireFirst);
+    ASSERT_TRUE(budget.admits(store, put("k", "v")));
+    const std::string eviction = budget.next_eviction(store, store.memory_bytes() + needed * each);
+    value::TransactionReader reader(eviction);
+    size_t named = 0;
+    for (value::Operation one; reader.next(one);) ASSERT_EQ(one.key, name(named++));
+    EXPECT_EQ(named, std::min(needed, kExpiredPerRecordMax));
+  }
 }
 
 TEST_F(Memory, NothingGoesWhileThereIsRoom) {

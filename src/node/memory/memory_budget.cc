@@ -1,5 +1,6 @@
 #include "node/memory/memory_budget.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -18,6 +19,35 @@ uint64_t removed_by(const value::Reply& reply) {
   value::AnswerReader reader(reply);
   for (value::Answer answer; reader.next(answer);) removed += answer.number == 1 ? 1 : 0;
   return removed;
+}
+
+// A removal of the keys that end next, as many as take `bytes` and fit a record; empty: there are
+// none. Mostly a few do, and a walk costs by what it hands out: each asks for twice as many as the
+// one before, and passes over what that had.
+std::string eviction_of(const store::Store& store, size_t bytes) {
+  std::string operations;
+  size_t count = 0, given_back = 0;
+  Level level{};
+  const auto is_enough = [&] {
+    return given_back >= bytes || count == kExpiredPerRecordMax ||
+           operations.size() >= kRecordBytesWanted;
+  };
+  for (size_t asked = 4; !is_enough(); asked = std::min(2 * asked, kExpiredPerRecordMax)) {
+    size_t seen = 0;
+    const auto add = [&](const store::Table& table, const store::Entry& entry) {
+      if (seen++ < count || is_enough()) return;
+      level = value::encode(operations, {.kind = value::OperationKind::kRemove,
+                                         .why = value::Gone::kEvicted,
+                                         .table = table.name(),
+                                         .key = entry.key(),
+                                         .revision = entry.revision()});
+      ++count;
+      given_back += entry.bytes();
+    };
+    if (store.due(kWheneverItEnds, asked, add, store::Store::Whose::kClients) < asked) break;
+  }
+  if (count == 0) return {};
+  return value::encode_transaction(0, {}, count, operations, level);
 }
 
 }  // namespace
@@ -56,26 +86,9 @@ std::string MemoryBudget::next_eviction(const store::Store& store, size_t bytes)
   if (need_ == Need::kNone) return {};
   need_ = Need::kNone;
   if (bytes <= limit_.bytes) return {};
-  const size_t wanted = bytes - limit_.bytes;
-  std::string operations;
-  size_t count = 0, given_back = 0;
-  Level level{};
-  store.due(
-      kWheneverItEnds, kExpiredPerRecordMax,
-      [&](const store::Table& table, const store::Entry& entry) {
-        if (operations.size() >= kRecordBytesWanted || given_back >= wanted) return;
-        level = value::encode(operations, {.kind = value::OperationKind::kRemove,
-                                           .why = value::Gone::kEvicted,
-                                           .table = table.name(),
-                                           .key = entry.key(),
-                                           .revision = entry.revision()});
-        ++count;
-        given_back += entry.bytes();
-      },
-      store::Store::Whose::kClients);
-  if (count == 0) return {};
-  need_ = Need::kUnderWay;
-  return value::encode_transaction(0, {}, count, operations, level);
+  std::string eviction = eviction_of(store, bytes - limit_.bytes);
+  if (!eviction.empty()) need_ = Need::kUnderWay;
+  return eviction;
 }
 
 void MemoryBudget::on_evicted(const value::Reply* reply) {
