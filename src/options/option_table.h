@@ -1,9 +1,10 @@
 // Every option of `ram serve`, a row each: its flags, the check of ranges and the table in
 // docs/limits.md read it.
 //
-// One more option is a field, which has its default, a row here, and the place that uses it. The
-// field is one of NodeOptions where it is about the node, as C++ programs have that, too; else of
-// ServeOptions.
+// One more option is a field, which has its default, a row in option_table.cc, and the place that
+// uses it. The field is one of NodeOptions where it is about the node, as C++ programs have that,
+// too; else of ServeOptions. One that the core uses also takes a field of CoreOptions
+// (node/node_core.h), and the line of runtime/runtime.cc that fills it.
 //
 // Immutable.
 #pragma once

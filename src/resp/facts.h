@@ -1,7 +1,8 @@
 // What a server tells about itself, a row for each fact. RAM.STATUS, INFO, /metrics, the page,
 // `ram status` and the list in docs/commands.md are views of these rows.
 //
-// To add one: a row, and where it is counted.
+// To add one: a row in facts.cc, and where it is counted. One of the node also takes a field of
+// NodeStatus (include/ram/node.h), and the line of node/core_report.cc that fills it.
 //
 // Loop thread of the front only.
 #pragma once
