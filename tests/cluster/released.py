@@ -13,37 +13,48 @@ BUILD = pathlib.Path(os.environ.get("RAM_BUILD_DIR", "build/release"))
 
 
 class Missing(Exception):
-    """It cannot be had here; says why, in one line."""
+    """The commit cannot be had here; says why, in one line."""
+
+
+class Broken(Exception):
+    """The commit is there and does not build: a failure, and no reason to skip a test."""
 
 
 def _run(*words, **options):
     done = subprocess.run(words, capture_output=True, text=True, check=False,
                           stdin=subprocess.DEVNULL, **options)
     if done.returncode != 0:
-        last = (done.stderr.strip() or done.stdout.strip()).splitlines()[-1:]
-        raise Missing(f"{' '.join(map(str, words[:4]))}: {' '.join(last)}")
-    return done.stdout
+        last = (done.stdout + done.stderr).splitlines()[-40:]
+        raise Broken("\n".join([" ".join(map(str, words)), *last]))
+
+
+def _git(*words):
+    """Whether it went well."""
+    try:
+        return subprocess.run(["git", "-C", SOURCE, *words], capture_output=True, check=False,
+                              stdin=subprocess.DEVNULL).returncode == 0
+    except FileNotFoundError as error:
+        raise Missing("git is not installed") from error
 
 
 def _has_commit():
-    return subprocess.run(["git", "-C", SOURCE, "cat-file", "-e", f"{COMMIT}^{{commit}}"],
-                          capture_output=True, check=False).returncode == 0
+    return _git("cat-file", "-e", f"{COMMIT}^{{commit}}")
 
 
 def _unpack(target):
     if not _has_commit():  # a shallow clone
-        _run("git", "-C", SOURCE, "fetch", "--quiet", "--unshallow")
+        _git("fetch", "--quiet", "--unshallow")
+    if not _has_commit():
+        raise Missing(f"there is no commit {COMMIT} in {SOURCE}, and it cannot be fetched")
     target.mkdir(parents=True, exist_ok=True)
     with tempfile.TemporaryFile() as archive:
-        done = subprocess.run(["git", "-C", SOURCE, "archive", COMMIT], stdout=archive, check=False)
-        if done.returncode != 0:
-            raise Missing(f"there is no commit {COMMIT} in this repository")
+        subprocess.run(["git", "-C", SOURCE, "archive", COMMIT], stdout=archive, check=True)
         archive.seek(0)
         subprocess.run(["tar", "-x", "-C", target], stdin=archive, check=True)
 
 
 def binary():
-    """The path of the program. Takes minutes when it is not there yet."""
+    """The path of the program. Takes minutes when it is not there yet. Raises Missing or Broken."""
     home = BUILD.resolve().parent / f"released-{COMMIT}"
     program = home / "build" / "ram"
     if program.exists():

@@ -2,11 +2,14 @@
 nothing acknowledged is lost, nobody waits for long, and then what is new can be used."""
 
 import os
+import pathlib
 import random
 import sys
+import tempfile
 import threading
 import time
 import unittest
+from unittest import mock
 
 import clients
 import nodes
@@ -63,6 +66,28 @@ def refusal(node, *words):
     return ""
 
 
+class Released(unittest.TestCase):
+    """Only the lack of the commit is a reason to skip."""
+
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.home = pathlib.Path(directory.name)
+        elsewhere = mock.patch.multiple(released, SOURCE=self.home / "no repository",
+                                        BUILD=self.home / "release")
+        elsewhere.start()
+        self.addCleanup(elsewhere.stop)
+
+    def test_without_the_commit_it_is_missing(self):
+        self.assertRaises(released.Missing, released.binary)
+
+    def test_what_does_not_build_is_a_failure(self):
+        source = self.home / f"released-{released.COMMIT}" / "source"
+        source.mkdir(parents=True)
+        (source / "CMakeLists.txt").write_text('project(x NONE)\nmessage(FATAL_ERROR "on purpose")')
+        self.assertRaisesRegex(released.Broken, "on purpose", released.binary)
+
+
 class Upgrade(clients.Checks, unittest.TestCase):
     def replace(self, node, cluster, program=nodes.BINARY):
         """As operators do: stop it, start the new one, wait until it counts again."""
@@ -87,7 +112,7 @@ class Upgrade(clients.Checks, unittest.TestCase):
         try:
             old = released.binary()
         except released.Missing as why:
-            print(f"SKIPPED: the released version cannot be built here: {why}")
+            print(f"SKIPPED: the released version cannot be had here: {why}")
             return
         seed = int(os.environ.get("RAM_SEED", random.randrange(1 << 30)))
         print(f"replay: RAM_SEED={seed}", file=sys.stderr)
