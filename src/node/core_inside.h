@@ -10,6 +10,7 @@
 // keys end, core_report.cc what it says of itself.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <map>
 #include <memory>
@@ -37,6 +38,7 @@
 #include "node/membership/leader_watch.h"
 #include "node/membership/level_watch.h"
 #include "node/membership/other_clusters.h"
+#include "node/membership/own_orders.h"
 #include "node/membership/recovery.h"
 #include "node/membership/removal.h"
 #include "node/memory/memory_budget.h"
@@ -181,7 +183,6 @@ class NodeCore::Inside final : public consensus::Transport,
   void watch_level(Instant now);
   void raise_to(Instant now, Level level);
   std::string raise(Instant now);
-  void tell_own_order(Instant now);
   bool has_own_order(NodeId member) const;
 
   // ---- what operators ask for (core_errands.cc) ----
@@ -250,7 +251,8 @@ class NodeCore::Inside final : public consensus::Transport,
   ElapsedMs time_known() const;
   SharedBytes record_of(const consensus::LogEntry& entry) const;
   void tell_time();
-  void turn_expiry(Instant now);
+  void log_time(Instant now, std::chrono::milliseconds lag_max);
+  void remove_due(Instant now, const OwnRecords::Send& carry);
 
   bool clock_trusted() const { return leases_ ? leases_->clock_trusted() : options_.clock_trusted; }
 
@@ -305,7 +307,6 @@ class NodeCore::Inside final : public consensus::Transport,
   // Before membership.
   Founding founding_;
   Joining joining_;
-  std::map<NodeId, Instant> own_orders_;  // members that said so of late, and when
 
   // Membership.
   ClusterId cluster_;
@@ -349,6 +350,7 @@ class NodeCore::Inside final : public consensus::Transport,
   LeaderWatch leader_watch_;
   Admission admission_;
   LevelWatch level_watch_;
+  OwnOrders own_orders_;
   StateTimes state_times_;    // of members
   std::set<NodeId> closing_;  // sessions whose end was submitted
   Removal removal_;

@@ -61,17 +61,28 @@ void NodeCore::Inside::tell_time() {
   }
 }
 
-void NodeCore::Inside::turn_expiry(Instant now) {
-  if (!leads() || hand_over_.under_way() || !replica_->barrier_committed() || departure_.closed()) {
-    expiry_.rest();
-    return;
-  }
-  std::string removal = expiry_.next_removal(slot_.current(), now, count_time());
-  if (removal.empty()) return;
-  own_.add(std::move(removal), kNever, [this](const Status& status, const value::Reply*) {
+// Sees to it that the log is no further behind cluster time, while that matters. The record raises
+// the level to what it is: it changes nothing, and needs no session. Requires: we lead.
+void NodeCore::Inside::log_time(Instant now, milliseconds lag_max) {
+  if (slot_.current().ending() == 0 || hand_over_.under_way()) return;
+  const int64_t lag = static_cast<int64_t>(count_time()) - static_cast<int64_t>(stamp_in_log());
+  if (lag <= lag_max.count()) return;
+  SharedBytes record(
+      machine::encode_raise(options_.id, machine_->level(), machine_->parameters().order));
+  submit_record(now, record);
+}
+
+// Requires: own records may be sent.
+void NodeCore::Inside::remove_due(Instant now, const OwnRecords::Send& carry) {
+  if (!leads() || !replica_->barrier_committed() || departure_.closed()) return;
+  const auto done = [this](const Status& status, const value::Reply*) {
     expiry_.ended();
     again_ |= status.ok();  // else the next pass comes soon enough
-  });
+  };
+  for (std::string& removal :
+       expiry_.next_round(slot_.current(), machine_->expired_keys(), now, count_time())) {
+    own_.send_first(now, std::move(removal), done, carry);
+  }
 }
 
 void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& heading,
