@@ -139,11 +139,15 @@ TEST_F(WatchesOfNodes, ListenersToEventsAreTakenBack) {
   }
   std::mutex mutex;
   bool told = false;
-  const Result<Listening> last = cluster_[0].listen([&](const Event&) {
-    const std::lock_guard lock(mutex);
-    told = true;
-  });
-  ASSERT_TRUE(last.ok());
+  std::optional<Result<Listening>> last;
+  // Those before it make room a moment after they were taken back.
+  ASSERT_TRUE(eventually([&] {
+    last.emplace(cluster_[0].listen([&](const Event&) {
+      const std::lock_guard lock(mutex);
+      told = true;
+    }));
+    return last->ok();
+  }));
   EXPECT_TRUE(eventually([&] {
     const std::lock_guard lock(mutex);
     return told;

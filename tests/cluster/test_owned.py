@@ -33,6 +33,7 @@ class Owned(unittest.TestCase):
                 node.start()
         for node in self.nodes:
             node.wait_ok()
+        wait_gone(self.nodes[0], "lock")  # which the next test takes
 
     def test_goes_with_its_connection_and_no_other(self):
         one, two, three = self.nodes

@@ -69,16 +69,23 @@ class Messages(unittest.TestCase):
                      self.subscribed(self.clients[1], "a")]
         for client in self.clients:
             nodes.wait_until(lambda client=client: client.pubsub_numsub("a", "b", "c")
-                             == [("a", 2), ("b", 1), ("c", 0)], "it has heard of all")
+                             == [("a", 2), ("b", 1), ("c", 0)] and client.pubsub_numpat() == 1,
+                             "it has heard of all")
             self.assertEqual(sorted(client.pubsub_channels()), ["a", "b"])
-            self.assertEqual(client.pubsub_numpat(), 1)
             self.assertEqual(client.publish("a", "x"), 3)
             self.assertEqual(client.eval("return redis.call('PUBLISH', 'a', 'x')", 0), 3)
         for listener, times in zip(listeners, (12, 6)):
             for _ in range(times):
                 self.assertEqual(listener.get_message(timeout=nodes.PATIENCE)["data"], "x")
         self.all[1].kill()
-        nodes.wait_until(lambda: self.clients[2].publish("a", "x") == 2, "the dead do not count")
+
+        def reached():
+            try:
+                return self.clients[2].publish("a", "x")
+            except redis.ResponseError as error:  # if the dead one led, until another does
+                self.assertRegex(str(error), "^(CLUSTERDOWN|INDOUBT)")
+                return None
+        nodes.wait_until(lambda: reached() == 2, "the dead do not count")
 
     def test_a_subscription_comes_back_at_another_node(self):
         addresses = [("127.0.0.1", node.client_port) for node in self.all]
