@@ -2,6 +2,7 @@
 
 import inspect
 import pathlib
+import queue
 import threading
 import unittest
 
@@ -14,23 +15,33 @@ ROOT = pathlib.Path(__file__).parents[2]
 
 # As docs/guarantees.md has it.
 def follow(ports, key):
-    """Each change of `key`, once and in order, whichever node dies; None: look at it anew."""
+    """Each change of `key`, once and in order, whichever node dies; None: read it now."""
     place = []
     while True:
         for port in ports:
             node = redis.Connection(port=port, decode_responses=True)
             try:
                 node.send_command("RAM.WATCH", key, *place)
-                place = ["AFTER", node.read_response()]
+                is_new, place = not place, ["AFTER", node.read_response()]
+                if is_new:  # not sooner: all that changes after the read is told
+                    yield None
                 while (told := node.read_response())[0] == "ram.change":
                     place = ["AFTER", told[2][0]]
                     yield told[2]
             except redis.ResponseError as error:
                 if str(error).startswith("GONE"):  # it was away too long
                     place = []
-                    yield None
             except redis.ConnectionError:
                 pass  # the next one
+            finally:
+                node.disconnect()
+
+
+def soon(changes):
+    """The next of them; raises queue.Empty if none comes."""
+    told = queue.SimpleQueue()
+    threading.Thread(target=lambda: told.put(next(changes)), daemon=True).start()
+    return told.get(timeout=nodes.PATIENCE)
 
 
 class Watches(unittest.TestCase):
@@ -41,6 +52,30 @@ class Watches(unittest.TestCase):
         manual = (ROOT / "docs/guarantees.md").read_text(encoding="utf-8")
         self.assertIn(inspect.getsource(follow), manual)
 
+    def test_who_was_away_too_long_reads_anew_and_misses_nothing_after_that(self):
+        node, = self.nodes.cluster(1, flags=["--watch-history", "1MiB"])
+        client = redis.Redis(port=node.client_port)
+        changes = follow([node.client_port], "key")
+        self.assertIsNone(soon(changes))
+        client.set("key", "first")
+        self.assertEqual(soon(changes)[4], "first")
+        self.assertEqual(client.client_kill_filter(_type="normal", skipme=True), 1)
+        client.set("key", "missed")
+        for _ in range(40):
+            client.set("other", "x" * 100_000)
+        self.assertIsNone(soon(changes))
+        client.set("key", "after the read")
+        self.assertEqual(soon(changes)[4], "after the read")
+
+    def test_a_key_goes_with_its_owner_and_that_is_told(self):
+        one, two, _ = self.nodes.cluster(3)
+        changes = follow([two.client_port], "lock")
+        self.assertIsNone(soon(changes))
+        with one.connect() as owner:
+            owner.call("RAM.OWN", "lock", "mine")
+        self.assertEqual(soon(changes)[1:], ["put", "0", "lock", "mine"])
+        self.assertEqual(soon(changes)[1:], ["owner-gone", "0", "lock"])
+
     def test_each_change_is_told_once_though_nodes_die(self):
         cluster = self.nodes.cluster(3)
         ports = [node.client_port for node in cluster]
@@ -50,6 +85,7 @@ class Watches(unittest.TestCase):
 
         def watch(at):
             changes = follow(ports[at:] + ports[:at], "count")
+            self.assertIsNone(next(changes))
             self.assertEqual(next(changes)[4], "0")
             begun.wait(nodes.PATIENCE)
             while heard[at][-1:] != [str(count)]:
