@@ -70,6 +70,56 @@ TEST_F(Owned, WhatIsOnItsWayWhenItsOwnerGoesGoesToo) {
   EXPECT_EQ(rows(0, village.id(at)), 0u);
 }
 
+TEST_F(Owned, WhoGoesDuringALongSweepLeavesNothing) {
+  const size_t at = follower();
+  const Owner many = owner(at);
+  for (int i = 0; i < 10; ++i) {
+    Transaction taken;
+    for (int k = 0; k < 600; ++k) {
+      const std::string key = std::to_string(i) + " " + std::to_string(k);
+      taken.put(key, "").operation({.kind = OperationKind::kOwn,
+                                    .table = "t",
+                                    .key = key,
+                                    .owner = owners::Owners::number_of(many)});
+    }
+    write(at, taken);
+  }
+  // At each step of the sweeps that the first one causes.
+  for (int delay = 0; delay < 40; ++delay) {
+    const std::string key = "second " + std::to_string(delay);
+    std::optional<Owner> first = owner(at), second = owner(at);
+    write(at, own(*first, "first"));
+    write(at, own(*second, key));
+    first.reset();
+    village.run(delay * 1ms);
+    second.reset();
+    village.run(200ms);
+    ASSERT_TRUE(is_gone(at, key)) << key;
+  }
+}
+
+TEST_F(Owned, KeysGoWhileOwnersEndAllTheTime) {
+  const size_t leader = village.leader();
+  const size_t dead = follower();
+  std::optional<Owner> one = owner(leader);
+  const Owner other = owner(dead);
+  write(leader, own(*one, "a"));
+  write(dead, own(other, "b"));
+  one.reset();
+  village.kill(dead);
+  const auto goes = [&](std::string_view key) {
+    return village.until([&] {
+      const Owner brief = owner(leader);
+      return is_gone(leader, key);
+    });
+  };
+  const Instant begun = village.now();
+  ASSERT_TRUE(goes("a"));
+  EXPECT_LE(village.now() - begun, 1s);
+  ASSERT_TRUE(goes("b"));
+  EXPECT_LE(village.now() - begun, 5'200ms);
+}
+
 TEST_F(Owned, OneThatIsCutOffKnowsBeforeItsKeysGo) {
   const size_t at = follower();
   const size_t leader = village.leader();

@@ -92,20 +92,22 @@ void OwnedKeys::make_sure_of_leading(Instant now, const Surroundings& node) {
 // None: nobody's.
 NodeId OwnedKeys::whose_rows_are_due(Instant now, const Surroundings& node) {
   const store::Store& store = node.slot.current();
-  const size_t own = rows_of(store, self_);
-  const bool leaves = node.leaves && own > 0;
-  if (own_are_due_ || leaves || own >= kStaleRowsMin + 2 * own_kept_) return self_;
+  // Others first: theirs come to an end, while ours may be due again and again.
   for (const auto& [origin, session] : node.machine.sessions().all()) {
     if (!is_given_up(now, origin, node) || rows_of(store, origin) == 0) continue;
     if (is_given_up(led_until(node), origin, node)) return origin;
     make_sure_of_leading(now, node);
   }
-  return {};
+  const size_t own = rows_of(store, self_);
+  const bool leaves = node.leaves && own > 0;
+  return own_are_due_ || leaves || own >= kStaleRowsMin + 2 * own_kept_ ? self_ : NodeId();
 }
 
 void OwnedKeys::turn(Instant now, const Surroundings& node) {
   if (proposes_) return;
-  if (std::exchange(have_ended_, false)) {
+  // Between sweeps: one that is under way may have passed their rows, and would never get on while
+  // owners end all the time.
+  if (!sweep_.whose() && !own_are_due_ && std::exchange(have_ended_, false)) {
     // When this has taken effect, so has all that they wrote.
     propose(value::encode_transaction(0, {}, 0, {}), node.own,
             [this](bool is_applied) { (is_applied ? own_are_due_ : have_ended_) = true; });
