@@ -58,6 +58,19 @@ Instant OwnedKeys::next_deadline() const {
   return tenure_.is_held() ? tenure_.until(rules_.tenure) : kNever;
 }
 
+// Who is here now ends later, and then all that was taken in before is looked through.
+Status OwnedKeys::admit(std::string_view transaction) const {
+  if (value::level_of(transaction) == kLevelZero) return {};  // which knows no owners
+  value::TransactionReader reader(transaction);
+  for (value::Operation operation; reader.next(operation);) {
+    if (operation.kind != value::OperationKind::kOwn || owners_->has(operation.owner)) continue;
+    return Status::invalid(
+        "the owner has lost its keys, has gone, or is another node's; not applied; ask this node "
+        "for a new one");
+  }
+  return {};
+}
+
 // ---- what owners leave ----
 
 void OwnedKeys::end_owners() {

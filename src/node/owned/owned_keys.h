@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 
 #include "base/clock.h"
 #include "base/ids.h"
@@ -24,6 +25,7 @@
 #include "node/reads/fences.h"
 #include "node/writes/own_records.h"
 #include "owners/owners.h"
+#include "ram/status.h"
 #include "store/store_slot.h"
 
 namespace ram::node {
@@ -50,6 +52,10 @@ class OwnedKeys {
   void lose_all(const std::string& why);
   // When they lose what they have, if no leader answers until then; kNever: there are none.
   Instant next_deadline() const;
+
+  // Whether a write may be taken in. kInvalid: it names an owner that is not here, or not any more:
+  // nothing would end that key.
+  Status admit(std::string_view transaction) const;
 
   // ---- what owners leave ----
 

@@ -4,6 +4,9 @@
 
 #include <memory>
 #include <optional>
+#include <string>
+
+#include "value/testing.h"
 
 namespace ram::node {
 namespace {
@@ -49,6 +52,28 @@ TEST_F(OwnedKeysTest, AllLoseTheirsForAReason) {
   owned.watch(at(10s), "this node leaves", asker);
   EXPECT_TRUE(lost);
   EXPECT_TRUE(owners->is_empty());
+}
+
+TEST_F(OwnedKeysTest, AWriteIsAdmittedWhileItsOwnerIsHere) {
+  const auto write_of = [](const Owner& owner) {
+    return value::testing::Transaction()
+        .put("k", "v")
+        .operation({.kind = value::OperationKind::kOwn,
+                    .table = "t",
+                    .key = "k",
+                    .owner = owners::Owners::number_of(owner)})
+        .bytes();
+  };
+  std::optional<Owner> goes = owners->begin(nullptr);
+  const Owner loses = owners->begin(nullptr);
+  const std::string late = write_of(*goes);
+  EXPECT_TRUE(owned.admit(late).ok());
+  goes.reset();
+  EXPECT_EQ(owned.admit(late).code(), Code::kInvalid);
+  EXPECT_TRUE(owned.admit(write_of(loses)).ok());
+  owned.lose_all("a test");
+  EXPECT_EQ(owned.admit(write_of(loses)).code(), Code::kInvalid);
+  EXPECT_TRUE(owned.admit(value::testing::Transaction().put("k", "v").bytes()).ok());
 }
 
 }  // namespace
