@@ -8,6 +8,13 @@
 #include "base/limits.h"
 
 namespace ram::changes {
+namespace {
+
+Place later(const Place& a, const Place& b) {
+  return is_before(a, b) ? b : a;
+}
+
+}  // namespace
 
 // Somebody who watches. He is in the index, or on his way there, until the watch is taken back or
 // has ended.
@@ -16,6 +23,8 @@ struct Ear {
     const std::lock_guard lock(calling);
     if (ended) return;
     ended = !heard.ok();
+    // Before the call: who sees what the listener did must not find an earlier place.
+    if (heard.ok()) reach(heard->place);
     is_called = true;
     listener(heard);
     is_called = false;
@@ -28,13 +37,25 @@ struct Ear {
     if (!is_called) listener = nullptr;
   }
 
+  // All up to there was told. The index may have got further, while he is in it.
+  void reach(const Place& place) {
+    const std::lock_guard lock(placing);
+    last = later(last, place);
+  }
+  Place reached() const {
+    const std::lock_guard lock(placing);
+    return last;
+  }
+
   std::weak_ptr<Watches> watches;
   Topic topic;
   History::Start start;
   // Under the lock of Watches.
   bool is_listed = true;
   bool is_in_index = false;
-  Place last;  // while it is not
+  // A lock of its own, taken last: the place outlives Watches.
+  mutable std::mutex placing;
+  Place last;
   // Held while the listener is called, which may take back its own watch.
   std::recursive_mutex calling;
   bool is_called = false;
@@ -68,7 +89,7 @@ Watch::~Watch() {
 Place Watch::place() const {
   if (inside_ == nullptr || inside_->home.is_elsewhere()) return {};
   const auto watches = inside_->watches.lock();
-  return watches == nullptr ? Place() : watches->place_of(*inside_);
+  return watches == nullptr ? inside_->reached() : watches->place_of(*inside_);
 }
 
 }  // namespace ram
@@ -81,10 +102,6 @@ constexpr size_t kWatchBytes = 512;
 
 size_t bytes_of(const Topic& topic) {
   return kWatchBytes + topic.key.size() + (topic.table ? topic.table->size() : 0);
-}
-
-Place later(const Place& a, const Place& b) {
-  return is_before(a, b) ? b : a;
 }
 
 }  // namespace
@@ -140,7 +157,7 @@ void Watches::remove(const std::shared_ptr<Ear>& ear) {
 
 Place Watches::place_of(const Ear& ear) const {
   const std::lock_guard lock(mutex_);
-  return ear.is_in_index ? later(ear.last, reached_) : ear.last;
+  return ear.is_in_index ? later(ear.reached(), reached_) : ear.reached();
 }
 
 // ---- telling ----
@@ -231,7 +248,7 @@ void Watches::end_those_before(uint64_t block, const Status& why, Index& index) 
   for (Ear* const ear : late) {
     {
       const std::lock_guard lock(mutex_);
-      if (std::exchange(ear->is_in_index, false)) ear->last = later(ear->last, reached_);
+      if (std::exchange(ear->is_in_index, false)) ear->reach(reached_);
       if (ear->is_listed) unlist(*ear);
     }
     ear->hear(why);

@@ -88,6 +88,33 @@ TEST_F(WatchesTest, APlaceGoesOnWhileOtherKeysChange) {
   EXPECT_EQ(quiet.place().revision, writer.revision().value);
 }
 
+TEST_F(WatchesTest, APlaceIsNeverBeforeWhatWasTold) {
+  const Place begin = watches->history().now();
+  writer.write_all({"t/a=1", "t/b=2"});
+  Watch watched;
+  int told = 0;
+  watched = *watches->watch({"t", ""}, begin, [&](const Result<Change>& heard) {
+    EXPECT_EQ(watched.place(), heard->place) << heard->key;
+    ++told;
+  });
+  hear();  // what it missed
+  writer.write_all({"t/c=3", "t/d=4"});
+  hear();
+  EXPECT_EQ(told, 4);
+}
+
+TEST_F(WatchesTest, APlaceOutlivesItsNode) {
+  const Watch quiet = watch({"t", "quiet", false}, "quiet");
+  hear();
+  writer.write("t/a=1");
+  hear();
+  const Place end = watches->history().now();
+  watches->history().close(Status::unavailable("stopped"));
+  EXPECT_EQ(hear(), "quiet:(stopped) ");
+  watches.reset();
+  EXPECT_EQ(quiet.place(), end);
+}
+
 TEST_F(WatchesTest, WhoIsTooSlowHearsWhy) {
   const Watch slow = watch({"t", "a", false}, "slow");
   writer.write("t/a=1");
