@@ -74,14 +74,26 @@ void Completions::push_heard(uint64_t topic, const Result<Message>& heard) {
     entry.channel = heard->channel;
     entry.text = heard->text;
   }
-  const size_t bytes = sizeof entry + entry.channel.size() + entry.text.size();
+  push_unasked(std::move(entry));
+}
+
+void Completions::push_change(uint64_t watch, std::shared_ptr<const ChangeText> change) {
+  push_unasked(
+      {.topic = watch, .channel = {}, .text = {}, .ended = {}, .change = std::move(change)});
+}
+
+void Completions::push_unasked(Completed::Heard entry) {
+  size_t bytes = sizeof entry + entry.channel.size() + entry.text.size();
+  const ChangeText* const change = entry.change.get();
   const std::lock_guard lock(mutex_);
   if (closed_) return;
+  if (change != nullptr && change != counted_) bytes += change->bytes.size();
   const bool was_empty = waiting_.empty();
   // Nothing is heard behind what was skipped.
   if (waiting_.missed || waiting_.heard_bytes + bytes > kMessagesWaitingBytesMax) {
     waiting_.missed = true;
   } else {
+    if (change != nullptr) counted_ = change;
     waiting_.heard_bytes += bytes;
     waiting_.heard.push_back(std::move(entry));
   }
@@ -97,6 +109,7 @@ void Completions::take(Completed& out) {
   std::swap(waiting_.lost, out.lost);
   if (!out.heard.empty()) return;
   std::swap(waiting_.heard, out.heard);
+  counted_ = nullptr;
   out.heard_bytes = std::exchange(waiting_.heard_bytes, 0);
   out.missed = std::exchange(waiting_.missed, false);
 }

@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "ram/batch.h"
+#include "ram/change.h"
 #include "ram/message.h"
 #include "ram/status.h"
 #include "resp/reply.h"
@@ -28,6 +29,12 @@ namespace ram::resp {
 
 // Writes the reply of a call; runs on the loop thread.
 using AnswerFunction = std::function<void(Reply&)>;
+
+// A change as clients are told it. Immutable; shared by all who watch it.
+struct ChangeText {
+  Place place;
+  std::string bytes;
+};
 
 // Everything that was answered since the last take().
 struct Completed {
@@ -43,12 +50,13 @@ struct Completed {
     uint64_t number;
     Status status;
   };
-  // What a subscription heard; it has a number (channels.h).
+  // What a subscription or a watch heard; it has a number (channels.h, watchers.h).
   struct Heard {
     uint64_t topic;
     std::string channel;
     std::string text;
-    Status ended;  // not OK: why it will hear no more
+    Status ended;                                // not OK: why it will hear no more
+    std::shared_ptr<const ChangeText> change{};  // of a watch, in the place of `text`
   };
   std::vector<Write> writes;
   std::vector<Call> calls;
@@ -83,6 +91,8 @@ class Completions {
   void push_lost(uint64_t client);
   // Of what nobody asked for just now, so much may wait (kMessagesWaitingBytesMax).
   void push_heard(uint64_t topic, const Result<Message>& heard);
+  // The same. A change that is pushed for one watch after the other counts once.
+  void push_change(uint64_t watch, std::shared_ptr<const ChangeText> change);
 
   // Moves all to `out`, which has no answers; what was heard only if it has nothing of that left.
   void take(Completed& out);
@@ -96,12 +106,14 @@ class Completions {
   // Adds by `add` to what waits.
   template <class Add>
   void push_one(Add add);
+  void push_unasked(Completed::Heard entry);
 
   std::mutex mutex_;
   // Under mutex_, wake_ while it is called as well: so that it is not called after close().
   std::function<void()> wake_;
   bool closed_ = false;
   Completed waiting_;
+  const ChangeText* counted_ = nullptr;  // the last one in waiting_
   size_t expected_ = 0;
   std::shared_ptr<Completions> self_;  // while expected_ > 0
   std::weak_ptr<Completions> weak_;    // for self_

@@ -48,7 +48,7 @@ Front::Front(Node& node, const Clock& clock, Log& log, FrontOptions options,
       scripts_(std::make_unique<ScriptRunner>(node, clock, log)),
       completions_(Completions::create(wake_)),
       channels_(std::make_unique<Channels>(node, completions_, log)),
-      watchers_(std::make_unique<Watchers>(node, completions_, log)),
+      watchers_(std::make_unique<Watchers>(*this, completions_, log)),
       tracking_(std::make_unique<Tracking>(*this, wake_)) {}
 
 Front::~Front() {
@@ -317,7 +317,7 @@ void Front::collect() {
   if (!has_rest) std::ranges::reverse(completed_.heard);
   const uint64_t sent_before = stats_.output_bytes;
   while (!completed_.heard.empty() && stats_.output_bytes - sent_before < options_.turn_bytes_max) {
-    Completed::Heard& heard = completed_.heard.back();
+    const Completed::Heard& heard = completed_.heard.back();
     Watchers::has(heard.topic) ? watchers_->deliver(heard) : channels_->deliver(heard);
     completed_.heard.pop_back();
   }

@@ -5,7 +5,9 @@
 
 #include <string>
 #include <string_view>
+#include <vector>
 
+#include "base/limits.h"
 #include "resp/test_listeners.h"
 
 namespace ram::resp {
@@ -94,7 +96,7 @@ TEST_F(WatchersTest, TakesTheRightToReadWhatIsWatched) {
   EXPECT_TRUE(one.wire.closed);
 }
 
-TEST_F(WatchersTest, WhoDoesNotReadIsClosedAndNobodyElse) {
+TEST_F(WatchersTest, WhoDoesNotReadIsToldSoAndClosedAndNobodyElse) {
   FrontOptions options;
   options.subscriber_unsent_bytes_max = 1'000;
   make_front(options);
@@ -105,9 +107,45 @@ TEST_F(WatchersTest, WhoDoesNotReadIsClosedAndNobodyElse) {
   say(quick, "RAM.WATCH a");
   slow.wire.reads = false;
   for (int i = 0; i < 20; ++i) say(writer, "SET a " + std::string(100, 'x'));
-  EXPECT_TRUE(slow.wire.closed);
-  EXPECT_FALSE(quick.wire.closed);
+  EXPECT_TRUE(slow.wire.finished);
+  EXPECT_FALSE(slow.wire.closed) << "which would throw away what it is told";
+  EXPECT_LE(slow.wire.unsent, 1'000U);
+  EXPECT_TRUE(
+      heard(slow).ends_with("x *2 ram.end the client left too much unread of what it watches"));
+  EXPECT_FALSE(quick.wire.closed || quick.wire.finished);
   EXPECT_GT(quick.replies().size(), 20U * 100);
+}
+
+TEST_F(WatchersTest, AChangeCountsOnceForAllWhoWatchIt) {
+  const std::string value(size_t{1} << 20, 'x');
+  std::vector<TestClient*> crowd;
+  while (crowd.size() * value.size() <= kMessagesWaitingBytesMax) {
+    crowd.push_back(&connect());
+    say(*crowd.back(), "RAM.WATCH a");
+    crowd.back()->wire.reads = false;
+  }
+  say(one, "SUBSCRIBE news");
+  EXPECT_EQ(ask(two, "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1048576\r\n" + value + "\r\n"), "+OK\r\n");
+  for (TestClient* const each : crowd) {
+    ASSERT_TRUE(heard(*each) == "*3 ram.change a *5 1 put 0 a " + value);
+  }
+  EXPECT_GT(front_->unread_bytes(), value.size());
+  EXPECT_LT(front_->unread_bytes(), 2 * value.size());
+  EXPECT_FALSE(one.wire.closed);
+}
+
+TEST_F(WatchersTest, EachHearsAChangeByItsOwnNameAndInItsProtocol) {
+  TestClient& prefix = connect();
+  TestClient& newer = connect();
+  say(newer, "HELLO 3");
+  say(one, "RAM.WATCH ab");
+  say(newer, "RAM.WATCH ab");
+  say(prefix, "RAM.WATCH a PREFIX");
+  for (TestClient* const each : {&one, &newer, &prefix}) each->wire.reads = false;
+  say(two, "SET ab 1");
+  EXPECT_EQ(heard(one), "*3 ram.change ab *5 1 put 0 ab 1");
+  EXPECT_EQ(heard(newer), ">3 ram.change ab *5 1 put 0 ab 1");
+  EXPECT_EQ(heard(prefix), "*3 ram.change a *5 1 put 0 ab 1");
 }
 
 TEST_F(WatchersTest, AWatchThatEndsSaysWhy) {
