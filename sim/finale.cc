@@ -1,7 +1,11 @@
 #include "sim/finale.h"
 
 #include <algorithm>
+#include <optional>
 #include <set>
+
+#include "store/reading.h"
+#include "value/transaction_codec.h"
 
 namespace ram::sim {
 
@@ -13,6 +17,12 @@ namespace {
 
 // After healing everything is well within this time, or the run has failed.
 constexpr Duration kHealMax = seconds(60);
+
+// The keys of an owner that has gone are gone within this time (docs/guarantees.md). Where writes
+// are slow, so many more of its node may follow, one after the other: a removal is one, which waits
+// for another (node/owned/owned_keys.cc), and for those two of an owner that went before.
+constexpr Duration kOwnedStayMax = seconds(1);
+constexpr int kOwnedWritesMax = 4;
 
 constexpr const char* kStates[] = {"joining", "ok", "no-quorum", "leaving"};
 constexpr const char* kRoles[] = {"joining", "standby", "follower", "leader"};
@@ -264,6 +274,59 @@ void Finale::last_upgrades() {
   while (std::any_of(places_.begin(), places_.end(), old) && !world_.failed()) {
     if (world_.now() > give_up) world_.fail("all are new, and the cluster is not");
     advance(milliseconds(5));
+  }
+}
+
+// Whatever its outcome.
+void Finale::submit_and_wait(Place& place, const std::string& transaction) {
+  const auto ended = std::make_shared<bool>(false);
+  place.deliver([this, transaction, ended](node::NodeCore& core, Instant now) {
+    core.submit(now, transaction, now + swarm_.patience(),
+                [ended](const Status&, const value::Reply*) { *ended = true; });
+  });
+  const WorldTime give_up = world_.now() + kHealMax;
+  while (!*ended && !world_.failed()) {
+    if (world_.now() > give_up) world_.fail("a write at " + place.name() + " never ends");
+    advance(milliseconds(5));
+  }
+}
+
+// While all is well, a key outlives its owner by no more than is promised.
+void Finale::last_owner() {
+  if (world_.failed()) return;
+  Place& place = *places_[world_.stream("last owner").below(places_.size())];
+  const KeyName key{"last", "owned"};
+  // For those who count revisions: the write and its removal.
+  for (int i = 0; i < 2; ++i) {
+    StoreOperation write;
+    write.is_write = true;
+    write.begun = world_.tick();
+    write.transaction.edits = {{.kind = value::OperationKind::kExpire, .key = key}};
+    history_.operations.push_back(std::move(write));
+  }
+  std::optional<Owner> owner = place.owners().begin(nullptr);
+  std::string edits;
+  value::encode(edits, {.kind = value::OperationKind::kPut, .table = key.table, .key = key.key});
+  const Level level = value::encode(edits, {.kind = value::OperationKind::kOwn,
+                                            .table = key.table,
+                                            .key = key.key,
+                                            .owner = owners::Owners::number_of(*owner)});
+  submit_and_wait(place, value::encode_transaction(0, {}, 2, edits, level));
+  const auto stays = [&] {
+    if (world_.failed()) return false;
+    const store::Reading reading(place.slot());
+    const store::Table* const table = reading.table(key.table);
+    return table != nullptr && reading.find(*table, reading.store().key(key.key)) != nullptr;
+  };
+  world_.line("OWNER goes at ", place.name());
+  owner.reset();
+  const WorldTime due = world_.now() + kOwnedStayMax;
+  while (stays() && world_.now() < due) advance(milliseconds(5));
+  for (int i = 0; i < kOwnedWritesMax && stays(); ++i) {
+    submit_and_wait(place, value::encode_transaction(0, {}, 0, {}));
+  }
+  if (stays()) {
+    world_.fail("all is well, and a key at " + place.name() + " outlives its owner by a second");
   }
 }
 

@@ -42,6 +42,7 @@ class Finale {
   void last_detour();
   void last_acts();
   void last_upgrades();
+  void last_owner();
   void last_ends();
   void last_looks();
   void check_histories(RunCounters& counters);
@@ -57,6 +58,7 @@ class Finale {
   void get_well();
   void wait_for_calls();
   void come_to_rest();
+  void submit_and_wait(Place& place, const std::string& transaction);
 
   World& world_;
   const Swarm& swarm_;

@@ -98,7 +98,7 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
     const std::string& text = words[++i];
     if (flag == "--mistake") {
       arguments.mistake = text;
-      if (!set_mistake(text, options.mistakes)) return "there is no mistake " + text;
+      if (!set_mistake(text, options)) return "there is no mistake " + text;
       continue;
     }
     if (flag == "--replay-file") {

@@ -115,7 +115,7 @@ void Place::resolve(WorldTime born) {
 }
 
 void Place::end_owners() {
-  world_.after(Duration(0), [this, life = life_] {
+  world_.after(owners_overlooked_, [this, life = life_] {
     if (life != life_ || !lives()) return;
     deliver([this](node::NodeCore& core, Instant) {
       if (process_->owners->take_ended()) core.end_owners();

@@ -60,6 +60,9 @@ class Place {
   // At once, and the new one is told of all members that this one knew, as operators would.
   void replace();
 
+  // A mistake on purpose: its loop takes note of owners that have gone so much later.
+  void overlook_owners_for(Duration span) { owners_overlooked_ = span; }
+
   bool lives() const { return process_ != nullptr; }
   bool paused() const { return world_.now() < paused_until_; }
   // When the process that lives here ran again after its latest pause, or after a crash.
@@ -147,6 +150,7 @@ class Place {
   bool inside_ = false;  // a method of the core is under way
   uint64_t timer_ = 0;
   Instant armed_ = kNever;
+  Duration owners_overlooked_{};
 };
 
 }  // namespace ram::sim

@@ -62,6 +62,8 @@ std::string describe(const RunCounters& c) {
 
 namespace {
 
+constexpr const char* kOwnerLate = "owner-late";
+
 struct Mistake {
   const char* name;
   bool* flag;
@@ -166,12 +168,19 @@ bool set_mistake(const std::string& name, node::Mistakes& mistakes) {
   return known;
 }
 
+bool set_mistake(const std::string& name, RunOptions& options) {
+  if (name != kOwnerLate) return set_mistake(name, options.mistakes);
+  options.owners_late = true;
+  return true;
+}
+
 std::vector<std::string> mistake_names() {
   node::Mistakes mistakes;
   std::vector<std::string> names;
   for (const Mistake& mistake : known_mistakes(mistakes)) {
     if (names.empty() || names.back() != mistake.name) names.emplace_back(mistake.name);
   }
+  names.emplace_back(kOwnerLate);
   return names;
 }
 

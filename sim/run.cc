@@ -51,6 +51,9 @@ class Run {
         scene_{world_, swarm_, calls_, history_, {}},
         finale_(world_, swarm_, random_, places_, network_, faults_, calls_, history_, workloads_) {
     for (const auto& place : places_) scene_.places.push_back(place.get());
+    if (options.owners_late) {
+      for (const auto& place : places_) place->overlook_owners_for(milliseconds(1'500));
+    }
     make_workloads();
   }
 
@@ -76,6 +79,7 @@ class Run {
     finale_.last_detour();
     finale_.last_upgrades();
     finale_.last_acts();
+    finale_.last_owner();
     finale_.last_ends();
     finale_.last_looks();
     RunResult result;

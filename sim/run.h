@@ -16,6 +16,7 @@ struct RunOptions {
   size_t nodes = 0;  // that found; 0: the seed says
   Duration length = std::chrono::seconds(30);
   node::Mistakes mistakes;
+  bool owners_late = false;  // one more, of the loop around a core: it is slow to see who has gone
   std::ostream* trace = nullptr;  // null: none
   bool trace_frames = false;
 };
@@ -57,6 +58,8 @@ std::string describe(const RunCounters& counters);
 
 // Sets the mistake called `name`. False: there is none.
 bool set_mistake(const std::string& name, node::Mistakes& mistakes);
+// The same, and those that are not a core's.
+bool set_mistake(const std::string& name, RunOptions& options);
 std::vector<std::string> mistake_names();
 
 }  // namespace ram::sim

@@ -17,7 +17,7 @@ uint64_t caught_after(const std::string& mistake, uint64_t seeds_max) {
   std::vector<Job> jobs(seeds_max);
   for (uint64_t i = 0; i < seeds_max; ++i) {
     jobs[i].options.seed = i + 1;
-    EXPECT_TRUE(set_mistake(mistake, jobs[i].options.mistakes));
+    EXPECT_TRUE(set_mistake(mistake, jobs[i].options));
   }
   const RunnerResult result =
       run_all(jobs, {}, [](const Job&, const RunResult& run) { return run.failure.empty(); });
