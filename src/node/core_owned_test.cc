@@ -120,6 +120,20 @@ TEST_F(Owned, KeysGoWhileOwnersEndAllTheTime) {
   EXPECT_LE(village.now() - begun, 5'200ms);
 }
 
+TEST_F(Owned, AWriteOfAnOwnerThatIsNoMoreIsRefused) {
+  const size_t at = follower();
+  const Transaction of_gone = own(owner(at), "a");
+  const Owner lost = owner(at);
+  village.owners(at).lose_all();
+  village.run(200ms);
+  for (const Transaction& late : {of_gone, own(lost, "a")}) {
+    const auto ended = village.write(at, late.bytes());
+    ASSERT_TRUE(village.until([&] { return ended->has_value(); }));
+    EXPECT_EQ((*ended)->code(), Code::kInvalid);
+    EXPECT_TRUE(is_gone(at, "a"));
+  }
+}
+
 TEST_F(Owned, OneThatIsCutOffKnowsBeforeItsKeysGo) {
   const size_t at = follower();
   const size_t leader = village.leader();

@@ -106,6 +106,10 @@ void NodeCore::Inside::submit(Instant now, Parcel transaction, Instant deadline,
     done(Status::invalid(why), nullptr);
     return;
   }
+  if (const Status status = owned_.admit(transaction.view()); !status.ok()) {
+    done(status, nullptr);
+    return;
+  }
   if (!memory_.admits(slot_.current(), transaction.view())) {
     const std::string& whose = memory_.limit().whose;
     done(Status::out_of_memory(
