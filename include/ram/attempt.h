@@ -12,6 +12,10 @@
 // changes the key. Only tables(), last_change() and revision() show no edits, and may be old by
 // then. Nobody else sees an edit before all of them take effect, at one point.
 //
+// An end that is set here is worked out when the attempt takes effect. Until then its ending() has
+// a `cluster_time` of 0 or less, and gives another key the end as it was asked for: in this
+// attempt, that is the very same.
+//
 // Who needs more than transact() has node.attempt(), and commits its batch() like any other: after
 // Outcome::kConditionFailed another may do better. What it only read may be old: see Node::fence().
 //
@@ -20,6 +24,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "ram/batch.h"
@@ -67,8 +72,10 @@ class Attempt : public Moment {
   friend class Table;
   struct Edits;
 
-  // `slot` as Moment has it.
-  Attempt(const void* slot, const channels::Audience& audience);
+  // `slot` as Moment has it. `wall_ms`: this machine's time; without it, the leader's as last
+  // heard.
+  Attempt(const void* slot, const channels::Audience& audience,
+          std::optional<int64_t> wall_ms = std::nullopt);
 
   // Ends the Moment. From now on only keys that were looked at can be edited, and nothing read.
   void let_go();

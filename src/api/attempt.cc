@@ -26,13 +26,16 @@ bool is_undone_by(const value::Operation& edit, const value::Operation& next) {
 
 }  // namespace
 
-Attempt::Attempt(const void* slot, const channels::Audience& audience) : Moment(slot) {
+Attempt::Attempt(const void* slot, const channels::Audience& audience,
+                 std::optional<int64_t> wall_ms)
+    : Moment(slot) {
   Moment::Inside& moment = Moment::Inside::of(*this);
   const ElapsedMs time = moment.slot.time();
   edits_ = std::make_unique<Edits>(
       *moment.reading, value::Now{.stamp = time, .wall = moment.slot.wall(), .elapsed = time},
       audience);
   moment.attempt = &edits_->attempt;
+  moment.began = wall_ms ? WallMs(*wall_ms) : edits_->attempt.now().wall;
 }
 
 Attempt::~Attempt() = default;

@@ -31,7 +31,10 @@ bool has_room(const std::string& section) {
 }
 
 value::Until until(const Until& end) {
-  if (end.same()) {
+  if (end.same() && end.same()->cluster_time == kEndsAtWall) {
+    return {.ms = end.same()->at.time_since_epoch().count(), .is_wall = true};
+  }
+  if (end.same() && end.same()->cluster_time != kEndsAfterLeft) {
     return {.ms = end.same()->cluster_time.count(),
             .is_same = true,
             .same_wall_ms = end.same()->at.time_since_epoch().count()};

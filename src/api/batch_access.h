@@ -19,6 +19,11 @@
 
 namespace ram {
 
+// In the place of an Ending's cluster time, which is never so low, while an attempt has set the end
+// and the log has not worked it out: it is what the Ending has `left`, or when it is `at`.
+inline constexpr std::chrono::milliseconds kEndsAfterLeft{0};
+inline constexpr std::chrono::milliseconds kEndsAtWall{-1};
+
 // As kForever, or more than any unit can say. Clients of the Redis protocol mean what is between:
 // some set keys to end in 9999999999 s, and want to see that.
 inline bool is_for_ever(const Until& end) {

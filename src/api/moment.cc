@@ -1,9 +1,13 @@
 #include "ram/moment.h"
 
 #include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <limits>
 #include <new>
 #include <type_traits>
 
+#include "api/batch_access.h"
 #include "api/moment_inside.h"
 #include "machine/attempt.h"
 #include "store/reading.h"
@@ -18,6 +22,14 @@ Found found_in(const store::Entry& entry) {
 }
 Found found_in(const value::Cell& cell) {
   return {.value = cell.value(), .revision = cell.revision().value, .ends = cell.end().has_value()};
+}
+
+Ending ending_of(int64_t left, int64_t wall, std::chrono::milliseconds cluster_time) {
+  using Ms = std::chrono::milliseconds;
+  // It is there until its removal is visible.
+  return {.left = Ms(std::max<int64_t>(left, 1)),
+          .at = std::chrono::sys_time<Ms>(Ms(wall)),
+          .cluster_time = cluster_time};
 }
 
 }  // namespace
@@ -48,14 +60,20 @@ std::optional<Ending> Moment::ending(std::string_view table, std::string_view ke
   const Inside& inside = Inside::of(*this);
   const std::optional<End> found = inside.end(table, key);
   if (!found) return std::nullopt;
-  const End end = *found;
-  const auto now = static_cast<int64_t>(inside.slot.time());
-  // It is there until its removal is visible.
-  const auto left = std::max<int64_t>(static_cast<int64_t>(end.at) - now, 1);
-  return Ending{.left = std::chrono::milliseconds(left),
-                .at = std::chrono::sys_time<std::chrono::milliseconds>(
-                    std::chrono::milliseconds(static_cast<int64_t>(end.wall))),
-                .cluster_time = std::chrono::milliseconds(static_cast<int64_t>(end.at))};
+  const auto at = static_cast<int64_t>(found->at);
+  const auto wall = static_cast<int64_t>(found->wall);
+  const machine::Asked asked =
+      inside.attempt == nullptr ? machine::Asked::kBefore : inside.attempt->asked(table, key);
+  if (asked == machine::Asked::kBefore) {
+    const auto now = static_cast<int64_t>(inside.slot.time());
+    return ending_of(at - now, wall, std::chrono::milliseconds(at));
+  }
+  // What was asked for is exact; the other is for answers, by this machine's clock.
+  const auto began = static_cast<int64_t>(inside.began);
+  if (asked == machine::Asked::kAtWall) return ending_of(wall - began, wall, kEndsAtWall);
+  const int64_t left = at - static_cast<int64_t>(inside.attempt->now().elapsed);
+  const int64_t most = std::numeric_limits<int64_t>::max() - began;
+  return ending_of(left, began + std::min(left, most), kEndsAfterLeft);
 }
 
 uint64_t Moment::scan(std::string_view table, uint64_t cursor, size_t count,

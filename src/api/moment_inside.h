@@ -40,6 +40,7 @@ struct Moment::Inside {
   std::optional<store::Reading> reading;  // none: an attempt needs it no more
   const store::StoreSlot& slot;
   machine::Attempt* attempt = nullptr;  // whose edits are on top; null: there are none
+  WallMs began{};                       // that attempt, by the clock of this machine
 };
 
 }  // namespace ram

@@ -5,6 +5,7 @@
 // so what it looked at is looked at once more, when this node has all that was acknowledged of it
 // before. If that has changed, the next attempt may look at anything else: it has a fence.
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -111,7 +112,9 @@ bool Node::Inside::still_holds(const Attempt& attempt) const {
 
 Attempt Node::attempt() const {
   const node::Runtime& runtime = *inside_->runtime;
-  return Attempt(&runtime.slot(), runtime.audience());
+  const auto wall = std::chrono::system_clock::now();  // tidy: clock: for answers, not for edits
+  return Attempt(&runtime.slot(), runtime.audience(),
+                 std::chrono::floor<std::chrono::milliseconds>(wall.time_since_epoch()).count());
 }
 
 Result<uint64_t> Node::transact(const Program& program, WriteOptions options) {

@@ -47,6 +47,15 @@ Revision found_in(const store::Reading& reading, const Condition& condition, Abo
   return entry == nullptr ? Revision() : entry->revision();
 }
 
+bool sets_end(const value::OperationRow& row) {
+  return std::ranges::find(row.operands, value::Operand::kUntil) != row.operands.end();
+}
+
+Asked asked_by(const value::Until& until) {
+  if (until.is_same) return Asked::kBefore;
+  return until.is_wall ? Asked::kAtWall : Asked::kAfter;
+}
+
 }  // namespace
 
 Revision last_change(const store::Reading& reading, std::string_view table, std::string_view key) {
@@ -102,6 +111,10 @@ const value::Cell& Attempt::look(std::string_view name, std::string_view key) {
   refresh(table, item);
   item.looked |= item.is_based;
   return item.cell;
+}
+
+Asked Attempt::asked(std::string_view name, std::string_view key) const {
+  return tables_.find(name)->second.items.find(key)->second.asked;
 }
 
 uint64_t Attempt::size(std::string_view name) {
@@ -228,13 +241,18 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
   }
   Table& table = table_of(operation.table);
   Item& item = item_of(table, operation.table, operation.key);
-  saved_.push_back({.item = &item, .cell = item.cell, .is_based = item.is_based, .at = item.at});
+  saved_.push_back({.item = &item,
+                    .cell = item.cell,
+                    .is_based = item.is_based,
+                    .at = item.at,
+                    .asked = item.asked});
   refresh(table, item);
   if (row.tells == Tells::kMuch) item.looked |= item.is_based;
   item.cell.settle();
   const Outcome outcome = row.run(item.cell, operation, answers, work_);
   if (row.tells == Tells::kNothing) item.is_based = false;
   item.at = operations_;
+  if (item.cell.is_touched() && sets_end(row)) item.asked = asked_by(operation.until);
   // What nothing is known of may matter there, though it changes nothing here.
   const bool is_edit = item.cell.is_touched() || row.tells != Tells::kMuch;
   // An end that is past here is so in the log, too.
@@ -255,6 +273,7 @@ void Attempt::back_to(const Point& point) {
       saved.item->cell = saved.cell;
       saved.item->is_based = saved.is_based;
       saved.item->at = saved.at;
+      saved.item->asked = saved.asked;
     }
   }
   edits_.resize(point.edits);
@@ -270,6 +289,7 @@ void Attempt::undo() {
       item.cell = cell_of(find(*reading_, name, key));
       item.is_based = true;
       item.at = 0;
+      item.asked = Asked::kBefore;
     }
   }
 }

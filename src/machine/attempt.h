@@ -48,6 +48,14 @@ struct AttemptFaults {
   bool stays_unsure = false;       // nobody looks whether the moment was an old one
 };
 
+// How an end was asked for that an attempt has set. What cluster time that is, the log will say:
+// the attempt's own may be long past.
+enum class Asked : uint8_t {
+  kBefore,  // it is no such one, or the very same as one that was there
+  kAfter,   // a time
+  kAtWall,
+};
+
 class Attempt {
  public:
   // `reading` outlives what looks further than at what is known here. Time stands still at `now`.
@@ -55,6 +63,9 @@ class Attempt {
 
   // What `key` holds. Valid until the attempt changes it.
   const value::Cell& look(std::string_view table, std::string_view key);
+  // Of its end. Requires: it was looked at, and has one.
+  Asked asked(std::string_view table, std::string_view key) const;
+  const value::Now& now() const { return work_.now(); }
   // How many keys `table` has. Cost: grows with the keys that were named here; if the table has
   // been changed since the moment, with all of its keys.
   uint64_t size(std::string_view table);
@@ -84,6 +95,7 @@ class Attempt {
     bool looked = false;   // the caller knows something of the base,
     bool is_based = true;  // and would yet: something of it is left
     uint64_t at = 0;       // the last operation here: a later clear makes it void
+    Asked asked = Asked::kBefore;
   };
   struct Table {
     std::map<std::string, Item, std::less<>> items;
@@ -98,6 +110,7 @@ class Attempt {
     value::Cell cell;
     bool is_based = false;
     uint64_t at = 0;
+    Asked asked = Asked::kBefore;
     uint64_t* cleared_at = nullptr;
     uint64_t cleared_before = 0;
   };

@@ -170,6 +170,24 @@ TEST_F(Transactions, AnAttemptAloneIsAnsweredWhenItHasTakenEffect) {
   EXPECT_EQ(ask("SETRANGE a 1 x"), "-INDOUBT perhaps\r\n");
 }
 
+// A node hears nothing of the time while no key ends and nobody writes.
+TEST_F(Transactions, AnEndThatWasJustSetIsPassedOnAsItWasAskedFor) {
+  fake_node().write_status = [] {
+    fake_node().pass(std::chrono::seconds(3));
+    return Status();
+  };
+  run("SET t v PX 2000\r\nRENAME t a\r\nCOPY a b\r\nSET c v\r\nPEXPIRE c 2000\r\nMOVE c u\r\n");
+  EXPECT_EQ(ask("PTTL a\r\nPTTL b"), ":2000\r\n:2000\r\n");
+  EXPECT_EQ(ask(connect(), "SELECT u\r\nPTTL c\r\n"), "+OK\r\n:2000\r\n");
+  // One that was there before stays the very same, though it looks like a new one.
+  fake_node().write_status = [] {
+    fake_node().pass(std::chrono::milliseconds(500));
+    return Status();
+  };
+  run("SET t v PX 2000\r\nRENAME a d\r\n");
+  EXPECT_EQ(ask("PTTL t\r\nPTTL d"), ":2000\r\n:1500\r\n");
+}
+
 TEST_F(Transactions, AnAttemptThatDoesTooMuchIsRefused) {
   for (const char* key : {"a", "b", "c"}) ask("SETRANGE " + std::string(key) + " 12582912 x");
   ask("SET t v EX 1000");

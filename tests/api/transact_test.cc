@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <functional>
 #include <future>
 #include <stdexcept>
@@ -54,6 +55,33 @@ TEST_F(TransactTest, ReadsAndEditsAnyTablesAtOnePoint) {
   EXPECT_EQ(value("seats", "1a"), "none");
   EXPECT_EQ(node_.table("seats").fetch("2b").value()->revision, *moved);
   EXPECT_EQ(node_.table("log").fetch("moves").value()->revision, *moved);
+}
+
+TEST_F(TransactTest, AnEndThatItSetsCountsFromWhenItTakesEffect) {
+  const auto wall = [] {
+    return std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
+  };
+  ASSERT_TRUE(node_.table("t").put("a", "1").ok());
+  // What the node knows of the time is as old as that write.
+  const auto begun = wall() + 100ms;
+  while (wall() < begun) std::this_thread::yield();
+  const Result<uint64_t> done = node_.transact([&](Attempt& attempt) {
+    attempt.put("t", "after", "1", 1h);
+    attempt.put("t", "at", "1", begun + 1h);
+    const Ending after = attempt.ending("t", "after").value();
+    const Ending at = attempt.ending("t", "at").value();
+    EXPECT_EQ(after.left, 1h);
+    EXPECT_GE(after.at, begun + 1h);
+    EXPECT_EQ(at.at, begun + 1h);
+    EXPECT_LE(at.left, 1h);
+    attempt.put("u", "after", "1", after);
+    attempt.put("u", "at", "1", at);
+  });
+  ASSERT_TRUE(done.ok()) << done.status().message();
+  const Moment moment = node_.moment();
+  for (const char* const key : {"after", "at"}) {
+    EXPECT_EQ(moment.ending("u", key)->cluster_time, moment.ending("t", key)->cluster_time) << key;
+  }
 }
 
 // All of its values together are more than a transaction may have.
