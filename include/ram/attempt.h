@@ -62,6 +62,12 @@ class Attempt : public Moment {
   // Takes all edits back. What was read stays of importance.
   void undo();
 
+  // For who has several clients share an attempt: what is done from now on is the next one's.
+  void begin_part();
+  // Whether a part has perhaps erased a key that an earlier one made. If they took effect together,
+  // nobody who watches that key would notice either. Until undo().
+  bool hides_a_key() const;
+
   // Whether there is anything to commit.
   bool changes() const;
   // Conditions on all that was looked at, and the edits.

@@ -77,6 +77,14 @@ void Attempt::undo() {
   edits_->too_large = false;
 }
 
+void Attempt::begin_part() {
+  edits_->attempt.begin_part();
+}
+
+bool Attempt::hides_a_key() const {
+  return edits_->attempt.hides_a_key();
+}
+
 bool Attempt::changes() const {
   return edits_->too_large || !edits_->attempt.edits().empty();
 }

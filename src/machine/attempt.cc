@@ -235,6 +235,7 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
                                : table_of(operation.table).cleared_at;
     saved_.push_back({.cleared_at = &cleared_at, .cleared_before = cleared_at});
     cleared_at = operations_;
+    hides_a_key_ |= is_of_earlier_part(first_made_at_);
     edits_.push_back(edit);
     answers.nothing();
     return Outcome::kApplied;
@@ -249,7 +250,9 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
   refresh(table, item);
   if (row.tells == Tells::kMuch) item.looked |= item.is_based;
   item.cell.settle();
+  const bool was_there = item.cell.exists();
   const Outcome outcome = row.run(item.cell, operation, answers, work_);
+  if (!item.base && !table.is_system) note_coming_and_going(item, was_there);
   if (row.tells == Tells::kNothing) item.is_based = false;
   item.at = operations_;
   if (item.cell.is_touched() && sets_end(row)) item.asked = asked_by(operation.until);
@@ -261,6 +264,16 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
   }
   if (outcome == Outcome::kApplied && is_edit) edits_.push_back(edit);
   return outcome;
+}
+
+// A step that fails does not take this back: at worst, parts go apart that could go together.
+void Attempt::note_coming_and_going(Item& item, bool was_there) {
+  if (item.cell.exists()) {
+    if (!was_there) item.made_at = operations_;
+    if (first_made_at_ == 0) first_made_at_ = operations_;
+  } else if (was_there) {
+    hides_a_key_ |= is_of_earlier_part(item.made_at);
+  }
 }
 
 // What was looked at stays so: the caller was told that it failed.
@@ -282,13 +295,14 @@ void Attempt::back_to(const Point& point) {
 void Attempt::undo() {
   edits_.clear();
   work_.reset(value::Now(work_.now()));
-  all_cleared_at_ = 0;
+  all_cleared_at_ = first_made_at_ = 0;
+  hides_a_key_ = false;
   for (auto& [name, table] : tables_) {
     table.cleared_at = 0;
     for (auto& [key, item] : table.items) {
       item.cell = cell_of(find(*reading_, name, key));
       item.is_based = true;
-      item.at = 0;
+      item.at = item.made_at = 0;
       item.asked = Asked::kBefore;
     }
   }

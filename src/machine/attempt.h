@@ -79,6 +79,12 @@ class Attempt {
   // As if nothing had been run. What was looked at stays so.
   void undo();
 
+  // What is run from now on is another's, who only shares the attempt.
+  void begin_part() { part_began_ = operations_; }
+  // Whether a part has perhaps erased a key that an earlier one made. The log would know nothing of
+  // that key: it keeps what is left of a transaction in the end.
+  bool hides_a_key() const { return hides_a_key_; }
+
   // What there is to be sent. Its strings live as long as this.
   const std::vector<value::Operation>& edits() const { return edits_; }
   void for_each_guard(FunctionRef<void(const value::Condition&)> each) const;
@@ -96,6 +102,7 @@ class Attempt {
     bool is_based = true;  // and would yet: something of it is left
     uint64_t at = 0;       // the last operation here: a later clear makes it void
     Asked asked = Asked::kBefore;
+    uint64_t made_at = 0;  // the last operation that made it, if there is no base
   };
   struct Table {
     std::map<std::string, Item, std::less<>> items;
@@ -138,6 +145,8 @@ class Attempt {
   value::Outcome room(size_t answered) const;
   void begin_step(uint32_t) { step_ = point(); }
   void undo_step(size_t) { back_to(step_); }
+  void note_coming_and_going(Item& item, bool was_there);
+  bool is_of_earlier_part(uint64_t at) const { return at != 0 && at <= part_began_; }
   Point point() const { return {saved_.size(), edits_.size()}; }
   void back_to(const Point& point);
 
@@ -148,6 +157,9 @@ class Attempt {
   std::map<std::string, Table, std::less<>> tables_;
   uint64_t all_cleared_at_ = 0;
   uint64_t operations_ = 0;
+  uint64_t part_began_ = 0;     // after this operation
+  uint64_t first_made_at_ = 0;  // of all items
+  bool hides_a_key_ = false;
   std::vector<value::Operation> edits_;
   std::vector<value::Condition> histories_;  // that held: no look says as much
   std::vector<Saved> saved_;                 // of the transaction at hand

@@ -67,6 +67,8 @@ What differs:
   in the middle of it.
 - `FLUSHALL`, `FLUSHDB` and, seldom, the end of another key count as a change of a watched key that
   does not exist.
+- A key that one and the same transaction or script makes and erases has not changed for who watches
+  it.
 - One that writes and looks at more than single values and times runs again when others change what
   it looked at; if they always do, EXEC answers `TRYAGAIN`. All others never have to. The same holds
   for a command alone that says below that it may run again.

@@ -78,6 +78,7 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   size_t reply_bytes = 0;
   for (const Deferred& command : job.said->commands) {
     if (has_slice(job) && clock_.now() > slice_end_) return End::kLate;
+    if (job.is_row || job.replies.each.empty()) attempt_->begin_part();
     std::string& reply = job.replies.each.emplace_back();
     const End end = run(job, command, reply);
     if (end != End::kDone) return end;

@@ -268,6 +268,29 @@ TEST_F(ScriptWorking, WhatIsWatchedIsNotChangedByThoseBefore) {
   }
 }
 
+// In one transaction they would leave no trace of it, for who watches it here or elsewhere.
+TEST_F(ScriptWorking, WhatOneMakesAndAnotherErasesHasComeAndGone) {
+  for (const char* const erases : {"redis.call('DEL', KEYS[1])", "redis.call('FLUSHDB')"}) {
+    const uint64_t before = node_->moment().last_change("0", "k");
+    add_script(kAdd);
+    add_script(erases);
+    add({"EVAL", kAdd, "1", "done"}, kPatience, "k");
+    while (!jobs_.empty()) jobs_ = work().later;
+    EXPECT_EQ(replies_.back(), "-") << erases;
+    EXPECT_EQ(value("k"), "none");
+    EXPECT_NE(node_->moment().last_change("0", "k"), before) << erases;
+  }
+  add_exec({{"EVAL", kAdd, "1", "k"}, {"EVAL", "redis.call('DEL', 'k')", "0"}});
+  jobs_.back().is_row = true;
+  EXPECT_EQ(work().rows.size(), 1U);
+}
+
+TEST_F(ScriptWorking, ThoseThatEraseWhatTheyMadeThemselvesGoTogether) {
+  for (int i = 0; i < 3; ++i) add_script("redis.call('INCR', 'k') return redis.call('DEL', 'k')");
+  EXPECT_TRUE(work().later.empty());
+  EXPECT_EQ(fake_node().commits, 1U);
+}
+
 TEST_F(ScriptWorking, WhatCameAfterAFlushIsKnownByName) {
   const std::string sha = script::sha1_of(kAdd);
   add({"SCRIPT", "LOAD", kAdd});
