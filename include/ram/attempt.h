@@ -47,6 +47,8 @@ class Attempt : public Moment {
   // How many keys `table` has. Cost: grows with the keys of it that were named here; if somebody
   // has changed it since the moment, with all of them.
   uint64_t size(std::string_view table);
+  // The same; nothing: it would take all of them, which scan() can count in pieces.
+  std::optional<uint64_t> known_size(std::string_view table);
 
   // As Batch has them. Who puts a key that was not looked at never conflicts over it. What is
   // beyond a limit makes the whole attempt fail.

@@ -44,6 +44,10 @@ uint64_t Attempt::size(std::string_view table) {
   return edits_->attempt.size(table);
 }
 
+std::optional<uint64_t> Attempt::known_size(std::string_view table) {
+  return edits_->attempt.known_size(table);
+}
+
 void Attempt::put(std::string_view table, std::string_view key, std::string_view value) {
   edits_->too_large |= !apply(Batch().put(table, key, value)).ok();
 }

@@ -118,24 +118,25 @@ Asked Attempt::asked(std::string_view name, std::string_view key) const {
 }
 
 uint64_t Attempt::size(std::string_view name) {
+  if (const std::optional<uint64_t> known = known_size(name)) return *known;
+  constexpr size_t kAtOnce = 1'024;
+  uint64_t size = 0;
+  uint64_t cursor = 0;
+  do {
+    cursor = scan(name, cursor, kAtOnce, [&size](std::string_view, const value::Cell&) { ++size; });
+  } while (cursor != 0);
+  return size;
+}
+
+std::optional<uint64_t> Attempt::known_size(std::string_view name) {
   Table& table = look_at(name);
   const store::Table* const stored = is_cleared(table) ? nullptr : reading_->table(name);
-  uint64_t size = 0;
-  if (stored != nullptr) {
-    if (const std::optional<size_t> known = reading_->size(*stored)) {
-      size = *known;
-    } else {
-      constexpr size_t kAtOnce = 1'024;
-      uint64_t cursor = 0;
-      do {
-        cursor = reading_->scan(*stored, cursor, kAtOnce, [&](const store::Entry&) { ++size; });
-      } while (cursor != 0);
-    }
-  }
+  std::optional<uint64_t> size = stored == nullptr ? 0 : reading_->size(*stored);
+  if (!size) return std::nullopt;
   for (const auto& [key, item] : table.items) {
     if (is_void(table, item)) continue;
-    if (item.cell.exists()) ++size;
-    if (stored != nullptr && item.base) --size;
+    if (item.cell.exists()) ++*size;
+    if (stored != nullptr && item.base) --*size;
   }
   return size;
 }

@@ -18,6 +18,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -69,6 +70,8 @@ class Attempt {
   // How many keys `table` has. Cost: grows with the keys that were named here; if the table has
   // been changed since the moment, with all of its keys.
   uint64_t size(std::string_view table);
+  // The same; nothing: it would take all of its keys.
+  std::optional<uint64_t> known_size(std::string_view table);
   // As Reading::scan(). Keys that are only here come last.
   uint64_t scan(std::string_view table, uint64_t cursor, size_t count,
                 FunctionRef<void(std::string_view key, const value::Cell& cell)> each);

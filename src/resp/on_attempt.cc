@@ -31,6 +31,12 @@ bool run_on_attempt(const Command& command, AttemptCall& call, const AttemptLimi
     (*handler)(call, reply);
     return true;
   }
+  if (command.name == "dbsize" && progress.position == 0) {
+    if (const std::optional<uint64_t> size = call.attempt.known_size(call.table)) {
+      reply.integer(*size);
+      return true;
+    }
+  }
   if (const ReadHandler read = reading_form(command)) {
     ReadCall reading{.moment = call.attempt,
                      .table = call.table,

@@ -98,7 +98,7 @@ constexpr std::pair<std::string_view, WriteHandler> kSteps[] = {
 
 // ---- calls as reads ----
 
-// In as many turns as it takes: the table's own count may be of a later moment.
+// Where the table's own count is of a later moment: in as many turns as it takes.
 bool dbsize(ReadCall& call, Reply& reply) {
   Progress& progress = call.progress;
   progress.position =

@@ -425,6 +425,16 @@ TEST_F(SmallTransactions, TakeAsManyTurnsAsTheyNeed) {
   EXPECT_THAT(keys, testing::EndsWith("\r\n$1\r\n1\r\n"));
 }
 
+TEST_F(SmallTransactions, CountATableWithoutWalkingThroughIt) {
+  for (int i = 0; i < 200; ++i) ask("SET key:" + std::to_string(i) + " 1");
+  fake_node().lease = true;
+  TestClient& client = *clients_.front();
+  ask("MULTI\r\nDBSIZE");
+  client.type("EXEC\r\n");
+  front_->turn();
+  EXPECT_EQ(client.replies(), "*1\r\n:200\r\n");
+}
+
 TEST_F(SmallTransactions, RepliesThatAreTooLargeRefuseAll) {
   ask("SET large " + std::string(900, 'x'));
   EXPECT_THAT(run("SET a 1\r\nGET large\r\nDBSIZE\r\nGET large\r\nGET large\r\n"),
