@@ -67,6 +67,8 @@ What differs:
   in the middle of it.
 - `FLUSHALL`, `FLUSHDB` and, seldom, the end of another key count as a change of a watched key that
   does not exist.
+- `RAM.CAS` and `RAM.OWN` answer the revision of the whole transaction. `RAM.GETREV` of a key that
+  was written earlier in it answers revision 0, for that is not known yet; so it does in a script.
 - A key that one and the same transaction or script makes and erases has not changed for who watches
   it.
 - One that writes and looks at more than single values and times runs again when others change what
@@ -102,7 +104,8 @@ from Redis:
   client libraries do.
 - One for whose writes there is no memory is refused whole, with `OOM`, also where `redis.pcall`
   would have another way: that is known when it has ended, and takes effect.
-- Of commands that are not about keys it may run `ECHO`, `PING`, `SELECT` and `TIME`.
+- Of commands that are not about keys it may run `ECHO`, `PING`, `SELECT` and `TIME`. `RAM.CAS` and
+  `RAM.OWN` it may not: the revision that they answer is known only when it has ended.
 - What it sets of `cjson`, such as `cjson.encode_sparse_array`, holds until it ends, and not for the
   scripts after it.
 

@@ -322,7 +322,8 @@ class Connection {
   size_t bytes_budget_ = 0;  // of replies
   bool stalled_ = false;     // there are requests that may not be taken yet
 
-  std::optional<Owner> owner_;  // once it has said a command that owns
+  // Once it has said a command that owns. Shared with such a one that runs on another thread.
+  std::shared_ptr<const Owner> owner_;
 
   bool is_stranger_ = false;
   // Of the look at this client's user, where that has to ask others: the fence that is waited for

@@ -126,14 +126,14 @@ bool Connection::end_attempt(Queued& exec) {
       begin_scripts(exec);
       return false;
     }
-    for (Execution::Part& part : execution.parts) part.written.result.revision = result.revision;
+    execution.revision = result.revision;
     let_go(exec);
   }
   front_.miss(execution.looked);
   for (Execution::Part& part : execution.parts) {
     if (part.written.answer == nullptr) continue;
     Reply to(part.reply, client_.version);
-    part.written.say(part.command.table(), part.command.words(), to);
+    part.written.say(execution.revision, part.command.table(), part.command.words(), to);
   }
   execution.next = 0;
   execution.stage = Execution::Stage::kRest;

@@ -214,6 +214,7 @@ bool Connection::end_steps(Queued& exec) {
     if (part.written.answer == nullptr) continue;
     part.written.result = std::move(call.result->steps.at(part.step));
   }
+  execution.revision = call.result->revision;
   let_go(exec);
   return end_attempt(exec);
 }

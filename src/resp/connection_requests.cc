@@ -219,9 +219,9 @@ const Owner* Connection::owner_for(const Command& command) {
   if (!command.has(kOwns)) return nullptr;
   if (!owner_) {
     Result<Owner> owner = front_.owner(client_.id);
-    if (owner.ok()) owner_ = std::move(*owner);
+    if (owner.ok()) owner_ = std::make_shared<const Owner>(std::move(*owner));
   }
-  return owner_ ? &*owner_ : nullptr;
+  return owner_.get();
 }
 
 bool Connection::dispatch_write(const Command& command, Words words) {

@@ -25,6 +25,7 @@ struct How {
   bool is_row = false;
   bool is_tracked = false;  // the client is to know when what they read changes
   Instant deadline;
+  std::shared_ptr<const Owner> owner = nullptr;
 };
 
 void run_scripts(Front& front, const Client& client, std::shared_ptr<const Transaction> said,
@@ -36,6 +37,7 @@ void run_scripts(Front& front, const Client& client, std::shared_ptr<const Trans
                        .names_events = front.key_events().any(),
                        .asks_for_looks = how.is_tracked || front.key_events().have_misses(),
                        .user = client.identity.visitor->user,
+                       .owner = how.owner,
                        .client = client.id,
                        .asked = front.clock().now(),
                        .deadline = how.deadline,
@@ -123,8 +125,13 @@ void Connection::begin_scripts(Queued& exec) {
   execution.stage = Execution::Stage::kScripts;
   exec.kind = Kind::kCall;
   exec.call = front_.begin_call(*this);
+  const bool owns = std::ranges::any_of(execution.parts, [this](const Execution::Part& part) {
+    return owner_for(part.command.command()) != nullptr;
+  });
   run_scripts(front_, client_, execution.transaction,
-              {.is_tracked = exec.is_tracked, .deadline = execution.deadline},
+              {.is_tracked = exec.is_tracked,
+               .deadline = execution.deadline,
+               .owner = owns ? owner_ : nullptr},
               [finish = front_.finish_of(exec.call),
                scripted = execution.scripted](ScriptJob::Replies replies) {
                 *scripted = std::move(replies);

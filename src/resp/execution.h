@@ -49,6 +49,7 @@ struct Execution {
   bool asks = false;                 // the node, for what that part wants
   std::unique_ptr<Attempt> attempt;  // while commands run on it
   bool is_fresh = false;             // its moment has all that was acknowledged before
+  uint64_t revision = 0;             // at which it took effect, if it changed something
   // Of scripts, and of all that is about keys beside them.
   const std::shared_ptr<ScriptJob::Replies> scripted = std::make_shared<ScriptJob::Replies>();
   Progress progress;           // of the one at hand

@@ -6,10 +6,21 @@
 
 #include "base/check.h"
 #include "ram/attempt.h"
+#include "resp/command_table.h"
 #include "resp/key_words.h"
 #include "resp/other_forms.h"
 
 namespace ram::resp {
+namespace {
+
+// RAM.IN runs another.
+std::string_view name_meant(const Command& command, Words words) {
+  if (command.name != "ram.in") return command.name;
+  const Command* const inner = find_command(words.subspan(2));
+  return inner == nullptr ? command.name : inner->name;
+}
+
+}  // namespace
 
 bool runs_on_attempt(const Command& command) {
   // WATCH looks at keys, but for its client.
@@ -18,7 +29,17 @@ bool runs_on_attempt(const Command& command) {
          reading_form(command) != nullptr;
 }
 
-void Written::say(std::string_view table, Words words, Reply& reply) const {
+bool answers_revision(const Command& command, Words words) {
+  const std::string_view name = name_meant(command, words);
+  return name == "ram.cas" || name == "ram.own";
+}
+
+bool tells_revision(const Command& command, Words words) {
+  return command.name == "ram.getrev" || answers_revision(command, words);
+}
+
+void Written::say(uint64_t revision, std::string_view table, Words words, Reply& reply) {
+  result.revision = revision;
   const bool said =
       answer({.result = result, .node = nullptr, .table = table, .words = words}, reply);
   RAM_CHECK(said);
@@ -68,6 +89,9 @@ bool run_on_attempt(const Command& command, AttemptCall& call, const AttemptLimi
   }
   written.answer = writing.answer;
   written.result = std::move(result->steps.at(0));
+  if (answers_revision(command, call.words)) return true;
+  written.say(0, call.table, call.words, reply);
+  written = {};
   return true;
 }
 
@@ -81,16 +105,28 @@ void note_looks(const Command& command, const ReadCall& call, std::vector<Looked
 }
 
 std::string reply_on_attempt(const Command& command, AttemptCall& call, Version version,
-                             const AttemptLimits& limits) {
+                             Written& written) {
   std::string encoded;
   Reply reply(encoded, version);
   Progress progress;
-  Written written;
-  while (!run_on_attempt(command, call, limits, progress, written, reply)) {
+  while (!run_on_attempt(command, call, {}, progress, written, reply)) {
   }
-  if (written.answer != nullptr) written.say(call.table, call.words, reply);
   for (const std::string& piece : progress.pieces) encoded += piece;
   return encoded;
+}
+
+std::string reply_on_attempt(const Command& command, AttemptCall& call, Version version) {
+  // RAM.OWN says for itself that it has no owner.
+  if (name_meant(command, call.words) == "ram.cas") {
+    std::string error;
+    Reply(error, version)
+        .error("ERR RAM.CAS runs in no script, nor by RAM.ONCE: its revision is not known there");
+    return error;
+  }
+  Written written;
+  std::string reply = reply_on_attempt(command, call, version, written);
+  RAM_CHECK(written.answer == nullptr);
+  return reply;
 }
 
 }  // namespace ram::resp

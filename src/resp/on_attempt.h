@@ -5,6 +5,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -25,27 +26,35 @@ struct AttemptLimits {
   size_t turn_bytes_max = kClientTurnBytesMax;
 };
 
-// What a write did, and who says so: `answer`, unless it is null. The result's revision is known
-// when the attempt is committed, and 0 before.
+// Whether its reply is the revision of its transaction: RAM.CAS, RAM.OWN.
+bool answers_revision(const Command& command, Words words);
+// Whether it is that, or the revision of a key.
+bool tells_revision(const Command& command, Words words);
+
+// What a write did whose reply waits for the revision, and who says so: `answer`, unless it is
+// null.
 struct Written {
   AnswerWriter answer = nullptr;
   BatchResult result;
 
-  // Requires: there is an `answer`.
-  void say(std::string_view table, Words words, Reply& reply) const;
+  // Of a transaction that got `revision`. Requires: there is an `answer`.
+  void say(uint64_t revision, std::string_view table, Words words, Reply& reply);
 };
 
-// Returns true when `reply` is written, which the pieces of `progress` follow; or it is up to
-// `written`. False: nothing was written; call again with the same `progress`, which begins empty.
-// Requires: runs_on_attempt(command), and call.words fit its arity.
+// Returns true when `reply` is written, which the pieces of `progress` follow; or, if the command
+// answers_revision(), perhaps it is up to `written`. False: nothing was written; call again with
+// the same `progress`, which begins empty. Requires: runs_on_attempt(command), and call.words fit
+// its arity.
 bool run_on_attempt(const Command& command, AttemptCall& call, const AttemptLimits& limits,
                     Progress& progress, Written& written, Reply& reply);
 
 // What a read that is done has looked for.
 void note_looks(const Command& command, const ReadCall& call, std::vector<Looked>& looked);
 
-// The whole reply, in however many turns.
+// The whole reply, in however many turns; or nothing, and it is up to `written`.
 std::string reply_on_attempt(const Command& command, AttemptCall& call, Version version,
-                             const AttemptLimits& limits = {});
+                             Written& written);
+// The same where no reply can wait: one that would have to is an error, and nothing is done.
+std::string reply_on_attempt(const Command& command, AttemptCall& call, Version version);
 
 }  // namespace ram::resp

@@ -1,5 +1,6 @@
 #include "resp/script_commands.h"
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -63,10 +64,11 @@ void ScriptCommands::begin(Attempt& attempt, ScriptTries& tries) {
 
 ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
   job.replies = {};
+  job.unsaid.clear();
   job.strays = false;
   began_ = clock_.now();
   slice_end_ = tries_->slice < job.deadline - began_ ? began_ + tries_->slice : job.deadline;
-  host_.begin(*attempt_, job, /*may_look_at_all=*/!has_slice(job));
+  host_.begin(*attempt_, job, /*may_look_at_all=*/!has_slice(job), shares_revision());
   has_begun_ = false;
   late_ = nullptr;
   const End end = run_commands(job);
@@ -75,6 +77,8 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
 }
 
 ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
+  const auto tells = [](const Deferred& one) { return tells_revision(one.command(), one.words()); };
+  if (shares_revision() && std::ranges::any_of(job.said->commands, tells)) return End::kSlow;
   size_t reply_bytes = 0;
   for (const Deferred& command : job.said->commands) {
     if (has_slice(job) && clock_.now() > slice_end_) return End::kLate;
@@ -114,8 +118,13 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job, const Deferred& command,
                      .clock = clock_,
                      .names_events = job.names_events,
                      .looked = job.asks_for_looks ? &job.replies.looked : nullptr,
+                     .owner = job.owner.get(),
                      .run_script = &run_script};
-    reply = reply_on_attempt(command.command(), call, job.version);
+    Written written;
+    reply = reply_on_attempt(command.command(), call, job.version, written);
+    if (written.answer != nullptr) {
+      job.unsaid.emplace_back(job.replies.each.size() - 1, std::move(written));
+    }
     job.replies.lookups += call.lookups;
     return end;
   }
@@ -212,8 +221,7 @@ ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
   if (ending != script::Ending::kDone && ending != script::Ending::kFailed) {
     return refuse(job, why_ended(ending, job, sha));
   }
-  // Others would have to run again with it, for writes that are nothing to them.
-  if (host_.wants_to_look_at_all()) {
+  if (host_.wants_to_be_alone()) {
     known->slow_until = slice_end_ + kStaysSlow;
     return End::kSlow;
   }

@@ -56,7 +56,7 @@ class ScriptCommands {
   enum class End : uint8_t {
     kDone,
     kLate,     // its slice was over
-    kSlow,     // it would be, or others would have to run again with it
+    kSlow,     // it would be, or has to be alone for another reason
     kWrites,   // it may not, here
     kRefused,  // the job says why
   };
@@ -93,6 +93,9 @@ class ScriptCommands {
   std::string why_ended(script::Ending ending, const ScriptJob& job, const std::string& sha) const;
 
   bool has_slice(const ScriptJob& job) const { return slice_end_ < job.deadline; }
+  // Whether others may write in the same transaction. Then its revision is no job's own: who is
+  // told it could not tell that somebody wrote after it.
+  bool shares_revision() const { return tries_->lane == ScriptLane::kWriting; }
   bool is_slow(const KnownScript& known, const ScriptJob& job) const;
 
   const Clock& clock_;

@@ -20,12 +20,14 @@ constexpr std::string_view kNotAllowed = "ERR This Redis command is not allowed 
 
 }  // namespace
 
-void ScriptHost::begin(Attempt& attempt, ScriptJob& job, bool may_look_at_all) {
+void ScriptHost::begin(Attempt& attempt, ScriptJob& job, bool may_look_at_all,
+                       bool shares_revision) {
   attempt_ = &attempt;
   job_ = &job;
   read_bytes_ = written_bytes_ = 0;
-  is_too_much_ = wants_to_look_at_all_ = false;
+  is_too_much_ = wants_to_be_alone_ = false;
   may_look_at_all_ = may_look_at_all;
+  shares_revision_ = shares_revision;
 }
 
 void ScriptHost::begin_script(std::string_view table, Words keys, bool may_write) {
@@ -61,9 +63,17 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   }
   job_->writes |= writes;
   job_->strays = job_->strays || (!writes && !has_named_keys_of(*command, words));
+  // Others would have to run again with it, for writes that are nothing to them.
   if (!writes && command->keys.first == 0 && !may_look_at_all_) {
-    wants_to_look_at_all_ = true;
+    wants_to_be_alone_ = true;
     return to.error("ERR tables are looked through elsewhere");  // where it runs next
+  }
+  if (shares_revision_ && command->name == "ram.getrev") {
+    const std::optional<Found> found = attempt_->get(table_, words[1]);
+    if (found && found->revision == 0) {
+      wants_to_be_alone_ = true;
+      return to.error("ERR the revision is told elsewhere");  // as above
+    }
   }
   size_t bytes = kCommandBytes;
   for (const std::string_view word : words) bytes += word.size();

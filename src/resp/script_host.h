@@ -26,8 +26,9 @@ class ScriptHost final : public script::Host {
   // Both outlive this.
   ScriptHost(const Clock& clock, Log& log) : clock_(clock), log_(log) {}
 
-  // What comes next is of `job`. If it may not look at whole tables, such commands do not run.
-  void begin(Attempt& attempt, ScriptJob& job, bool may_look_at_all);
+  // What comes next is of `job`. If it may not look at whole tables, such commands do not run;
+  // if it shares its revision with other jobs, it is told none that may be theirs.
+  void begin(Attempt& attempt, ScriptJob& job, bool may_look_at_all, bool shares_revision);
   // The next script of it begins in `table`, was given `keys` there, and may write.
   void begin_script(std::string_view table, Words keys, bool may_write);
   // Bytes of what all of them did to their attempts.
@@ -35,8 +36,8 @@ class ScriptHost final : public script::Host {
   void forget_bytes() { bytes_ = 0; }
   // Whether the job at hand wanted to do more than one transaction can hold.
   bool is_too_much() const { return is_too_much_; }
-  // Whether it wanted to look at a whole table, and may not.
-  bool wants_to_look_at_all() const { return wants_to_look_at_all_; }
+  // Whether it wanted what it may not, as begin() has it.
+  bool wants_to_be_alone() const { return wants_to_be_alone_; }
 
   void call(Words words, int version, std::string& reply) override;
   std::optional<bool> may_call(Words words) override;
@@ -63,7 +64,8 @@ class ScriptHost final : public script::Host {
   size_t written_bytes_ = 0;
   bool is_too_much_ = false;
   bool may_look_at_all_ = true;
-  bool wants_to_look_at_all_ = false;
+  bool shares_revision_ = false;
+  bool wants_to_be_alone_ = false;
 };
 
 }  // namespace ram::resp

@@ -14,8 +14,10 @@
 
 #include "access/users.h"
 #include "base/clock.h"
+#include "ram/owner.h"
 #include "ram/table.h"
 #include "resp/command.h"
+#include "resp/on_attempt.h"
 #include "resp/reply.h"
 #include "resp/transaction.h"
 
@@ -52,11 +54,19 @@ struct ScriptJob {
   // Nothing of it is applied, and that is why: as Replies::refusal.
   void refuse(std::string why) {
     replies.each.clear();
+    unsaid.clear();
     replies.refusal = std::move(why);
     replies.is_refused = true;
   }
   // With its replies so far. Once.
-  void answer() { done(std::move(replies)); }
+  void answer() {
+    for (auto& [number, written] : unsaid) {
+      const Deferred& command = said->commands[number];
+      Reply reply(replies.each[number], version);
+      written.say(revision, command.table(), command.words(), reply);
+    }
+    done(std::move(replies));
+  }
 
   std::shared_ptr<const Transaction> said;
   // Whether its commands only came together: each has a reply, or an error, of its own.
@@ -66,6 +76,8 @@ struct ScriptJob {
   bool names_events = false;  // as AttemptCall
   bool asks_for_looks = false;
   std::shared_ptr<const access::User> user;
+  // As AttemptCall. Shared: it must not end before what it writes has taken effect, or that stays.
+  std::shared_ptr<const Owner> owner = nullptr;
   uint64_t client = 0;  // who sent it
   Instant asked;
   Instant deadline;
@@ -74,6 +86,9 @@ struct ScriptJob {
   Duration ran{};                     // so long
   bool writes = false;                // it was about to, at least once
   bool strays = false;                // it read what it had not named
+  // Replies that wait for the revision, by the number of their command.
+  std::vector<std::pair<size_t, Written>> unsaid = {};
+  uint64_t revision = 0;  // at which it took effect
 };
 
 // Takes a job over.

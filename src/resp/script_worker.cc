@@ -114,6 +114,7 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
     return true;
   }
   if (done->outcome == ram::Outcome::kApplied) {
+    for (ScriptJob& job : jobs) job.revision = done->revision;
     turns_.on_done();
     return true;
   }

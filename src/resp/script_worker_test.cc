@@ -153,6 +153,30 @@ TEST_F(ScriptWorking, WhoLooksAtAWholeTableGoesAlone) {
   EXPECT_EQ(replies_[1], ":1\r\n");
 }
 
+// Else what a later one writes would have the revision that an earlier one was told.
+TEST_F(ScriptWorking, WhoIsToldARevisionHasItsOwn) {
+  add({"RAM.CAS", "c", "0", "v"});
+  add_script(kAdd);
+  add_script("return redis.call('RAM.GETREV', KEYS[1])[4]");
+  Left left = work();
+  ASSERT_EQ(left.slow.size(), 2U);
+  for (ScriptJob& job : left.slow) {
+    jobs_.push_back(std::move(job));
+    work(std::chrono::hours(1), ScriptLane::kSlow);
+  }
+  EXPECT_EQ(replies_, (std::vector<std::string>{":2\r\n", ":1\r\n", ":1\r\n"}));
+}
+
+TEST_F(ScriptWorking, NoScriptIsToldARevisionThatIsNotKnown) {
+  add_script("return redis.call('RAM.CAS', KEYS[1], 0, 'v')");
+  add_script("return redis.call('RAM.IN', '0', 'RAM.CAS', KEYS[1], 0, 'v')");
+  work();
+  for (const std::string& reply : replies_) {
+    EXPECT_TRUE(reply.starts_with("-ERR RAM.CAS runs in no script")) << reply;
+  }
+  EXPECT_EQ(value("k"), "none");
+}
+
 TEST_F(ScriptWorking, WhoIsAlwaysOutrunIsTold) {
   come_between(1'000'000);
   add({"EVAL", kAdd, "1", "k"}, std::chrono::milliseconds(2));

@@ -217,6 +217,19 @@ TEST_F(Transactions, AnAttemptThatIsAlwaysOutrunGetsThereInTheEnd) {
               testing::EndsWith("*3\r\n:14\r\n+PONG\r\n$14\r\nx...!!!!!!!!!!\r\n"));
 }
 
+TEST_F(Transactions, MeanTheSameWhenTheyAreOutrunOrHaveAScript) {
+  TestClient& client = connect();
+  come_between(1, Batch().append("0", "a", "!"));
+  for (const std::string first : {"SETRANGE a 0 x", "EVAL \"return 1\" 0"}) {
+    client.type("MULTI\r\n" + first +
+                "\r\nDEL c\r\nRAM.CAS c 0 v\r\nRAM.OWN o v\r\nECHO end\r\nEXEC\r\n");
+    const std::string replies = all_of(client, "end\r\n");
+    const std::string revision =
+        ":" + std::to_string(node_->moment().last_change("0", "c")) + "\r\n";
+    EXPECT_THAT(replies, testing::EndsWith(revision + revision + "$3\r\nend\r\n")) << first;
+  }
+}
+
 TEST_F(Transactions, AnAttemptThatTakesLongHoldsUpNobody) {
   TestClient& client = connect();
   TestClient& other = connect();
