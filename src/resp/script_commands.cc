@@ -86,7 +86,7 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
     std::string& reply = job.replies.each.emplace_back();
     const End end = run(job, command, reply);
     if (end != End::kDone) return end;
-    if (job.writes && tries_->lane == ScriptLane::kReading) return End::kWrites;
+    if (job.writes && tries_->pool == ScriptPool::kReading) return End::kWrites;
     reply_bytes += reply.size();
     if (reply_bytes > kClientOutputBytesMax) {
       return refuse(job, "ERR the replies would be larger than " +

@@ -32,7 +32,7 @@ inline constexpr Duration kScriptSlice = std::chrono::milliseconds(1);
 // The attempts at some jobs, one after the other.
 struct ScriptTries {
   Duration slice;  // what takes longer is slow
-  ScriptLane lane = ScriptLane::kWriting;
+  ScriptPool pool = ScriptPool::kWriting;
   Pauses pauses;
   // Whether a moment taken now has all that was acknowledged before they were asked for.
   bool is_fresh = false;
@@ -95,7 +95,7 @@ class ScriptCommands {
   bool has_slice(const ScriptJob& job) const { return slice_end_ < job.deadline; }
   // Whether others may write in the same transaction. Then its revision is no job's own: who is
   // told it could not tell that somebody wrote after it.
-  bool shares_revision() const { return tries_->lane == ScriptLane::kWriting; }
+  bool shares_revision() const { return tries_->pool == ScriptPool::kWriting; }
   bool is_slow(const KnownScript& known, const ScriptJob& job) const;
 
   const Clock& clock_;

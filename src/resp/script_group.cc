@@ -85,16 +85,16 @@ bool ScriptGroup::stays(ScriptJob& job, Attempt& attempt, bool is_first, bool ha
   const bool is_told = is_clean_ && end == End::kRefused;
   is_clean_ &= !commands_.has_begun();
   if (is_row) {
-    pass_on_(std::move(job), ScriptLane::kOneByOne);
+    pass_on_(std::move(job), ScriptPool::kOneByOne);
   } else if (end == End::kDone) {
     later.push_back(std::move(job));
   } else if (end == End::kWrites) {
-    pass_on_(std::move(job), ScriptLane::kWriting);
+    pass_on_(std::move(job), ScriptPool::kWriting);
   } else if (is_told) {
     job.answer();
   } else {
     if (end == End::kLate) commands_.remember_slow(job);
-    pass_on_(std::move(job), ScriptLane::kSlow);
+    pass_on_(std::move(job), ScriptPool::kSlow);
   }
   return false;
 }

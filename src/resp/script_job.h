@@ -29,7 +29,7 @@ inline bool is_script(const Command& command) {
 }
 
 // Where a job goes on that does not end where it is.
-enum class ScriptLane : uint8_t {
+enum class ScriptPool : uint8_t {
   kWriting,   // with all that may write
   kReading,   // with what only reads, and so waits for nobody's writes
   kSlow,      // alone, for as long as it takes
@@ -92,6 +92,6 @@ struct ScriptJob {
 };
 
 // Takes a job over.
-using PassOn = std::function<void(ScriptJob job, ScriptLane to)>;
+using PassOn = std::function<void(ScriptJob job, ScriptPool to)>;
 
 }  // namespace ram::resp

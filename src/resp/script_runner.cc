@@ -28,27 +28,27 @@ ScriptRunner::ScriptRunner(Node& node, const Clock& clock, Log& log, size_t wait
       clock_(clock),
       log_(log),
       waiting_bytes_max_(waiting_bytes_max),
-      writing_{ScriptLane::kWriting, 1, kTogetherMax, kScriptSlice},
-      reading_{ScriptLane::kReading, 1, kTogetherMax, kScriptSlice},
-      slow_{ScriptLane::kSlow, kSlowThreadsMax, 1, kAllItHas} {}
+      writing_{ScriptPool::kWriting, 1, kTogetherMax, kScriptSlice},
+      reading_{ScriptPool::kReading, 1, kTogetherMax, kScriptSlice},
+      slow_{ScriptPool::kSlow, kSlowThreadsMax, 1, kAllItHas} {}
 
 ScriptRunner::~ScriptRunner() {
   {
     const std::lock_guard lock(mutex_);
     is_closing_ = true;
-    for (Lane* const lane : {&writing_, &reading_, &slow_}) {
-      for (const auto& worker : lane->workers) worker->close();
-      lane->changed.notify_all();
+    for (Pool* const pool : {&writing_, &reading_, &slow_}) {
+      for (const auto& worker : pool->workers) worker->close();
+      pool->changed.notify_all();
     }
   }
   for (std::thread& thread : threads_) thread.join();
   // Who is told may have more that waits, in any of them.
   for (bool found = true; found;) {
     found = false;
-    for (Lane* const lane : {&writing_, &reading_, &slow_}) {
-      if (lane->jobs.empty()) continue;
+    for (Pool* const pool : {&writing_, &reading_, &slow_}) {
+      if (pool->jobs.empty()) continue;
       found = true;
-      ScriptJob job = std::move(lane->jobs.take(1).front());
+      ScriptJob job = std::move(pool->jobs.take(1).front());
       job.refuse("LOADING this node is stopping");
       job.answer();
     }
@@ -56,12 +56,12 @@ ScriptRunner::~ScriptRunner() {
 }
 
 void ScriptRunner::run(ScriptJob job) {
-  Lane& lane = lane_for(job);
+  Pool& pool = pool_for(job);
   {
     const std::lock_guard lock(mutex_);
     const size_t bytes = writing_.jobs.bytes() + reading_.jobs.bytes() + slow_.jobs.bytes();
     if (bytes == 0 || bytes + job.said->bytes <= waiting_bytes_max_) {
-      lane.jobs.push(std::move(job));
+      pool.jobs.push(std::move(job));
       is_given_ = true;
       return;
     }
@@ -73,7 +73,7 @@ void ScriptRunner::run(ScriptJob job) {
 void ScriptRunner::go() {
   if (!is_given_.exchange(false)) return;
   const std::lock_guard lock(mutex_);
-  for (Lane* const lane : {&writing_, &reading_, &slow_}) wake(*lane);
+  for (Pool* const pool : {&writing_, &reading_, &slow_}) wake(*pool);
 }
 
 bool ScriptRunner::kill() {
@@ -83,7 +83,7 @@ bool ScriptRunner::kill() {
   return found;
 }
 
-ScriptRunner::Lane& ScriptRunner::lane_for(const ScriptJob& job) {
+ScriptRunner::Pool& ScriptRunner::pool_for(const ScriptJob& job) {
   const bool reads = std::ranges::all_of(job.said->commands,
                                          [this](const Deferred& said) { return only_reads(said); });
   return reads ? reading_ : writing_;
@@ -99,43 +99,43 @@ bool ScriptRunner::only_reads(const Deferred& said) {
   return *scripted == Scripted::kName && sources_.named_only_reads(to_lower(said.words()[1]));
 }
 
-void ScriptRunner::pass_on(ScriptJob job, ScriptLane to) {
-  if (to == ScriptLane::kOneByOne) {
+void ScriptRunner::pass_on(ScriptJob job, ScriptPool to) {
+  if (to == ScriptPool::kOneByOne) {
     job.replies = {};
     return run_one_by_one(std::make_shared<ScriptJob>(std::move(job)));
   }
-  Lane& quick = to == ScriptLane::kReading ? reading_ : writing_;
-  Lane& lane = to == ScriptLane::kSlow ? slow_ : quick;
+  Pool& quick = to == ScriptPool::kReading ? reading_ : writing_;
+  Pool& pool = to == ScriptPool::kSlow ? slow_ : quick;
   const std::lock_guard lock(mutex_);
-  lane.jobs.push(std::move(job));
-  wake(lane);
+  pool.jobs.push(std::move(job));
+  wake(pool);
 }
 
 // Requires: mutex_ is held.
-void ScriptRunner::wake(Lane& lane) {
-  size_t free = lane.idle;
-  for (; lane.jobs.size() > free && lane.workers.size() < lane.threads_max && !is_closing_;
+void ScriptRunner::wake(Pool& pool) {
+  size_t free = pool.idle;
+  for (; pool.jobs.size() > free && pool.workers.size() < pool.threads_max && !is_closing_;
        ++free) {
-    ScriptWorker& worker = *lane.workers.emplace_back(std::make_unique<ScriptWorker>(
+    ScriptWorker& worker = *pool.workers.emplace_back(std::make_unique<ScriptWorker>(
         node_, clock_, log_, sources_,
-        [this](ScriptJob passed, ScriptLane to) { pass_on(std::move(passed), to); }));
-    threads_.emplace_back([this, &lane, &worker] { work(lane, worker); });
+        [this](ScriptJob passed, ScriptPool to) { pass_on(std::move(passed), to); }));
+    threads_.emplace_back([this, &pool, &worker] { work(pool, worker); });
   }
-  if (!lane.jobs.empty()) lane.changed.notify_all();
+  if (!pool.jobs.empty()) pool.changed.notify_all();
 }
 
-void ScriptRunner::work(Lane& lane, ScriptWorker& worker) {
+void ScriptRunner::work(Pool& pool, ScriptWorker& worker) {
   std::unique_lock lock(mutex_);
   for (;;) {
-    ++lane.idle;
-    lane.changed.wait(lock, [this, &lane] { return is_closing_ || !lane.jobs.empty(); });
-    --lane.idle;
+    ++pool.idle;
+    pool.changed.wait(lock, [this, &pool] { return is_closing_ || !pool.jobs.empty(); });
+    --pool.idle;
     if (is_closing_) return;
-    std::vector<ScriptJob> jobs = lane.jobs.take(lane.at_once);
+    std::vector<ScriptJob> jobs = pool.jobs.take(pool.at_once);
     lock.unlock();
-    std::vector<ScriptJob> later = worker.work(std::move(jobs), lane.slice, lane.kind);
+    std::vector<ScriptJob> later = worker.work(std::move(jobs), pool.slice, pool.kind);
     lock.lock();
-    lane.jobs.put_back(std::move(later));
+    pool.jobs.put_back(std::move(later));
   }
 }
 

@@ -1,7 +1,7 @@
 // The threads that scripts run on: no other client ever waits for a script, and no script that does
 // not take long for one that does.
 //
-// They stand in *lanes*. One thread takes all that waits and may write, as one transaction
+// They stand in *pools*. One thread takes all that waits and may write, as one transaction
 // (script_worker.h); another what only reads, as far as is known: that waits for nobody's writes.
 // What takes long goes to a few more, one script each. They begin with the first script. Commands
 // that only came together, and cannot take effect together, do so one after the other.
@@ -46,8 +46,8 @@ class ScriptRunner {
   bool kill();
 
  private:
-  struct Lane {
-    const ScriptLane kind;
+  struct Pool {
+    const ScriptPool kind;
     const size_t threads_max;
     const size_t at_once;  // jobs that a thread takes
     const Duration slice;
@@ -57,11 +57,11 @@ class ScriptRunner {
     size_t idle = 0;
   };
 
-  Lane& lane_for(const ScriptJob& job);
+  Pool& pool_for(const ScriptJob& job);
   bool only_reads(const Deferred& said);
-  void pass_on(ScriptJob job, ScriptLane to);
-  void wake(Lane& lane);
-  void work(Lane& lane, ScriptWorker& worker);
+  void pass_on(ScriptJob job, ScriptPool to);
+  void wake(Pool& pool);
+  void work(Pool& pool, ScriptWorker& worker);
   // The commands of `row` that have no reply yet, one after the other.
   void run_one_by_one(const std::shared_ptr<ScriptJob>& row);
 
@@ -73,9 +73,9 @@ class ScriptRunner {
 
   std::atomic<bool> is_given_ = false;  // something, since go()
   std::mutex mutex_;
-  Lane writing_;
-  Lane reading_;
-  Lane slow_;
+  Pool writing_;
+  Pool reading_;
+  Pool slow_;
   std::vector<std::thread> threads_;
   bool is_closing_ = false;
 };

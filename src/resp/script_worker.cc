@@ -64,9 +64,9 @@ ScriptWorker::ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSourc
               static_cast<uint64_t>(clock.now().time_since_epoch().count())),
       turns_(node, clock, random_.next()) {}
 
-ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptLane lane) {
-  ScriptTries tries{.slice = slice, .lane = lane, .pauses = Pauses(random_.next())};
-  const bool only_reads = lane == ScriptLane::kReading;
+ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool) {
+  ScriptTries tries{.slice = slice, .pool = pool, .pauses = Pauses(random_.next())};
+  const bool only_reads = pool == ScriptPool::kReading;
   Jobs later;
   if (only_reads) {
     for (ScriptJob& job : jobs) job.deadline = std::max(job.deadline, clock_.now() + kToRead);
@@ -130,15 +130,15 @@ void ScriptWorker::work_apart(Jobs& jobs, const Status& why, ScriptTries& tries,
   const bool is_alone = jobs.size() == 1;
   for (ScriptJob& job : std::exchange(jobs, {})) {
     if (!job.writes) {
-      pass_on_(std::move(job), ScriptLane::kReading);
+      pass_on_(std::move(job), ScriptPool::kReading);
     } else if (may_be_anothers(why) && has_several(job)) {
-      pass_on_(std::move(job), ScriptLane::kOneByOne);
+      pass_on_(std::move(job), ScriptPool::kOneByOne);
     } else if (is_alone || !may_be_anothers(why)) {
       refuse(job, error_line(why));
     } else {
       Jobs alone;
       alone.push_back(std::move(job));
-      std::ranges::move(work(std::move(alone), tries.slice, tries.lane), std::back_inserter(later));
+      std::ranges::move(work(std::move(alone), tries.slice, tries.pool), std::back_inserter(later));
     }
   }
 }
@@ -214,8 +214,8 @@ void ScriptWorker::drop_late(Jobs& jobs, const ScriptTries& tries) const {
   const Instant now = clock_.now();
   std::erase_if(jobs, [&](ScriptJob& job) {
     if (now < job.deadline) return false;
-    if (!job.writes && tries.lane == ScriptLane::kWriting) {
-      pass_on_(std::move(job), ScriptLane::kReading);
+    if (!job.writes && tries.pool == ScriptPool::kWriting) {
+      pass_on_(std::move(job), ScriptPool::kReading);
     } else {
       refuse(job, why_late(job, tries, now));
     }

@@ -30,9 +30,9 @@ class ScriptWorker {
   // All but `pass_on` outlive this.
   ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSources& sources, PassOn pass_on);
 
-  // Works on `jobs`, which are in `lane`, and answers them or passes them on. What takes longer
+  // Works on `jobs`, which are in `pool`, and answers them or passes them on. What takes longer
   // than `slice` is slow. Returns those for which there was no room: they are next.
-  Jobs work(Jobs jobs, Duration slice, ScriptLane lane = ScriptLane::kWriting);
+  Jobs work(Jobs jobs, Duration slice, ScriptPool pool = ScriptPool::kWriting);
 
   // From any thread, as ScriptCommands has them.
   bool kill() { return group_.kill(); }

@@ -86,14 +86,14 @@ class ScriptWorking : public testing::Test {
                      .replies = {}});
   }
   void add_script(std::string source) { add({"EVAL", std::move(source), "1", "k"}); }
-  Left work(Duration slice = std::chrono::hours(1), ScriptLane lane = ScriptLane::kWriting) {
+  Left work(Duration slice = std::chrono::hours(1), ScriptPool pool = ScriptPool::kWriting) {
     left_ = {};
-    left_.later = worker_.work(std::exchange(jobs_, {}), slice, lane);
+    left_.later = worker_.work(std::exchange(jobs_, {}), slice, pool);
     return std::move(left_);
   }
-  void pass_on(ScriptJob job, ScriptLane to) {
-    Jobs* const lanes[] = {&left_.writing, &left_.reading, &left_.slow, &left_.rows};
-    lanes[static_cast<size_t>(to)]->push_back(std::move(job));
+  void pass_on(ScriptJob job, ScriptPool to) {
+    Jobs* const pools[] = {&left_.writing, &left_.reading, &left_.slow, &left_.rows};
+    pools[static_cast<size_t>(to)]->push_back(std::move(job));
   }
   std::string value(std::string_view key) {
     const Moment moment = node_->moment();
@@ -120,7 +120,7 @@ class ScriptWorking : public testing::Test {
   ScriptSources sources_;
   Left left_;
   ScriptWorker worker_{*node_, clock_, log_, sources_,
-                       [this](ScriptJob job, ScriptLane to) { pass_on(std::move(job), to); }};
+                       [this](ScriptJob job, ScriptPool to) { pass_on(std::move(job), to); }};
   std::vector<ScriptJob> jobs_;
   std::vector<std::string> replies_;
   Lookups lookups_;
@@ -162,7 +162,7 @@ TEST_F(ScriptWorking, WhoIsToldARevisionHasItsOwn) {
   ASSERT_EQ(left.slow.size(), 2U);
   for (ScriptJob& job : left.slow) {
     jobs_.push_back(std::move(job));
-    work(std::chrono::hours(1), ScriptLane::kSlow);
+    work(std::chrono::hours(1), ScriptPool::kSlow);
   }
   EXPECT_EQ(replies_, (std::vector<std::string>{":2\r\n", ":1\r\n", ":1\r\n"}));
 }
@@ -437,7 +437,7 @@ TEST_F(ScriptWorking, WhoOnlyReadsIsNotToldOfOthersWrites) {
   EXPECT_TRUE(replies_[0].starts_with("-INDOUBT")) << replies_[0];
   ASSERT_EQ(left.reading.size(), 1U);
   jobs_ = std::move(left.reading);
-  work(std::chrono::hours(1), ScriptLane::kReading);
+  work(std::chrono::hours(1), ScriptPool::kReading);
   EXPECT_EQ(replies_[1], "$-1\r\n");
   EXPECT_EQ(fake_node().commits, 1U);
 }
@@ -446,14 +446,14 @@ TEST_F(ScriptWorking, WhoOnlyReadsIsNotToldOfOthersWrites) {
 TEST_F(ScriptWorking, WhoReadsWhatItNamedWaitsForNobody) {
   fake_node().key_lease = true;
   add_script("return redis.call('GET', KEYS[1])");
-  work(std::chrono::hours(1), ScriptLane::kReading);
+  work(std::chrono::hours(1), ScriptPool::kReading);
   EXPECT_EQ(replies_[0], "$-1\r\n");
   EXPECT_EQ(fake_node().fences, 0U);
   for (const char* const strays : {"return redis.call('GET', 'other')",
                                    "redis.call('SELECT', 1) return redis.call('GET', KEYS[1])"}) {
     const size_t fences = fake_node().fences;
     add_script(strays);
-    work(std::chrono::hours(1), ScriptLane::kReading);
+    work(std::chrono::hours(1), ScriptPool::kReading);
     EXPECT_EQ(replies_.back(), "$-1\r\n");
     EXPECT_EQ(fake_node().fences, fences + 1);
   }
@@ -465,7 +465,7 @@ TEST_F(ScriptWorking, WhoHadNoTurnMayYetRead) {
   }
   jobs_ = work().reading;
   ASSERT_EQ(jobs_.size(), 2U);
-  jobs_ = work(std::chrono::hours(1), ScriptLane::kReading).writing;
+  jobs_ = work(std::chrono::hours(1), ScriptPool::kReading).writing;
   ASSERT_EQ(jobs_.size(), 1U);
   EXPECT_EQ(replies_[0], "$-1\r\n");
   jobs_[0].deadline = clock_.now();
