@@ -23,6 +23,7 @@
 #include "resp/execution.h"
 #include "resp/front.h"
 #include "resp/other_forms.h"
+#include "resp/script_runner.h"
 #include "resp/tracking.h"
 
 namespace ram::resp {
@@ -30,13 +31,6 @@ namespace {
 
 std::string too_large() {
   return "ERR the transaction is larger than " + std::to_string(kTransactionBytesMax) + " bytes";
-}
-
-// RAM.ONCE may run one.
-bool has_script(const Deferred& said) {
-  if (said.command().name != "ram.once") return is_script(said.command());
-  const Command* const inner = find_command(said.words().subspan(2));
-  return inner != nullptr && runs_script(*inner);
 }
 
 }  // namespace
@@ -121,10 +115,7 @@ void Connection::begin_exec(Queued& exec) {
       front_.tracking().note(*this, said.command(), said.words(), said.table());
     }
   }
-  if (std::ranges::any_of(execution.parts,
-                          [](const auto& part) { return has_script(part.command); })) {
-    return begin_scripts(exec);
-  }
+  if (has_scripts(*execution.transaction)) return begin_scripts(exec);
   bool writes = false;
   bool all_are_steps = true;
   bool none = execution.transaction->watches.empty();

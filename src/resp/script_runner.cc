@@ -10,6 +10,7 @@
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "resp/command_table.h"
 #include "resp/on_attempt.h"
 
 namespace ram::resp {
@@ -23,20 +24,37 @@ constexpr size_t kTogetherMax = 512;
 
 }  // namespace
 
+bool has_scripts(const Transaction& said) {
+  return std::ranges::any_of(said.commands, [](const Deferred& one) {
+    if (one.command().name != "ram.once") return is_script(one.command());
+    const Command* const inner = find_command(one.words().subspan(2));
+    return inner != nullptr && runs_script(*inner);
+  });
+}
+
+ScriptRunner::Pools ScriptRunner::make_pools() {
+  return {{{ScriptPool::kWriting, 1, kTogetherMax, kScriptSlice},
+           {ScriptPool::kReading, 1, kTogetherMax, kScriptSlice},
+           {ScriptPool::kSlow, kSlowThreadsMax, 1, kAllItHas}}};
+}
+
 ScriptRunner::ScriptRunner(Node& node, const Clock& clock, Log& log, size_t waiting_bytes_max)
     : node_(node),
       clock_(clock),
       log_(log),
       waiting_bytes_max_(waiting_bytes_max),
-      writing_{ScriptPool::kWriting, 1, kTogetherMax, kScriptSlice},
-      reading_{ScriptPool::kReading, 1, kTogetherMax, kScriptSlice},
-      slow_{ScriptPool::kSlow, kSlowThreadsMax, 1, kAllItHas} {}
+      scripted_(make_pools()),
+      plain_(make_pools()) {
+  for (Pools* const pools : {&scripted_, &plain_}) {
+    for (Pool& pool : *pools) all_.push_back(&pool);
+  }
+}
 
 ScriptRunner::~ScriptRunner() {
   {
     const std::lock_guard lock(mutex_);
     is_closing_ = true;
-    for (Pool* const pool : {&writing_, &reading_, &slow_}) {
+    for (Pool* const pool : all_) {
       for (const auto& worker : pool->workers) worker->close();
       pool->changed.notify_all();
     }
@@ -45,7 +63,7 @@ ScriptRunner::~ScriptRunner() {
   // Who is told may have more that waits, in any of them.
   for (bool found = true; found;) {
     found = false;
-    for (Pool* const pool : {&writing_, &reading_, &slow_}) {
+    for (Pool* const pool : all_) {
       if (pool->jobs.empty()) continue;
       found = true;
       ScriptJob job = std::move(pool->jobs.take(1).front());
@@ -56,12 +74,14 @@ ScriptRunner::~ScriptRunner() {
 }
 
 void ScriptRunner::run(ScriptJob job) {
-  Pool& pool = pool_for(job);
+  Pools& pools = pools_of(job);
+  const ScriptPool to = pool_for(job);
   {
     const std::lock_guard lock(mutex_);
-    const size_t bytes = writing_.jobs.bytes() + reading_.jobs.bytes() + slow_.jobs.bytes();
+    size_t bytes = 0;
+    for (const Pool& pool : pools) bytes += pool.jobs.bytes();
     if (bytes == 0 || bytes + job.said->bytes <= waiting_bytes_max_) {
-      pool.jobs.push(std::move(job));
+      pools[static_cast<size_t>(to)].jobs.push(std::move(job));
       is_given_ = true;
       return;
     }
@@ -73,20 +93,21 @@ void ScriptRunner::run(ScriptJob job) {
 void ScriptRunner::go() {
   if (!is_given_.exchange(false)) return;
   const std::lock_guard lock(mutex_);
-  for (Pool* const pool : {&writing_, &reading_, &slow_}) wake(*pool);
+  for (Pool* const pool : all_) wake(*pool);
 }
 
 bool ScriptRunner::kill() {
   const std::lock_guard lock(mutex_);
   bool found = false;
-  for (const auto& worker : slow_.workers) found |= worker->kill();
+  const Pool& slow = scripted_[static_cast<size_t>(ScriptPool::kSlow)];
+  for (const auto& worker : slow.workers) found |= worker->kill();
   return found;
 }
 
-ScriptRunner::Pool& ScriptRunner::pool_for(const ScriptJob& job) {
+ScriptPool ScriptRunner::pool_for(const ScriptJob& job) {
   const bool reads = std::ranges::all_of(job.said->commands,
                                          [this](const Deferred& said) { return only_reads(said); });
-  return reads ? reading_ : writing_;
+  return reads ? ScriptPool::kReading : ScriptPool::kWriting;
 }
 
 // As far as is known: who is wrong there is passed on.
@@ -104,8 +125,7 @@ void ScriptRunner::pass_on(ScriptJob job, ScriptPool to) {
     job.replies = {};
     return run_one_by_one(std::make_shared<ScriptJob>(std::move(job)));
   }
-  Pool& quick = to == ScriptPool::kReading ? reading_ : writing_;
-  Pool& pool = to == ScriptPool::kSlow ? slow_ : quick;
+  Pool& pool = pools_of(job)[static_cast<size_t>(to)];
   const std::lock_guard lock(mutex_);
   pool.jobs.push(std::move(job));
   wake(pool);

@@ -6,9 +6,13 @@
 // What takes long goes to a few more, one script each. They begin with the first script. Commands
 // that only came together, and cannot take effect together, do so one after the other.
 //
+// Transactions without scripts come here when they take long or are outrun. They have such pools
+// of their own.
+//
 // Thread-safe.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <condition_variable>
 #include <cstddef>
@@ -28,6 +32,9 @@
 
 namespace ram::resp {
 
+// Whether one of its commands is a script, or runs one.
+bool has_scripts(const Transaction& said);
+
 class ScriptRunner {
  public:
   // All outlive this.
@@ -38,8 +45,8 @@ class ScriptRunner {
   ScriptRunner(const ScriptRunner&) = delete;
   ScriptRunner& operator=(const ScriptRunner&) = delete;
 
-  // Beyond `waiting_bytes_max` it is refused at once. What is given between two calls of go() is
-  // begun together.
+  // Beyond `waiting_bytes_max` of its like it is refused at once. What is given between two calls
+  // of go() is begun together.
   void run(ScriptJob job);
   void go();
   // Ends what has taken long: nothing of it was applied. Returns whether there was any.
@@ -57,7 +64,12 @@ class ScriptRunner {
     size_t idle = 0;
   };
 
-  Pool& pool_for(const ScriptJob& job);
+  // In the order of ScriptPool.
+  using Pools = std::array<Pool, 3>;
+
+  static Pools make_pools();
+  Pools& pools_of(const ScriptJob& job) { return has_scripts(*job.said) ? scripted_ : plain_; }
+  ScriptPool pool_for(const ScriptJob& job);
   bool only_reads(const Deferred& said);
   void pass_on(ScriptJob job, ScriptPool to);
   void wake(Pool& pool);
@@ -73,9 +85,9 @@ class ScriptRunner {
 
   std::atomic<bool> is_given_ = false;  // something, since go()
   std::mutex mutex_;
-  Pool writing_;
-  Pool reading_;
-  Pool slow_;
+  Pools scripted_;
+  Pools plain_;
+  std::vector<Pool*> all_;  // of both
   std::vector<std::thread> threads_;
   bool is_closing_ = false;
 };

@@ -35,17 +35,21 @@ class ScriptRunning : public testing::Test {
   std::future<std::string> run(const std::string& source) { return run_row({source}); }
   // Scripts that came together: their replies are one.
   std::future<std::string> run_row(const std::vector<std::string>& sources) {
+    std::vector<std::vector<std::string_view>> commands;
+    commands.reserve(sources.size());
+    for (const std::string& source : sources) commands.push_back({"EVAL", source, "0"});
+    return run_all(commands, /*is_row=*/true);
+  }
+  std::future<std::string> run_all(const std::vector<std::vector<std::string_view>>& commands,
+                                   bool is_row = false) {
     auto said = std::make_shared<Transaction>();
     said->table = "0";
-    for (const std::string& source : sources) {
-      const std::string_view words[] = {"EVAL", source, "0"};
-      EXPECT_TRUE(said->add(*find_command(words), words));
-    }
+    for (const Words words : commands) EXPECT_TRUE(said->add(*find_command(words), words));
     auto promise = std::make_shared<std::promise<std::string>>();
     std::future<std::string> reply = promise->get_future();
     const Instant now = clock_.now();
     runner_->run({.said = std::move(said),
-                  .is_row = true,
+                  .is_row = is_row,
                   .version = Version::k2,
                   .reads = Reads::kLocal,
                   .user = users_.find(access::kDefaultUser),
@@ -93,6 +97,15 @@ TEST_F(ScriptRunning, NobodyWaitsForOneThatTakesLong) {
   while (!runner_->kill()) std::this_thread::yield();
   EXPECT_TRUE(slow.get().starts_with("-ERR Script killed by user with SCRIPT KILL"));
   EXPECT_EQ(run("return redis.call('EXISTS', 'a')").get(), ":0\r\n");
+}
+
+TEST_F(ScriptRunning, WhoRunsNoScriptWaitsForNone) {
+  std::vector<std::future<std::string>> slow(8);
+  for (std::future<std::string>& reply : slow) reply = run(kForEver);
+  EXPECT_EQ(run_all({{"SET", "b", "1"}, {"DBSIZE"}}).get(), "+OK\r\n:1\r\n");
+  for (const std::future<std::string>& reply : slow) {
+    EXPECT_EQ(reply.wait_for(std::chrono::seconds(0)), std::future_status::timeout);
+  }
 }
 
 TEST_F(ScriptRunning, WhatWaitsForItsCommitIsNotKilled) {
