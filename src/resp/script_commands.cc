@@ -34,8 +34,8 @@ ScriptCommands::End refuse(ScriptJob& job, std::string why) {
 
 }  // namespace
 
-std::string why_late(const ScriptJob& job, const ScriptTries& tries, Instant now) {
-  if (tries.pauses.outrun() > 0) {
+std::string why_late(const ScriptJob& job, Instant now) {
+  if (job.is_outrun) {
     return "TRYAGAIN other writes came between, each time; nothing was applied";
   }
   const Duration patience = job.deadline - job.asked;
@@ -242,7 +242,7 @@ std::string ScriptCommands::why_ended(script::Ending ending, const ScriptJob& jo
     why = "the script wanted more than " + std::to_string(kScriptBytesMax >> 20U) +
           " MiB of memory, its limit";
   } else if (ending == script::Ending::kTime) {
-    return why_late(job, *tries_, began_) + ". script: " + sha;
+    return why_late(job, began_) + ". script: " + sha;
   } else if (is_closing_) {
     why = "this node is stopping";
   } else {

@@ -43,7 +43,7 @@ struct ScriptTries {
 };
 
 // What is said to who had no time left when `now` it was its turn, or would have been.
-std::string why_late(const ScriptJob& job, const ScriptTries& tries, Instant now);
+std::string why_late(const ScriptJob& job, Instant now);
 
 class ScriptCommands {
  public:
@@ -95,7 +95,7 @@ class ScriptCommands {
   bool has_slice(const ScriptJob& job) const { return slice_end_ < job.deadline; }
   // Whether others may write in the same transaction. Then its revision is no job's own: who is
   // told it could not tell that somebody wrote after it.
-  bool shares_revision() const { return tries_->pool == ScriptPool::kWriting; }
+  bool shares_revision() const { return writes_together(tries_->pool); }
   bool is_slow(const KnownScript& known, const ScriptJob& job) const;
 
   const Clock& clock_;

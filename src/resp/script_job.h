@@ -30,11 +30,17 @@ inline bool is_script(const Command& command) {
 
 // Where a job goes on that does not end where it is.
 enum class ScriptPool : uint8_t {
-  kWriting,   // with all that may write
-  kReading,   // with what only reads, and so waits for nobody's writes
-  kSlow,      // alone, for as long as it takes
-  kOneByOne,  // its commands, as they only came together
+  kWriting,    // with all that may write
+  kReading,    // with what only reads, and so waits for nobody's writes
+  kSlow,       // alone, for as long as it takes
+  kContended,  // with others that are outrun again and again
+  kOneByOne,   // its commands, as they only came together
 };
+
+// Whether those that are there may take effect as one transaction.
+inline bool writes_together(ScriptPool pool) {
+  return pool == ScriptPool::kWriting || pool == ScriptPool::kContended;
+}
 
 struct ScriptJob {
   struct Replies {
@@ -86,6 +92,7 @@ struct ScriptJob {
   Duration ran{};                     // so long
   bool writes = false;                // it was about to, at least once
   bool strays = false;                // it read what it had not named
+  bool is_outrun = false;             // at least once
   // Replies that wait for the revision, by the number of their command.
   std::vector<std::pair<size_t, Written>> unsaid = {};
   uint64_t revision = 0;  // at which it took effect

@@ -2,8 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <iterator>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -11,6 +14,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "resp/command_table.h"
+#include "resp/key_words.h"
 #include "resp/on_attempt.h"
 
 namespace ram::resp {
@@ -21,6 +25,21 @@ constexpr Duration kAllItHas = std::chrono::hours(24);
 constexpr size_t kSlowThreadsMax = 4;
 // What goes together at most: as much as a round trip to the others is worth.
 constexpr size_t kTogetherMax = 512;
+// So long those that name a contended key go where the others are that do: from two pools they
+// would outrun each other.
+constexpr Duration kStaysContended = std::chrono::seconds(1);
+
+std::optional<size_t> hash_of_first_key(const Transaction& said) {
+  for (const Deferred& one : said.commands) {
+    const Command& command = one.command();
+    const auto first = static_cast<size_t>(command.keys.first);
+    Words keys = first == 0 ? Words() : one.words().subspan(std::min(first, one.words().size()));
+    if (runs_script(command)) keys = keys_of_script(one.words());
+    const std::hash<std::string_view> hash;
+    if (!keys.empty()) return hash(one.table()) + hash(keys[0]);
+  }
+  return std::nullopt;
+}
 
 }  // namespace
 
@@ -35,7 +54,8 @@ bool has_scripts(const Transaction& said) {
 ScriptRunner::Pools ScriptRunner::make_pools() {
   return {{{ScriptPool::kWriting, 1, kTogetherMax, kScriptSlice},
            {ScriptPool::kReading, 1, kTogetherMax, kScriptSlice},
-           {ScriptPool::kSlow, kSlowThreadsMax, 1, kAllItHas}}};
+           {ScriptPool::kSlow, kSlowThreadsMax, 1, kAllItHas},
+           {ScriptPool::kContended, 1, kTogetherMax, kScriptSlice}}};
 }
 
 ScriptRunner::ScriptRunner(Node& node, const Clock& clock, Log& log, size_t waiting_bytes_max)
@@ -75,9 +95,11 @@ ScriptRunner::~ScriptRunner() {
 
 void ScriptRunner::run(ScriptJob job) {
   Pools& pools = pools_of(job);
-  const ScriptPool to = pool_for(job);
+  ScriptPool to = pool_for(job);
   {
     const std::lock_guard lock(mutex_);
+    const Instant* const until = to == ScriptPool::kWriting ? contended_until(job) : nullptr;
+    if (until != nullptr && job.asked < *until) to = ScriptPool::kContended;
     size_t bytes = 0;
     for (const Pool& pool : pools) bytes += pool.jobs.bytes();
     if (bytes == 0 || bytes + job.said->bytes <= waiting_bytes_max_) {
@@ -110,6 +132,11 @@ ScriptPool ScriptRunner::pool_for(const ScriptJob& job) {
   return reads ? ScriptPool::kReading : ScriptPool::kWriting;
 }
 
+Instant* ScriptRunner::contended_until(const ScriptJob& job) {
+  const std::optional<size_t> hash = hash_of_first_key(*job.said);
+  return hash ? &contended_until_[*hash % contended_until_.size()] : nullptr;
+}
+
 // As far as is known: who is wrong there is passed on.
 bool ScriptRunner::only_reads(const Deferred& said) {
   const Command& command = said.command();
@@ -127,6 +154,8 @@ void ScriptRunner::pass_on(ScriptJob job, ScriptPool to) {
   }
   Pool& pool = pools_of(job)[static_cast<size_t>(to)];
   const std::lock_guard lock(mutex_);
+  Instant* const until = to == ScriptPool::kContended ? contended_until(job) : nullptr;
+  if (until != nullptr) *until = clock_.now() + kStaysContended;
   pool.jobs.push(std::move(job));
   wake(pool);
 }

@@ -3,6 +3,7 @@
 //
 // They stand in *pools*. One thread takes all that waits and may write, as one transaction
 // (script_worker.h); another what only reads, as far as is known: that waits for nobody's writes.
+// A third has those that others outrun again and again, and for a while all that name the same key.
 // What takes long goes to a few more, one script each. They begin with the first script. Commands
 // that only came together, and cannot take effect together, do so one after the other.
 //
@@ -65,11 +66,13 @@ class ScriptRunner {
   };
 
   // In the order of ScriptPool.
-  using Pools = std::array<Pool, 3>;
+  using Pools = std::array<Pool, 4>;
 
   static Pools make_pools();
   Pools& pools_of(const ScriptJob& job) { return has_scripts(*job.said) ? scripted_ : plain_; }
   ScriptPool pool_for(const ScriptJob& job);
+  // Null: it names no key. Requires: mutex_ is held.
+  Instant* contended_until(const ScriptJob& job);
   bool only_reads(const Deferred& said);
   void pass_on(ScriptJob job, ScriptPool to);
   void wake(Pool& pool);
@@ -88,6 +91,8 @@ class ScriptRunner {
   Pools scripted_;
   Pools plain_;
   std::vector<Pool*> all_;  // of both
+  // Until when a key counts as contended; keys share the places.
+  std::array<Instant, 1'024> contended_until_{};
   std::vector<std::thread> threads_;
   bool is_closing_ = false;
 };

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <future>
 #include <iterator>
+#include <memory>
 #include <string>
 #include <thread>
 #include <utility>
@@ -18,6 +20,8 @@ namespace {
 
 // Who only reads gets so long in any case: others may have used up its time.
 constexpr Duration kToRead = std::chrono::milliseconds(100);
+// So often a group may be outrun before those are looked for who are the reason.
+constexpr uint32_t kOutrunsTogether = 3;
 
 // Nothing was applied, perhaps for what went with it.
 bool may_be_anothers(const Status& why) {
@@ -96,9 +100,48 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
       break;
     }
     drop_late(jobs, tries);
+    if (pool == ScriptPool::kWriting && tries.pauses.outrun() >= kOutrunsTogether) {
+      sort_out(jobs, tries, later);
+    }
   }
   for (ScriptJob& job : jobs) job.answer();
   return later;
+}
+
+// Each is a transaction of its own, all in one round trip. None of them is left.
+// Requires: tries.is_fresh.
+void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
+  const Duration patience = patience_of(jobs);
+  std::vector<Node::Call> calls;
+  std::vector<std::pair<Jobs, std::future<Result<BatchResult>>>> sent;
+  for (ScriptJob& job : std::exchange(jobs, {})) {
+    Jobs alone;
+    alone.push_back(std::move(job));
+    Attempt attempt = node_.attempt();
+    group_.run(alone, attempt, tries, later);
+    if (alone.empty()) continue;
+    if (!attempt.changes()) {
+      alone[0].answer();
+      continue;
+    }
+    const auto promise = std::make_shared<std::promise<Result<BatchResult>>>();
+    sent.emplace_back(std::move(alone), promise->get_future());
+    calls.push_back({attempt.batch(),
+                     [promise](Result<BatchResult> done) { promise->set_value(std::move(done)); }});
+  }
+  if (calls.empty()) return;
+  node_.commit(std::move(calls), {.timeout = patience});
+  for (auto& [alone, future] : sent) {
+    const Result<BatchResult> done = future.get();
+    if (done.ok() && done->outcome == ram::Outcome::kApplied) {
+      alone[0].answer();
+    } else if (done.ok() || done.status().code() == Code::kInvalid) {
+      // What is invalid may not be without what was added to it: that is found out there, too.
+      pass_on_(std::move(alone[0]), ScriptPool::kContended);
+    } else {
+      work_apart(alone, done.status(), tries, later);
+    }
+  }
 }
 
 // False: it may in another attempt. Else there are only those left that did.
@@ -120,6 +163,7 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
   }
   // By now this node has what came between.
   tries.is_fresh = true;
+  for (ScriptJob& job : jobs) job.is_outrun = true;
   std::this_thread::sleep_for(tries.pauses.next(patience));  // tidy: sleep: others get ahead
   turns_.on_outrun(tries.pauses.outrun());
   return false;
@@ -214,10 +258,10 @@ void ScriptWorker::drop_late(Jobs& jobs, const ScriptTries& tries) const {
   const Instant now = clock_.now();
   std::erase_if(jobs, [&](ScriptJob& job) {
     if (now < job.deadline) return false;
-    if (!job.writes && tries.pool == ScriptPool::kWriting) {
+    if (!job.writes && writes_together(tries.pool)) {
       pass_on_(std::move(job), ScriptPool::kReading);
     } else {
-      refuse(job, why_late(job, tries, now));
+      refuse(job, why_late(job, now));
     }
     return true;
   });

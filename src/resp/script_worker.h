@@ -5,6 +5,9 @@
 // each. What changed nothing is no transaction: its moment has to have all that was acknowledged
 // before. Who only reads is told nothing of what became of the others' transaction.
 //
+// After a few times each is tried by itself, and who is outrun even then is passed on to those that
+// are contended: the others do not wait for its pauses.
+//
 // One thread. It blocks while the node works.
 #pragma once
 
@@ -39,6 +42,7 @@ class ScriptWorker {
   void close() { group_.close(); }
 
  private:
+  void sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later);
   bool take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
   void work_apart(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later);
   void read_named(Jobs& jobs, ScriptTries& tries, Jobs& later);

@@ -45,6 +45,7 @@ class ScriptWorking : public testing::Test {
     Jobs writing;
     Jobs reading;
     Jobs slow;
+    Jobs contended;
     Jobs rows;
   };
 
@@ -92,7 +93,8 @@ class ScriptWorking : public testing::Test {
     return std::move(left_);
   }
   void pass_on(ScriptJob job, ScriptPool to) {
-    Jobs* const pools[] = {&left_.writing, &left_.reading, &left_.slow, &left_.rows};
+    Jobs* const pools[] = {&left_.writing, &left_.reading, &left_.slow, &left_.contended,
+                           &left_.rows};
     pools[static_cast<size_t>(to)]->push_back(std::move(job));
   }
   std::string value(std::string_view key) {
@@ -180,8 +182,22 @@ TEST_F(ScriptWorking, NoScriptIsToldARevisionThatIsNotKnown) {
 TEST_F(ScriptWorking, WhoIsAlwaysOutrunIsTold) {
   come_between(1'000'000);
   add({"EVAL", kAdd, "1", "k"}, std::chrono::milliseconds(2));
-  work();
+  jobs_ = work().contended;
+  work(std::chrono::hours(1), ScriptPool::kContended);
   EXPECT_EQ(replies_[0], "-TRYAGAIN other writes came between, each time; nothing was applied");
+}
+
+TEST_F(ScriptWorking, WhoIsOutrunAgainAndAgainHoldsUpNoOther) {
+  come_between(1'000'000);
+  add_script(kAdd);
+  add({"EVAL", kAdd, "1", "mine"});
+  add({"EVAL", "return redis.call('EXISTS', KEYS[1])", "1", "none"});
+  jobs_ = work().contended;
+  EXPECT_EQ(replies_, (std::vector<std::string>{"none", ":1\r\n", ":0\r\n"}));
+  EXPECT_EQ(value("mine"), "1");
+  come_between(5);
+  work(std::chrono::hours(1), ScriptPool::kContended);
+  EXPECT_EQ(replies_[0], ":" + value("k") + "\r\n");
 }
 
 TEST_F(ScriptWorking, WhatOnlyReadsSendsNothing) {
