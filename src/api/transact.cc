@@ -8,13 +8,14 @@
 #include <chrono>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <thread>
 #include <utility>
+#include <variant>
 
 #include "api/attempt_inside.h"
 #include "api/node_inside.h"
 #include "base/pauses.h"
+#include "base/round_trips.h"
 #include "ram/node.h"
 #include "store/reading.h"
 
@@ -33,72 +34,113 @@ Status outrun() {
       "other writes came between, each time, until the deadline; not applied");
 }
 
-// Nothing: somebody else was faster, and another attempt may do better.
-std::optional<Result<uint64_t>> ended(const Result<BatchResult>& done) {
-  if (!done.ok()) return done.status();
-  if (done->outcome == Outcome::kApplied) return done->revision;
-  if (done->outcome == Outcome::kConditionFailed) return std::nullopt;
-  return Status::invalid("an end is beyond 64 bits of milliseconds by the leader's clock");
-}
-
 uint64_t seed_at(Instant now) {
   return static_cast<uint64_t>(now.time_since_epoch().count());
 }
 
-// The callback form's own state; shared by the callbacks of its steps. `Inside` is Node::Inside.
+// The attempts of one call: says what is to be done next, and is told what came of it. Who does it
+// may block or not. `Inside` is Node::Inside.
 template <class Inside>
-struct Trials : std::enable_shared_from_this<Trials<Inside>> {
-  Trials(Node& of, Inside& in) : node(of), inside(in), pauses(seed_at(in.runtime->now())) {}
+class Trials {
+ public:
+  using End = Result<uint64_t>;
+  using Passage = typename Inside::Passage;  // then on_passed()
+  // A Batch is to be committed: then on_committed(). A Duration is to pass: then run().
+  using Next = std::variant<End, Passage, Batch, Duration>;
 
-  // Node's thread.
-  void run() {
-    // Not movable; nor is the function that will own it, unless it shares it.
-    const std::shared_ptr<Attempt> attempt(new Attempt(node.attempt()));
-    program(*attempt);
-    if (attempt->changes()) return commit(attempt->batch());
-    if (is_fresh) return callback(uint64_t{0});
-    inside.let_go(*attempt);
-    pass(inside.passage(*attempt), [this, attempt] {
-      if (inside.still_holds(*attempt)) return callback(uint64_t{0});
-      pass(inside.passage_of_all(Reads::kLocal), [this] { again(); });
-    });
+  Trials(Node& node, Inside& inside, Program program, const WriteOptions& options)
+      : node_(node),
+        inside_(inside),
+        program_(std::move(program)),
+        deadline_(inside.deadline(options.timeout)),
+        patience_(left()),
+        pauses_(seed_at(now())) {}
+
+  Instant deadline() const { return deadline_; }
+  Duration left() const { return deadline_ - now(); }
+
+  Next run() {
+    // Not movable.
+    std::unique_ptr<Attempt> attempt(new Attempt(node_.attempt()));
+    program_(*attempt);
+    if (attempt->changes()) {
+      if (pauses_.outrun() > 0 && !has_time()) return End(outrun());
+      sent_ = now();
+      return attempt->batch();
+    }
+    if (is_fresh_) return End(uint64_t{0});
+    inside_.let_go(*attempt);
+    unsure_ = std::move(attempt);
+    return inside_.passage(*unsure_);
   }
 
-  // `then` runs while this exists.
-  template <class Then>
-  void pass(const typename Inside::Passage& passage, Then then) {
-    inside.pass(passage, {.timeout = deadline - inside.runtime->now()},
-                [self = this->shared_from_this(), then](const Status& passed) {
-                  passed.ok() ? then() : self->callback(passed);
-                });
+  Next on_passed(const Status& passed) {
+    const std::unique_ptr<Attempt> unsure = std::move(unsure_);
+    if (!passed.ok()) return End(passed);
+    if (unsure == nullptr) return again();
+    if (inside_.still_holds(*unsure)) return End(uint64_t{0});
+    return inside_.passage_of_all(Reads::kLocal);
   }
 
-  void commit(Batch batch) {
-    inside.commit(std::move(batch), deadline,
-                  [self = this->shared_from_this()](const Result<BatchResult>& done) {
-                    if (auto result = ended(done)) return self->callback(*std::move(result));
-                    self->again();
-                  });
-  }
-  void again() {
-    is_fresh = true;
-    const Instant now = inside.runtime->now();
-    if (now >= deadline) return callback(outrun());
-    const Duration pause = pauses.next(deadline - now);
-    if (pause == Duration::zero()) return run();
-    inside.runtime->wake_at(now + pause, [self = this->shared_from_this()](const Status& woken) {
-      woken.ok() ? self->run() : self->callback(woken);
-    });
+  Next on_committed(const Result<BatchResult>& done) {
+    if (!done.ok()) return End(done.status());
+    if (done->outcome == Outcome::kApplied) return End(done->revision);
+    if (done->outcome != Outcome::kConditionFailed) {
+      return End(Status::invalid("an end is beyond 64 bits of milliseconds by the leader's clock"));
+    }
+    round_trips_.note(now() - sent_);
+    return has_time() ? again() : End(outrun());
   }
 
-  Node& node;
-  Inside& inside;
-  Program program;
-  Instant deadline;
-  Callback<Result<uint64_t>> callback;
-  Pauses pauses;
-  bool is_fresh = false;  // a Moment taken now shows what was acknowledged before the call
+ private:
+  Instant now() const { return inside_.runtime->now(); }
+  // For one more commit.
+  bool has_time() const { return left() > round_trips_.needed(patience_); }
+
+  Next again() {
+    is_fresh_ = true;
+    if (left() <= Duration::zero()) return End(outrun());
+    return pauses_.next(left());
+  }
+
+  Node& node_;
+  Inside& inside_;
+  const Program program_;
+  const Instant deadline_;
+  const Duration patience_;
+  Pauses pauses_;
+  RoundTrips round_trips_;
+  Instant sent_{};                   // the last commit
+  std::unique_ptr<Attempt> unsure_;  // changed nothing, and may have seen an old moment
+  bool is_fresh_ = false;  // a Moment taken now shows what was acknowledged before the call
 };
+
+// Does what `trials` say is `next`, and all that follows. They are shared by the callbacks of their
+// steps. Node's thread.
+template <class Inside>
+void go_on(Inside& inside, const std::shared_ptr<Trials<Inside>>& trials,
+           typename Trials<Inside>::Next next,
+           const std::shared_ptr<Callback<Result<uint64_t>>>& callback) {
+  const auto then = [&inside, trials, callback](typename Trials<Inside>::Next following) {
+    go_on(inside, trials, std::move(following), callback);
+  };
+  if (auto* const end = std::get_if<Result<uint64_t>>(&next)) {
+    (*callback)(std::move(*end));
+  } else if (const auto* const passage = std::get_if<typename Inside::Passage>(&next)) {
+    inside.pass(*passage, {.timeout = trials->left()},
+                [then, trials](const Status& passed) { then(trials->on_passed(passed)); });
+  } else if (auto* const batch = std::get_if<Batch>(&next)) {
+    inside.commit(
+        std::move(*batch), trials->deadline(),
+        [then, trials](const Result<BatchResult>& done) { then(trials->on_committed(done)); });
+  } else if (const Duration pause = std::get<Duration>(next); pause == Duration::zero()) {
+    then(trials->run());
+  } else {
+    inside.runtime->wake_at(inside.runtime->now() + pause, [then, trials](const Status& woken) {
+      then(woken.ok() ? trials->run() : Result<uint64_t>(woken));
+    });
+  }
+}
 
 }  // namespace
 
@@ -120,49 +162,30 @@ Attempt Node::attempt() const {
 Result<uint64_t> Node::transact(const Program& program, WriteOptions options) {
   if (Status refused = inside_->may_block(); !refused.ok()) return refused;
   if (Status wrong = check(program, options); !wrong.ok()) return wrong;
-  const Instant deadline = inside_->deadline(options.timeout);
-  const auto left = [&] { return deadline - inside_->runtime->now(); };
-  Pauses pauses(seed_at(inside_->runtime->now()));
-  bool is_fresh = false;  // as in Trials
-  while (true) {
-    std::optional<Batch> batch;
-    {
-      Attempt attempt = this->attempt();
-      program(attempt);
-      if (attempt.changes()) {
-        batch = attempt.batch();
-      } else if (is_fresh) {
-        return uint64_t{0};
-      } else {
-        inside_->let_go(attempt);
-        Status passed = inside_->pass(inside_->passage(attempt), {.timeout = left()});
-        if (!passed.ok()) return passed;
-        if (inside_->still_holds(attempt)) return uint64_t{0};
-        passed = inside_->pass(inside_->passage_of_all(Reads::kLocal), {.timeout = left()});
-        if (!passed.ok()) return passed;
-      }
+  const auto uncopied = [&program](Attempt& attempt) { program(attempt); };
+  Trials<Inside> trials(*this, *inside_, uncopied, options);
+  for (Trials<Inside>::Next next = trials.run();;) {
+    if (auto* const end = std::get_if<Result<uint64_t>>(&next)) return std::move(*end);
+    if (const auto* const passage = std::get_if<Inside::Passage>(&next)) {
+      next = trials.on_passed(inside_->pass(*passage, {.timeout = trials.left()}));
+    } else if (auto* const batch = std::get_if<Batch>(&next)) {
+      next = trials.on_committed(inside_->commit(std::move(*batch), trials.deadline()));
+    } else {
+      std::this_thread::sleep_for(std::get<Duration>(next));  // tidy: sleep: lets others get ahead
+      next = trials.run();
     }
-    if (batch) {
-      if (auto result = ended(inside_->commit(*std::move(batch), deadline))) {
-        return *std::move(result);
-      }
-    }
-    is_fresh = true;
-    if (left() <= Duration::zero()) return outrun();
-    std::this_thread::sleep_for(pauses.next(left()));  // tidy: sleep: lets others get ahead
   }
 }
 
 void Node::transact(Program program, WriteOptions options, Callback<Result<uint64_t>> callback) {
   if (!inside_->admits(callback)) return;
   if (Status wrong = check(program, options); !wrong.ok()) return callback(std::move(wrong));
-  auto trials = std::make_shared<Trials<Inside>>(*this, *inside_);
-  trials->program = std::move(program);
-  trials->deadline = inside_->deadline(options.timeout);
-  trials->callback = std::move(callback);
-  inside_->runtime->look([trials](const Status& seen, const node::NodeCore*, Instant) {
-    seen.ok() ? trials->run() : trials->callback(seen);
-  });
+  auto trials = std::make_shared<Trials<Inside>>(*this, *inside_, std::move(program), options);
+  auto told = std::make_shared<Callback<Result<uint64_t>>>(std::move(callback));
+  inside_->runtime->look(
+      [&inside = *inside_, trials, told](const Status& seen, const node::NodeCore*, Instant) {
+        go_on(inside, trials, seen.ok() ? trials->run() : Result<uint64_t>(seen), told);
+      });
 }
 
 }  // namespace ram

@@ -95,7 +95,10 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
       }
     }
     if (batch) {
-      if (take_effect(jobs, *std::move(batch), tries, later)) break;
+      const Instant now = clock_.now();
+      const auto is_late = [&](const ScriptJob& job) { return has_no_time_to_commit(job, now); };
+      if (!std::ranges::all_of(jobs, is_late) && take_effect(jobs, *std::move(batch), tries, later))
+        break;
     } else if (jobs.empty() || tries.is_fresh || !fence(jobs, tries)) {
       break;
     }
@@ -147,7 +150,9 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
 // False: it may in another attempt. Else there are only those left that did.
 bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later) {
   const Duration patience = patience_of(jobs);
+  const Instant sent = clock_.now();
   const Result<BatchResult> done = committed(node_, std::move(batch), patience);
+  if (done.ok()) round_trips_.note(clock_.now() - sent);
   if (!done.ok()) {
     if (tries.has_added && done.status().code() == Code::kInvalid) {
       tries.may_add = false;
@@ -253,11 +258,17 @@ Duration ScriptWorker::patience_of(const Jobs& jobs) const {
   return patience;
 }
 
+// Who was outrun had better be told that than be left in doubt.
+bool ScriptWorker::has_no_time_to_commit(const ScriptJob& job, Instant now) const {
+  return job.is_outrun && job.deadline - now < round_trips_.needed(job.deadline - job.asked);
+}
+
 // Those that have waited too long for their turn. Perhaps they only want to read.
 void ScriptWorker::drop_late(Jobs& jobs, const ScriptTries& tries) const {
   const Instant now = clock_.now();
   std::erase_if(jobs, [&](ScriptJob& job) {
-    if (now < job.deadline) return false;
+    const bool commits = tries.pool != ScriptPool::kReading;
+    if (now < job.deadline && !(commits && has_no_time_to_commit(job, now))) return false;
     if (!job.writes && writes_together(tries.pool)) {
       pass_on_(std::move(job), ScriptPool::kReading);
     } else {

@@ -17,6 +17,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/random.h"
+#include "base/round_trips.h"
 #include "ram/node.h"
 #include "resp/script_commands.h"
 #include "resp/script_group.h"
@@ -49,6 +50,7 @@ class ScriptWorker {
   bool fence(Jobs& jobs, ScriptTries& tries);
   void look_up(const Jobs& jobs);
   Duration patience_of(const Jobs& jobs) const;
+  bool has_no_time_to_commit(const ScriptJob& job, Instant now) const;
   void drop_late(Jobs& jobs, const ScriptTries& tries) const;
 
   Node& node_;
@@ -58,6 +60,7 @@ class ScriptWorker {
   ScriptGroup group_;
   Random random_;
   ScriptTurns turns_;
+  RoundTrips round_trips_;
 };
 
 }  // namespace ram::resp

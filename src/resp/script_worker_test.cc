@@ -187,6 +187,20 @@ TEST_F(ScriptWorking, WhoIsAlwaysOutrunIsTold) {
   EXPECT_EQ(replies_[0], "-TRYAGAIN other writes came between, each time; nothing was applied");
 }
 
+TEST_F(ScriptWorking, NoLastAttemptIsSentTooLateForItsAnswer) {
+  constexpr auto kRoundTrip = std::chrono::milliseconds(30);
+  fake_node().write_status = [&] {
+    if (*fake_node().commit_timeout < kRoundTrip) return Status::unknown_outcome("perhaps");
+    (void)fake_node().cluster().commit(Batch().add("0", "k", 100));
+    for (const Instant back = clock_.now() + kRoundTrip; clock_.now() < back;) {
+    }
+    return Status();
+  };
+  add({"EVAL", kAdd, "1", "k"}, std::chrono::milliseconds(110));
+  work(std::chrono::hours(1), ScriptPool::kContended);
+  EXPECT_EQ(replies_[0], "-TRYAGAIN other writes came between, each time; nothing was applied");
+}
+
 TEST_F(ScriptWorking, WhoIsOutrunAgainAndAgainHoldsUpNoOther) {
   come_between(1'000'000);
   add_script(kAdd);

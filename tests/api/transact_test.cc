@@ -144,6 +144,24 @@ TEST_F(TransactTest, EndsAtItsDeadlineAndHasNoEffect) {
   EXPECT_EQ(value("u", "b"), "none");
 }
 
+// Whether that took effect might not be known by the deadline.
+TEST_F(TransactTest, SendsNoLastAttemptAtTheLastMoment) {
+  std::optional<std::chrono::steady_clock::time_point> late;
+  const Result<uint64_t> done = node_.transact(
+      [&](Attempt& attempt) {
+        attempt.put("t", "b", std::to_string(number(attempt, "t", "a")));
+        if (!late) {
+          late = std::chrono::steady_clock::now() + 950ms;
+          EXPECT_TRUE(node_.table("t").put("a", "1").ok());
+          return;
+        }
+        while (std::chrono::steady_clock::now() < *late) std::this_thread::yield();
+      },
+      {.timeout = 1s});
+  EXPECT_EQ(done.status().code(), Code::kUnavailable);
+  EXPECT_EQ(value("t", "b"), "none");
+}
+
 TEST_F(TransactTest, AnExceptionLeavesNothingBehind) {
   const auto breaks = [](Attempt& attempt) {
     attempt.put("t", "a", "1");
