@@ -1,27 +1,42 @@
 #include "ram/attempt.h"
 
+#include <algorithm>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "api/attempt_inside.h"
 #include "api/batch_access.h"
 #include "base/limits.h"
 #include "value/answer.h"
 #include "value/now.h"
+#include "value/operation_table.h"
 
 namespace ram {
 namespace {
 
-// Whether nothing is left of `edit` after `next`: of a large value that is changed a hundred times,
-// bit by bit, the last one is sent.
-bool is_undone_by(const value::Operation& edit, const value::Operation& next) {
+// For each of `edits`, whether it puts a large value that a later one replaces, and none between
+// them needs: of one that is changed a hundred times, bit by bit, the last is enough. Empty: none.
+std::vector<bool> replaced_values(const std::vector<value::Operation>& edits) {
   using Does = value::OperationKind;
-  if (edit.value.size() < kLargeValueBytes) return false;
-  if (edit.table != next.table || edit.key != next.key) return false;
-  const bool puts = edit.kind == Does::kPut || edit.kind == Does::kPutUntil;
-  if (edit.kind == Does::kPutKeeping)
-    return next.kind == Does::kPutKeeping || next.kind == Does::kPut;
-  return puts && next.kind == Does::kPut;
+  const auto is_large = [](const value::Operation& edit) {
+    return edit.value.size() >= kLargeValueBytes;
+  };
+  if (edits.size() < 2 || std::ranges::none_of(edits, is_large)) return {};
+  std::vector<bool> replaced(edits.size());
+  std::set<std::pair<std::string_view, std::string_view>> put_later;  // by table and key
+  for (size_t i = edits.size(); i-- > 0;) {
+    const value::Operation& edit = edits[i];
+    if (!value::names_key(edit.kind)) continue;
+    const std::pair name(edit.table, edit.key);
+    if (edit.kind == Does::kPut || edit.kind == Does::kPutUntil || edit.kind == Does::kPutKeeping) {
+      replaced[i] = !put_later.insert(name).second && is_large(edit);
+    } else if (edit.kind != Does::kSetEnd && edit.kind != Does::kDropEnd) {
+      put_later.erase(name);
+    }
+  }
+  return replaced;
 }
 
 }  // namespace
@@ -99,9 +114,12 @@ Batch Attempt::batch() const {
   edits_->attempt.for_each_guard(
       [&batch](const value::Condition& guard) { BatchAccess::condition(batch, guard); });
   const std::vector<value::Operation>& edits = edits_->attempt.edits();
+  const std::vector<bool> replaced = replaced_values(edits);
   for (size_t i = 0; i < edits.size(); ++i) {
-    if (i + 1 < edits.size() && is_undone_by(edits[i], edits[i + 1])) continue;
-    BatchAccess::edit(batch, edits[i]);
+    value::Operation edit = edits[i];
+    // The put itself stays: it is an event, and says what becomes of the end.
+    if (!replaced.empty() && replaced[i]) edit.value = {};
+    BatchAccess::edit(batch, edit);
   }
   return batch;
 }

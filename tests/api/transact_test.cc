@@ -97,6 +97,26 @@ TEST_F(TransactTest, OfALargeValueTheLastOneIsSent) {
   EXPECT_EQ(value("t", "map"), map);
 }
 
+TEST_F(TransactTest, OfALargeValueTheLastOneIsSentWhateverStandsBetween) {
+  std::string map(1'000'000, '0');
+  const Result<uint64_t> done = node_.transact([&map](Attempt& attempt) {
+    attempt.put("t", "map", map, 1h);
+    for (size_t at = 0; at < 50; ++at) {
+      map[at] = '1';
+      Batch step;
+      step.put_keeping_end("t", "map", map).add("t", "count", 1);
+      EXPECT_TRUE(attempt.apply(std::move(step)).ok());
+    }
+    attempt.put("t", "text", map);
+    EXPECT_TRUE(attempt.apply(Batch().append("t", "text", "!")).ok());
+  });
+  ASSERT_TRUE(done.ok()) << done.status().message();
+  EXPECT_TRUE(value("t", "map") == map);
+  EXPECT_TRUE(node_.moment().ending("t", "map"));
+  EXPECT_EQ(value("t", "count"), "50");
+  EXPECT_TRUE(value("t", "text") == map + "!");
+}
+
 TEST_F(TransactTest, WhatOnlyReadsSendsNothing) {
   ASSERT_TRUE(node_.table("t").put("a", "1").ok());
   const uint64_t applied = node_.digest()->applied;
