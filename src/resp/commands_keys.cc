@@ -10,6 +10,7 @@
 #include "resp/answers.h"
 #include "resp/command_table.h"
 #include "resp/completions.h"
+#include "resp/key_type.h"
 #include "resp/numbers.h"
 #include "resp/words.h"
 
@@ -64,7 +65,7 @@ bool exists(ReadCall& call, Reply& reply) {
 }
 
 bool type(ReadCall& call, Reply& reply) {
-  reply.simple(call.moment.get(call.table, call.words[1]) ? "string" : "none");
+  reply.simple(type_name(call.moment.get(call.table, call.words[1]).has_value()));
   return true;
 }
 
@@ -123,7 +124,7 @@ std::optional<std::string_view> parse_scan(Words options, ScanOptions& scan) {
       if (*count < 1) return kSyntaxError;
       scan.count = static_cast<size_t>(*count);
     } else if (is_word(options[i], "TYPE")) {
-      scan.strings = is_word(value, "STRING");
+      scan.strings = to_lower(value) == type_name(/*exists=*/true);
     } else {
       return kSyntaxError;
     }

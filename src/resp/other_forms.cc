@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "resp/answers.h"
+#include "resp/key_type.h"
 
 namespace ram::resp {
 namespace {
@@ -61,7 +62,7 @@ bool exists(WriteCall& call, Reply&) {
 bool type(WriteCall& call, Reply&) {
   call.batch.time_left(call.table, call.words[1]);
   call.answer = [](const WriteAnswer& answer, Reply& reply) {
-    reply.simple(answer.result.answers.at(0).number == kNoKey ? "none" : "string");
+    reply.simple(type_name(answer.result.answers.at(0).number != kNoKey));
     return true;
   };
   return true;
