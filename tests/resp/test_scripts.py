@@ -4,6 +4,7 @@ import hashlib
 import json
 import os
 import random
+import select
 import threading
 import unittest
 
@@ -22,6 +23,8 @@ redis.call('SET', KEYS[1], tokens - 1, 'PX', ARGV[2])
 return 1
 """
 
+FOR_EVER = "redis.call('SET', 'a', 1) while true do end"
+
 # What both servers are asked for. All lines of one are of one connection, and in order.
 SAME = (
     "return 1", "return {1, {2, 'x'}, true, false}", "return {err = 'MY error'}",
@@ -29,7 +32,8 @@ SAME = (
     "return redis.call('set', 'a', 'b')", "return redis.call('get', 'a')",
     "return redis.call('get', 'nothing')", "return redis.call('incr', 'a')",
     "return redis.pcall('incr', 'a')", "return redis.call('nosuch')", "return redis.call('get')",
-    "return redis.call('set', 'n', 5, 'EX', 100)", "return redis.call('ttl', 'n')",
+    "return redis.call('set', 'n', 5, 'EX', 100)",
+    "local left = redis.call('ttl', 'n') return left > 50 and left <= 100",
     "return redis.call('incrby', 'n', 2.0)", "return redis.call('mget', 'a', 'n', 'nothing')",
     "return redis.call('type', 'a')", "return redis.call('type', 'a').ok",
     "redis.call('set', 'half', 1) error('and then')", "return redis.call('get', 'half')",
@@ -57,7 +61,8 @@ class Scripts(unittest.TestCase):
         cls.redis = support.RedisServer(directory)
         cls.addClassCleanup(cls.redis.stop)
         nodes = cls.enterClassContext(support.nodes.Nodes())
-        cls.nodes = nodes.cluster(3)
+        # On a busy machine, too, nobody's time is over before it has had its turn.
+        cls.nodes = nodes.cluster(3, flags=("--request-timeout", "20s"))
 
     def setUp(self):
         self.theirs = self.enterContext(Raw(self.redis.port))
@@ -221,18 +226,34 @@ class Scripts(unittest.TestCase):
                          {b":1\r\n": tokens, b":0\r\n": len(given) - tokens})
 
     def test_nobody_waits_for_a_long_one(self):
-        with Raw(self.nodes[0].client_port) as slow:
-            slow.send(support.encode("EVAL", "redis.call('SET', 'a', 1) while true do end", "0"))
-            for _ in range(100):
-                self.assertEqual(self.ours.ask("EVAL", "return redis.call('EXISTS', 'a')", "0"),
-                                 b":0\r\n")
-            self.assertRegex(slow.reply(), rb"^-ERR the script took longer than \d+ ms, its limit "
-                                           rb"\(request-timeout\); nothing was applied")
-            self.assertEqual(self.ours.ask("EXISTS", "a"), b":0\r\n")
-            slow.send(support.encode("EVAL", "redis.call('SET', 'a', 1) while true do end", "0"))
-            support.nodes.wait_until(lambda: self.ours.ask("SCRIPT", "KILL") == b"+OK\r\n",
-                                     "a script is ended")
-            self.assertRegex(slow.reply(), rb"^-ERR Script killed by user with SCRIPT KILL")
+        """Neither other scripts, nor transactions while all threads for long ones are taken."""
+        slow = [self.enterContext(Raw(self.nodes[0].client_port)) for _ in range(4)]
+        for raw in slow:
+            raw.send(support.encode("EVAL", FOR_EVER, "0"))
+        for _ in range(100):
+            self.assertEqual(self.ours.ask("EVAL", "return redis.call('EXISTS', 'a')", "0"),
+                             b":0\r\n")
+        pipe = self.clients[0].pipeline()
+        for _ in range(5_000):
+            pipe.setrange("b", 0, "x")
+        self.assertEqual(pipe.dbsize().execute()[-1], 1)
+
+        def answered():
+            return select.select([raw.socket for raw in slow], [], [], 0)[0]
+        self.assertEqual(answered(), [])
+        support.nodes.wait_until(
+            lambda: self.ours.ask("SCRIPT", "KILL") != b"+OK\r\n" and len(answered()) == len(slow),
+            "the scripts are ended")
+        for raw in slow:
+            self.assertRegex(raw.reply(), rb"^-ERR Script killed by user with SCRIPT KILL")
+        self.assertEqual(self.ours.ask("EXISTS", "a"), b":0\r\n")
+
+    def test_a_script_ends_at_its_limits(self):
+        with support.nodes.Nodes() as nodes, Raw(nodes.cluster(1)[0].client_port) as hasty:
+            self.assertRegex(hasty.ask("EVAL", FOR_EVER, "0"),
+                             rb"^-ERR the script took longer than \d+ ms, its limit "
+                             rb"\(request-timeout\); nothing was applied")
+            self.assertEqual(hasty.ask("EXISTS", "a"), b":0\r\n")
         self.assertRegex(self.ours.ask("EVAL", "return string.rep('x', 1e9)", "0"),
                          rb"^-ERR the script wanted more than \d+ MiB of memory, its limit")
 
