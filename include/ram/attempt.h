@@ -12,6 +12,10 @@
 // changes the key. Only tables(), last_change() and revision() show no edits, and may be old by
 // then. Nobody else sees an edit before all of them take effect, at one point.
 //
+// An end that is set here is worked out when the attempt takes effect. Until then its ending() has
+// a `cluster_time` of 0 or less, and gives another key the end as it was asked for: in this
+// attempt, that is the very same.
+//
 // Who needs more than transact() has node.attempt(), and commits its batch() like any other: after
 // Outcome::kConditionFailed another may do better. What it only read may be old: see Node::fence().
 //
@@ -20,6 +24,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string_view>
 
 #include "ram/batch.h"
@@ -42,6 +47,8 @@ class Attempt : public Moment {
   // How many keys `table` has. Cost: grows with the keys of it that were named here; if somebody
   // has changed it since the moment, with all of them.
   uint64_t size(std::string_view table);
+  // The same; nothing: it would take all of them, which scan() can count in pieces.
+  std::optional<uint64_t> known_size(std::string_view table);
 
   // As Batch has them. Who puts a key that was not looked at never conflicts over it. What is
   // beyond a limit makes the whole attempt fail.
@@ -57,6 +64,12 @@ class Attempt : public Moment {
   // Takes all edits back. What was read stays of importance.
   void undo();
 
+  // For who has several clients share an attempt: what is done from now on is the next one's.
+  void begin_part();
+  // Whether a part has perhaps erased a key that an earlier one made. If they took effect together,
+  // nobody who watches that key would notice either. Until undo().
+  bool hides_a_key() const;
+
   // Whether there is anything to commit.
   bool changes() const;
   // Conditions on all that was looked at, and the edits.
@@ -67,8 +80,10 @@ class Attempt : public Moment {
   friend class Table;
   struct Edits;
 
-  // `slot` as Moment has it.
-  Attempt(const void* slot, const channels::Audience& audience);
+  // `slot` as Moment has it. `wall_ms`: this machine's time; without it, the leader's as last
+  // heard.
+  Attempt(const void* slot, const channels::Audience& audience,
+          std::optional<int64_t> wall_ms = std::nullopt);
 
   // Ends the Moment. From now on only keys that were looked at can be edited, and nothing read.
   void let_go();

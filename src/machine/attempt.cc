@@ -47,6 +47,15 @@ Revision found_in(const store::Reading& reading, const Condition& condition, Abo
   return entry == nullptr ? Revision() : entry->revision();
 }
 
+bool sets_end(const value::OperationRow& row) {
+  return std::ranges::find(row.operands, value::Operand::kUntil) != row.operands.end();
+}
+
+Asked asked_by(const value::Until& until) {
+  if (until.is_same) return Asked::kBefore;
+  return until.is_wall ? Asked::kAtWall : Asked::kAfter;
+}
+
 }  // namespace
 
 Revision last_change(const store::Reading& reading, std::string_view table, std::string_view key) {
@@ -104,25 +113,30 @@ const value::Cell& Attempt::look(std::string_view name, std::string_view key) {
   return item.cell;
 }
 
+Asked Attempt::asked(std::string_view name, std::string_view key) const {
+  return tables_.find(name)->second.items.find(key)->second.asked;
+}
+
 uint64_t Attempt::size(std::string_view name) {
+  if (const std::optional<uint64_t> known = known_size(name)) return *known;
+  constexpr size_t kAtOnce = 1'024;
+  uint64_t size = 0;
+  uint64_t cursor = 0;
+  do {
+    cursor = scan(name, cursor, kAtOnce, [&size](std::string_view, const value::Cell&) { ++size; });
+  } while (cursor != 0);
+  return size;
+}
+
+std::optional<uint64_t> Attempt::known_size(std::string_view name) {
   Table& table = look_at(name);
   const store::Table* const stored = is_cleared(table) ? nullptr : reading_->table(name);
-  uint64_t size = 0;
-  if (stored != nullptr) {
-    if (const std::optional<size_t> known = reading_->size(*stored)) {
-      size = *known;
-    } else {
-      constexpr size_t kAtOnce = 1'024;
-      uint64_t cursor = 0;
-      do {
-        cursor = reading_->scan(*stored, cursor, kAtOnce, [&](const store::Entry&) { ++size; });
-      } while (cursor != 0);
-    }
-  }
+  std::optional<uint64_t> size = stored == nullptr ? 0 : reading_->size(*stored);
+  if (!size) return std::nullopt;
   for (const auto& [key, item] : table.items) {
     if (is_void(table, item)) continue;
-    if (item.cell.exists()) ++size;
-    if (stored != nullptr && item.base) --size;
+    if (item.cell.exists()) ++*size;
+    if (stored != nullptr && item.base) --*size;
   }
   return size;
 }
@@ -222,19 +236,27 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
                                : table_of(operation.table).cleared_at;
     saved_.push_back({.cleared_at = &cleared_at, .cleared_before = cleared_at});
     cleared_at = operations_;
+    hides_a_key_ |= is_of_earlier_part(first_made_at_);
     edits_.push_back(edit);
     answers.nothing();
     return Outcome::kApplied;
   }
   Table& table = table_of(operation.table);
   Item& item = item_of(table, operation.table, operation.key);
-  saved_.push_back({.item = &item, .cell = item.cell, .is_based = item.is_based, .at = item.at});
+  saved_.push_back({.item = &item,
+                    .cell = item.cell,
+                    .is_based = item.is_based,
+                    .at = item.at,
+                    .asked = item.asked});
   refresh(table, item);
   if (row.tells == Tells::kMuch) item.looked |= item.is_based;
   item.cell.settle();
+  const bool was_there = item.cell.exists();
   const Outcome outcome = row.run(item.cell, operation, answers, work_);
+  if (!item.base && !table.is_system) note_coming_and_going(item, was_there);
   if (row.tells == Tells::kNothing) item.is_based = false;
   item.at = operations_;
+  if (item.cell.is_touched() && sets_end(row)) item.asked = asked_by(operation.until);
   // What nothing is known of may matter there, though it changes nothing here.
   const bool is_edit = item.cell.is_touched() || row.tells != Tells::kMuch;
   // An end that is past here is so in the log, too.
@@ -243,6 +265,16 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
   }
   if (outcome == Outcome::kApplied && is_edit) edits_.push_back(edit);
   return outcome;
+}
+
+// A step that fails does not take this back: at worst, parts go apart that could go together.
+void Attempt::note_coming_and_going(Item& item, bool was_there) {
+  if (item.cell.exists()) {
+    if (!was_there) item.made_at = operations_;
+    if (first_made_at_ == 0) first_made_at_ = operations_;
+  } else if (was_there) {
+    hides_a_key_ |= is_of_earlier_part(item.made_at);
+  }
 }
 
 // What was looked at stays so: the caller was told that it failed.
@@ -255,6 +287,7 @@ void Attempt::back_to(const Point& point) {
       saved.item->cell = saved.cell;
       saved.item->is_based = saved.is_based;
       saved.item->at = saved.at;
+      saved.item->asked = saved.asked;
     }
   }
   edits_.resize(point.edits);
@@ -263,13 +296,15 @@ void Attempt::back_to(const Point& point) {
 void Attempt::undo() {
   edits_.clear();
   work_.reset(value::Now(work_.now()));
-  all_cleared_at_ = 0;
+  all_cleared_at_ = first_made_at_ = 0;
+  hides_a_key_ = false;
   for (auto& [name, table] : tables_) {
     table.cleared_at = 0;
     for (auto& [key, item] : table.items) {
       item.cell = cell_of(find(*reading_, name, key));
       item.is_based = true;
-      item.at = 0;
+      item.at = item.made_at = 0;
+      item.asked = Asked::kBefore;
     }
   }
 }

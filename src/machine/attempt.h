@@ -18,6 +18,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -48,6 +49,14 @@ struct AttemptFaults {
   bool stays_unsure = false;       // nobody looks whether the moment was an old one
 };
 
+// How an end was asked for that an attempt has set. What cluster time that is, the log will say:
+// the attempt's own may be long past.
+enum class Asked : uint8_t {
+  kBefore,  // it is no such one, or the very same as one that was there
+  kAfter,   // a time
+  kAtWall,
+};
+
 class Attempt {
  public:
   // `reading` outlives what looks further than at what is known here. Time stands still at `now`.
@@ -55,9 +64,14 @@ class Attempt {
 
   // What `key` holds. Valid until the attempt changes it.
   const value::Cell& look(std::string_view table, std::string_view key);
+  // Of its end. Requires: it was looked at, and has one.
+  Asked asked(std::string_view table, std::string_view key) const;
+  const value::Now& now() const { return work_.now(); }
   // How many keys `table` has. Cost: grows with the keys that were named here; if the table has
   // been changed since the moment, with all of its keys.
   uint64_t size(std::string_view table);
+  // The same; nothing: it would take all of its keys.
+  std::optional<uint64_t> known_size(std::string_view table);
   // As Reading::scan(). Keys that are only here come last.
   uint64_t scan(std::string_view table, uint64_t cursor, size_t count,
                 FunctionRef<void(std::string_view key, const value::Cell& cell)> each);
@@ -67,6 +81,12 @@ class Attempt {
   void run(Parcel transaction, value::Reply& reply);
   // As if nothing had been run. What was looked at stays so.
   void undo();
+
+  // What is run from now on is another's, who only shares the attempt.
+  void begin_part() { part_began_ = operations_; }
+  // Whether a part has perhaps erased a key that an earlier one made. The log would know nothing of
+  // that key: it keeps what is left of a transaction in the end.
+  bool hides_a_key() const { return hides_a_key_; }
 
   // What there is to be sent. Its strings live as long as this.
   const std::vector<value::Operation>& edits() const { return edits_; }
@@ -84,6 +104,8 @@ class Attempt {
     bool looked = false;   // the caller knows something of the base,
     bool is_based = true;  // and would yet: something of it is left
     uint64_t at = 0;       // the last operation here: a later clear makes it void
+    Asked asked = Asked::kBefore;
+    uint64_t made_at = 0;  // the last operation that made it, if there is no base
   };
   struct Table {
     std::map<std::string, Item, std::less<>> items;
@@ -98,6 +120,7 @@ class Attempt {
     value::Cell cell;
     bool is_based = false;
     uint64_t at = 0;
+    Asked asked = Asked::kBefore;
     uint64_t* cleared_at = nullptr;
     uint64_t cleared_before = 0;
   };
@@ -125,6 +148,8 @@ class Attempt {
   value::Outcome room(size_t answered) const;
   void begin_step(uint32_t) { step_ = point(); }
   void undo_step(size_t) { back_to(step_); }
+  void note_coming_and_going(Item& item, bool was_there);
+  bool is_of_earlier_part(uint64_t at) const { return at != 0 && at <= part_began_; }
   Point point() const { return {saved_.size(), edits_.size()}; }
   void back_to(const Point& point);
 
@@ -135,6 +160,9 @@ class Attempt {
   std::map<std::string, Table, std::less<>> tables_;
   uint64_t all_cleared_at_ = 0;
   uint64_t operations_ = 0;
+  uint64_t part_began_ = 0;     // after this operation
+  uint64_t first_made_at_ = 0;  // of all items
+  bool hides_a_key_ = false;
   std::vector<value::Operation> edits_;
   std::vector<value::Condition> histories_;  // that held: no look says as much
   std::vector<Saved> saved_;                 // of the transaction at hand

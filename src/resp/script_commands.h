@@ -32,7 +32,7 @@ inline constexpr Duration kScriptSlice = std::chrono::milliseconds(1);
 // The attempts at some jobs, one after the other.
 struct ScriptTries {
   Duration slice;  // what takes longer is slow
-  ScriptLane lane = ScriptLane::kWriting;
+  ScriptPool pool = ScriptPool::kWriting;
   Pauses pauses;
   // Whether a moment taken now has all that was acknowledged before they were asked for.
   bool is_fresh = false;
@@ -43,7 +43,7 @@ struct ScriptTries {
 };
 
 // What is said to who had no time left when `now` it was its turn, or would have been.
-std::string why_late(const ScriptJob& job, const ScriptTries& tries, Instant now);
+std::string why_late(const ScriptJob& job, Instant now);
 
 class ScriptCommands {
  public:
@@ -56,7 +56,7 @@ class ScriptCommands {
   enum class End : uint8_t {
     kDone,
     kLate,     // its slice was over
-    kSlow,     // it would be, or others would have to run again with it
+    kSlow,     // it would be, or has to be alone for another reason
     kWrites,   // it may not, here
     kRefused,  // the job says why
   };
@@ -93,6 +93,9 @@ class ScriptCommands {
   std::string why_ended(script::Ending ending, const ScriptJob& job, const std::string& sha) const;
 
   bool has_slice(const ScriptJob& job) const { return slice_end_ < job.deadline; }
+  // Whether others may write in the same transaction. Then its revision is no job's own: who is
+  // told it could not tell that somebody wrote after it.
+  bool shares_revision() const { return writes_together(tries_->pool); }
   bool is_slow(const KnownScript& known, const ScriptJob& job) const;
 
   const Clock& clock_;

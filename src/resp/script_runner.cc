@@ -2,14 +2,19 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <iterator>
+#include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 
 #include "base/ascii.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "resp/command_table.h"
+#include "resp/key_words.h"
 #include "resp/on_attempt.h"
 
 namespace ram::resp {
@@ -20,35 +25,68 @@ constexpr Duration kAllItHas = std::chrono::hours(24);
 constexpr size_t kSlowThreadsMax = 4;
 // What goes together at most: as much as a round trip to the others is worth.
 constexpr size_t kTogetherMax = 512;
+// So long those that name a contended key go where the others are that do: from two pools they
+// would outrun each other.
+constexpr Duration kStaysContended = std::chrono::seconds(1);
+
+std::optional<size_t> hash_of_first_key(const Transaction& said) {
+  for (const Deferred& one : said.commands) {
+    const Command& command = one.command();
+    const auto first = static_cast<size_t>(command.keys.first);
+    Words keys = first == 0 ? Words() : one.words().subspan(std::min(first, one.words().size()));
+    if (runs_script(command)) keys = keys_of_script(one.words());
+    const std::hash<std::string_view> hash;
+    if (!keys.empty()) return hash(one.table()) + hash(keys[0]);
+  }
+  return std::nullopt;
+}
 
 }  // namespace
+
+bool has_scripts(const Transaction& said) {
+  return std::ranges::any_of(said.commands, [](const Deferred& one) {
+    if (one.command().name != "ram.once") return is_script(one.command());
+    const Command* const inner = find_command(one.words().subspan(2));
+    return inner != nullptr && runs_script(*inner);
+  });
+}
+
+ScriptRunner::Pools ScriptRunner::make_pools() {
+  return {{{ScriptPool::kWriting, 1, kTogetherMax, kScriptSlice},
+           {ScriptPool::kReading, 1, kTogetherMax, kScriptSlice},
+           {ScriptPool::kSlow, kSlowThreadsMax, 1, kAllItHas},
+           {ScriptPool::kContended, 1, kTogetherMax, kScriptSlice}}};
+}
 
 ScriptRunner::ScriptRunner(Node& node, const Clock& clock, Log& log, size_t waiting_bytes_max)
     : node_(node),
       clock_(clock),
       log_(log),
       waiting_bytes_max_(waiting_bytes_max),
-      writing_{ScriptLane::kWriting, 1, kTogetherMax, kScriptSlice},
-      reading_{ScriptLane::kReading, 1, kTogetherMax, kScriptSlice},
-      slow_{ScriptLane::kSlow, kSlowThreadsMax, 1, kAllItHas} {}
+      scripted_(make_pools()),
+      plain_(make_pools()) {
+  for (Pools* const pools : {&scripted_, &plain_}) {
+    for (Pool& pool : *pools) all_.push_back(&pool);
+  }
+}
 
 ScriptRunner::~ScriptRunner() {
   {
     const std::lock_guard lock(mutex_);
     is_closing_ = true;
-    for (Lane* const lane : {&writing_, &reading_, &slow_}) {
-      for (const auto& worker : lane->workers) worker->close();
-      lane->changed.notify_all();
+    for (Pool* const pool : all_) {
+      for (const auto& worker : pool->workers) worker->close();
+      pool->changed.notify_all();
     }
   }
   for (std::thread& thread : threads_) thread.join();
   // Who is told may have more that waits, in any of them.
   for (bool found = true; found;) {
     found = false;
-    for (Lane* const lane : {&writing_, &reading_, &slow_}) {
-      if (lane->jobs.empty()) continue;
+    for (Pool* const pool : all_) {
+      if (pool->jobs.empty()) continue;
       found = true;
-      ScriptJob job = std::move(lane->jobs.take(1).front());
+      ScriptJob job = std::move(pool->jobs.take(1).front());
       job.refuse("LOADING this node is stopping");
       job.answer();
     }
@@ -56,12 +94,16 @@ ScriptRunner::~ScriptRunner() {
 }
 
 void ScriptRunner::run(ScriptJob job) {
-  Lane& lane = lane_for(job);
+  Pools& pools = pools_of(job);
+  ScriptPool to = pool_for(job);
   {
     const std::lock_guard lock(mutex_);
-    const size_t bytes = writing_.jobs.bytes() + reading_.jobs.bytes() + slow_.jobs.bytes();
+    const Instant* const until = to == ScriptPool::kWriting ? contended_until(job) : nullptr;
+    if (until != nullptr && job.asked < *until) to = ScriptPool::kContended;
+    size_t bytes = 0;
+    for (const Pool& pool : pools) bytes += pool.jobs.bytes();
     if (bytes == 0 || bytes + job.said->bytes <= waiting_bytes_max_) {
-      lane.jobs.push(std::move(job));
+      pools[static_cast<size_t>(to)].jobs.push(std::move(job));
       is_given_ = true;
       return;
     }
@@ -73,20 +115,26 @@ void ScriptRunner::run(ScriptJob job) {
 void ScriptRunner::go() {
   if (!is_given_.exchange(false)) return;
   const std::lock_guard lock(mutex_);
-  for (Lane* const lane : {&writing_, &reading_, &slow_}) wake(*lane);
+  for (Pool* const pool : all_) wake(*pool);
 }
 
 bool ScriptRunner::kill() {
   const std::lock_guard lock(mutex_);
   bool found = false;
-  for (const auto& worker : slow_.workers) found |= worker->kill();
+  const Pool& slow = scripted_[static_cast<size_t>(ScriptPool::kSlow)];
+  for (const auto& worker : slow.workers) found |= worker->kill();
   return found;
 }
 
-ScriptRunner::Lane& ScriptRunner::lane_for(const ScriptJob& job) {
+ScriptPool ScriptRunner::pool_for(const ScriptJob& job) {
   const bool reads = std::ranges::all_of(job.said->commands,
                                          [this](const Deferred& said) { return only_reads(said); });
-  return reads ? reading_ : writing_;
+  return reads ? ScriptPool::kReading : ScriptPool::kWriting;
+}
+
+Instant* ScriptRunner::contended_until(const ScriptJob& job) {
+  const std::optional<size_t> hash = hash_of_first_key(*job.said);
+  return hash ? &contended_until_[*hash % contended_until_.size()] : nullptr;
 }
 
 // As far as is known: who is wrong there is passed on.
@@ -99,43 +147,44 @@ bool ScriptRunner::only_reads(const Deferred& said) {
   return *scripted == Scripted::kName && sources_.named_only_reads(to_lower(said.words()[1]));
 }
 
-void ScriptRunner::pass_on(ScriptJob job, ScriptLane to) {
-  if (to == ScriptLane::kOneByOne) {
+void ScriptRunner::pass_on(ScriptJob job, ScriptPool to) {
+  if (to == ScriptPool::kOneByOne) {
     job.replies = {};
     return run_one_by_one(std::make_shared<ScriptJob>(std::move(job)));
   }
-  Lane& quick = to == ScriptLane::kReading ? reading_ : writing_;
-  Lane& lane = to == ScriptLane::kSlow ? slow_ : quick;
+  Pool& pool = pools_of(job)[static_cast<size_t>(to)];
   const std::lock_guard lock(mutex_);
-  lane.jobs.push(std::move(job));
-  wake(lane);
+  Instant* const until = to == ScriptPool::kContended ? contended_until(job) : nullptr;
+  if (until != nullptr) *until = clock_.now() + kStaysContended;
+  pool.jobs.push(std::move(job));
+  wake(pool);
 }
 
 // Requires: mutex_ is held.
-void ScriptRunner::wake(Lane& lane) {
-  size_t free = lane.idle;
-  for (; lane.jobs.size() > free && lane.workers.size() < lane.threads_max && !is_closing_;
+void ScriptRunner::wake(Pool& pool) {
+  size_t free = pool.idle;
+  for (; pool.jobs.size() > free && pool.workers.size() < pool.threads_max && !is_closing_;
        ++free) {
-    ScriptWorker& worker = *lane.workers.emplace_back(std::make_unique<ScriptWorker>(
+    ScriptWorker& worker = *pool.workers.emplace_back(std::make_unique<ScriptWorker>(
         node_, clock_, log_, sources_,
-        [this](ScriptJob passed, ScriptLane to) { pass_on(std::move(passed), to); }));
-    threads_.emplace_back([this, &lane, &worker] { work(lane, worker); });
+        [this](ScriptJob passed, ScriptPool to) { pass_on(std::move(passed), to); }));
+    threads_.emplace_back([this, &pool, &worker] { work(pool, worker); });
   }
-  if (!lane.jobs.empty()) lane.changed.notify_all();
+  if (!pool.jobs.empty()) pool.changed.notify_all();
 }
 
-void ScriptRunner::work(Lane& lane, ScriptWorker& worker) {
+void ScriptRunner::work(Pool& pool, ScriptWorker& worker) {
   std::unique_lock lock(mutex_);
   for (;;) {
-    ++lane.idle;
-    lane.changed.wait(lock, [this, &lane] { return is_closing_ || !lane.jobs.empty(); });
-    --lane.idle;
+    ++pool.idle;
+    pool.changed.wait(lock, [this, &pool] { return is_closing_ || !pool.jobs.empty(); });
+    --pool.idle;
     if (is_closing_) return;
-    std::vector<ScriptJob> jobs = lane.jobs.take(lane.at_once);
+    std::vector<ScriptJob> jobs = pool.jobs.take(pool.at_once);
     lock.unlock();
-    std::vector<ScriptJob> later = worker.work(std::move(jobs), lane.slice, lane.kind);
+    std::vector<ScriptJob> later = worker.work(std::move(jobs), pool.slice, pool.kind);
     lock.lock();
-    lane.jobs.put_back(std::move(later));
+    pool.jobs.put_back(std::move(later));
   }
 }
 

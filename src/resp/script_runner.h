@@ -1,14 +1,19 @@
 // The threads that scripts run on: no other client ever waits for a script, and no script that does
 // not take long for one that does.
 //
-// They stand in *lanes*. One thread takes all that waits and may write, as one transaction
+// They stand in *pools*. One thread takes all that waits and may write, as one transaction
 // (script_worker.h); another what only reads, as far as is known: that waits for nobody's writes.
+// A third has those that others outrun again and again, and for a while all that name the same key.
 // What takes long goes to a few more, one script each. They begin with the first script. Commands
 // that only came together, and cannot take effect together, do so one after the other.
+//
+// Transactions without scripts come here when they take long or are outrun. They have such pools
+// of their own.
 //
 // Thread-safe.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <condition_variable>
 #include <cstddef>
@@ -28,6 +33,9 @@
 
 namespace ram::resp {
 
+// Whether one of its commands is a script, or runs one.
+bool has_scripts(const Transaction& said);
+
 class ScriptRunner {
  public:
   // All outlive this.
@@ -38,16 +46,16 @@ class ScriptRunner {
   ScriptRunner(const ScriptRunner&) = delete;
   ScriptRunner& operator=(const ScriptRunner&) = delete;
 
-  // Beyond `waiting_bytes_max` it is refused at once. What is given between two calls of go() is
-  // begun together.
+  // Beyond `waiting_bytes_max` of its like it is refused at once. What is given between two calls
+  // of go() is begun together.
   void run(ScriptJob job);
   void go();
   // Ends what has taken long: nothing of it was applied. Returns whether there was any.
   bool kill();
 
  private:
-  struct Lane {
-    const ScriptLane kind;
+  struct Pool {
+    const ScriptPool kind;
     const size_t threads_max;
     const size_t at_once;  // jobs that a thread takes
     const Duration slice;
@@ -57,11 +65,18 @@ class ScriptRunner {
     size_t idle = 0;
   };
 
-  Lane& lane_for(const ScriptJob& job);
+  // In the order of ScriptPool.
+  using Pools = std::array<Pool, 4>;
+
+  static Pools make_pools();
+  Pools& pools_of(const ScriptJob& job) { return has_scripts(*job.said) ? scripted_ : plain_; }
+  ScriptPool pool_for(const ScriptJob& job);
+  // Null: it names no key. Requires: mutex_ is held.
+  Instant* contended_until(const ScriptJob& job);
   bool only_reads(const Deferred& said);
-  void pass_on(ScriptJob job, ScriptLane to);
-  void wake(Lane& lane);
-  void work(Lane& lane, ScriptWorker& worker);
+  void pass_on(ScriptJob job, ScriptPool to);
+  void wake(Pool& pool);
+  void work(Pool& pool, ScriptWorker& worker);
   // The commands of `row` that have no reply yet, one after the other.
   void run_one_by_one(const std::shared_ptr<ScriptJob>& row);
 
@@ -73,9 +88,11 @@ class ScriptRunner {
 
   std::atomic<bool> is_given_ = false;  // something, since go()
   std::mutex mutex_;
-  Lane writing_;
-  Lane reading_;
-  Lane slow_;
+  Pools scripted_;
+  Pools plain_;
+  std::vector<Pool*> all_;  // of both
+  // Until when a key counts as contended; keys share the places.
+  std::array<Instant, 1'024> contended_until_{};
   std::vector<std::thread> threads_;
   bool is_closing_ = false;
 };

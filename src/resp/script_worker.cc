@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <future>
 #include <iterator>
+#include <memory>
 #include <string>
 #include <thread>
 #include <utility>
@@ -18,6 +20,8 @@ namespace {
 
 // Who only reads gets so long in any case: others may have used up its time.
 constexpr Duration kToRead = std::chrono::milliseconds(100);
+// So often a group may be outrun before those are looked for who are the reason.
+constexpr uint32_t kOutrunsTogether = 3;
 
 // Nothing was applied, perhaps for what went with it.
 bool may_be_anothers(const Status& why) {
@@ -64,9 +68,9 @@ ScriptWorker::ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSourc
               static_cast<uint64_t>(clock.now().time_since_epoch().count())),
       turns_(node, clock, random_.next()) {}
 
-ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptLane lane) {
-  ScriptTries tries{.slice = slice, .lane = lane, .pauses = Pauses(random_.next())};
-  const bool only_reads = lane == ScriptLane::kReading;
+ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool) {
+  ScriptTries tries{.slice = slice, .pool = pool, .pauses = Pauses(random_.next())};
+  const bool only_reads = pool == ScriptPool::kReading;
   Jobs later;
   if (only_reads) {
     for (ScriptJob& job : jobs) job.deadline = std::max(job.deadline, clock_.now() + kToRead);
@@ -91,20 +95,64 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptLane lane
       }
     }
     if (batch) {
-      if (take_effect(jobs, *std::move(batch), tries, later)) break;
+      const Instant now = clock_.now();
+      const auto is_late = [&](const ScriptJob& job) { return has_no_time_to_commit(job, now); };
+      if (!std::ranges::all_of(jobs, is_late) && take_effect(jobs, *std::move(batch), tries, later))
+        break;
     } else if (jobs.empty() || tries.is_fresh || !fence(jobs, tries)) {
       break;
     }
     drop_late(jobs, tries);
+    if (pool == ScriptPool::kWriting && tries.pauses.outrun() >= kOutrunsTogether) {
+      sort_out(jobs, tries, later);
+    }
   }
   for (ScriptJob& job : jobs) job.answer();
   return later;
 }
 
+// Each is a transaction of its own, all in one round trip. None of them is left.
+// Requires: tries.is_fresh.
+void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
+  const Duration patience = patience_of(jobs);
+  std::vector<Node::Call> calls;
+  std::vector<std::pair<Jobs, std::future<Result<BatchResult>>>> sent;
+  for (ScriptJob& job : std::exchange(jobs, {})) {
+    Jobs alone;
+    alone.push_back(std::move(job));
+    Attempt attempt = node_.attempt();
+    group_.run(alone, attempt, tries, later);
+    if (alone.empty()) continue;
+    if (!attempt.changes()) {
+      alone[0].answer();
+      continue;
+    }
+    const auto promise = std::make_shared<std::promise<Result<BatchResult>>>();
+    sent.emplace_back(std::move(alone), promise->get_future());
+    calls.push_back({attempt.batch(),
+                     [promise](Result<BatchResult> done) { promise->set_value(std::move(done)); }});
+  }
+  if (calls.empty()) return;
+  node_.commit(std::move(calls), {.timeout = patience});
+  for (auto& [alone, future] : sent) {
+    const Result<BatchResult> done = future.get();
+    if (done.ok() && done->outcome == ram::Outcome::kApplied) {
+      alone[0].answer();
+    } else if (done.ok() || done.status().code() == Code::kInvalid) {
+      // What is invalid may not be without what was added to it: that is found out there, too.
+      pass_on_(std::move(alone[0]), ScriptPool::kContended);
+    } else {
+      work_apart(alone, done.status(), tries, later);
+    }
+  }
+}
+
 // False: it may in another attempt. Else there are only those left that did.
 bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later) {
   const Duration patience = patience_of(jobs);
+  const Instant sent = clock_.now();
   const Result<BatchResult> done = committed(node_, std::move(batch), patience);
+  if (done.ok()) round_trips_.note(clock_.now() - sent);
   if (!done.ok()) {
     if (tries.has_added && done.status().code() == Code::kInvalid) {
       tries.may_add = false;
@@ -114,11 +162,13 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
     return true;
   }
   if (done->outcome == ram::Outcome::kApplied) {
+    for (ScriptJob& job : jobs) job.revision = done->revision;
     turns_.on_done();
     return true;
   }
   // By now this node has what came between.
   tries.is_fresh = true;
+  for (ScriptJob& job : jobs) job.is_outrun = true;
   std::this_thread::sleep_for(tries.pauses.next(patience));  // tidy: sleep: others get ahead
   turns_.on_outrun(tries.pauses.outrun());
   return false;
@@ -129,15 +179,15 @@ void ScriptWorker::work_apart(Jobs& jobs, const Status& why, ScriptTries& tries,
   const bool is_alone = jobs.size() == 1;
   for (ScriptJob& job : std::exchange(jobs, {})) {
     if (!job.writes) {
-      pass_on_(std::move(job), ScriptLane::kReading);
+      pass_on_(std::move(job), ScriptPool::kReading);
     } else if (may_be_anothers(why) && has_several(job)) {
-      pass_on_(std::move(job), ScriptLane::kOneByOne);
+      pass_on_(std::move(job), ScriptPool::kOneByOne);
     } else if (is_alone || !may_be_anothers(why)) {
       refuse(job, error_line(why));
     } else {
       Jobs alone;
       alone.push_back(std::move(job));
-      std::ranges::move(work(std::move(alone), tries.slice, tries.lane), std::back_inserter(later));
+      std::ranges::move(work(std::move(alone), tries.slice, tries.pool), std::back_inserter(later));
     }
   }
 }
@@ -208,15 +258,21 @@ Duration ScriptWorker::patience_of(const Jobs& jobs) const {
   return patience;
 }
 
+// Who was outrun had better be told that than be left in doubt.
+bool ScriptWorker::has_no_time_to_commit(const ScriptJob& job, Instant now) const {
+  return job.is_outrun && job.deadline - now < round_trips_.needed(job.deadline - job.asked);
+}
+
 // Those that have waited too long for their turn. Perhaps they only want to read.
 void ScriptWorker::drop_late(Jobs& jobs, const ScriptTries& tries) const {
   const Instant now = clock_.now();
   std::erase_if(jobs, [&](ScriptJob& job) {
-    if (now < job.deadline) return false;
-    if (!job.writes && tries.lane == ScriptLane::kWriting) {
-      pass_on_(std::move(job), ScriptLane::kReading);
+    const bool commits = tries.pool != ScriptPool::kReading;
+    if (now < job.deadline && !(commits && has_no_time_to_commit(job, now))) return false;
+    if (!job.writes && writes_together(tries.pool)) {
+      pass_on_(std::move(job), ScriptPool::kReading);
     } else {
-      refuse(job, why_late(job, tries, now));
+      refuse(job, why_late(job, now));
     }
     return true;
   });

@@ -5,6 +5,9 @@
 // each. What changed nothing is no transaction: its moment has to have all that was acknowledged
 // before. Who only reads is told nothing of what became of the others' transaction.
 //
+// After a few times each is tried by itself, and who is outrun even then is passed on to those that
+// are contended: the others do not wait for its pauses.
+//
 // One thread. It blocks while the node works.
 #pragma once
 
@@ -14,6 +17,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/random.h"
+#include "base/round_trips.h"
 #include "ram/node.h"
 #include "resp/script_commands.h"
 #include "resp/script_group.h"
@@ -30,21 +34,23 @@ class ScriptWorker {
   // All but `pass_on` outlive this.
   ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSources& sources, PassOn pass_on);
 
-  // Works on `jobs`, which are in `lane`, and answers them or passes them on. What takes longer
+  // Works on `jobs`, which are in `pool`, and answers them or passes them on. What takes longer
   // than `slice` is slow. Returns those for which there was no room: they are next.
-  Jobs work(Jobs jobs, Duration slice, ScriptLane lane = ScriptLane::kWriting);
+  Jobs work(Jobs jobs, Duration slice, ScriptPool pool = ScriptPool::kWriting);
 
   // From any thread, as ScriptCommands has them.
   bool kill() { return group_.kill(); }
   void close() { group_.close(); }
 
  private:
+  void sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later);
   bool take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
   void work_apart(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later);
   void read_named(Jobs& jobs, ScriptTries& tries, Jobs& later);
   bool fence(Jobs& jobs, ScriptTries& tries);
   void look_up(const Jobs& jobs);
   Duration patience_of(const Jobs& jobs) const;
+  bool has_no_time_to_commit(const ScriptJob& job, Instant now) const;
   void drop_late(Jobs& jobs, const ScriptTries& tries) const;
 
   Node& node_;
@@ -54,6 +60,7 @@ class ScriptWorker {
   ScriptGroup group_;
   Random random_;
   ScriptTurns turns_;
+  RoundTrips round_trips_;
 };
 
 }  // namespace ram::resp

@@ -45,6 +45,7 @@ class ScriptWorking : public testing::Test {
     Jobs writing;
     Jobs reading;
     Jobs slow;
+    Jobs contended;
     Jobs rows;
   };
 
@@ -86,14 +87,15 @@ class ScriptWorking : public testing::Test {
                      .replies = {}});
   }
   void add_script(std::string source) { add({"EVAL", std::move(source), "1", "k"}); }
-  Left work(Duration slice = std::chrono::hours(1), ScriptLane lane = ScriptLane::kWriting) {
+  Left work(Duration slice = std::chrono::hours(1), ScriptPool pool = ScriptPool::kWriting) {
     left_ = {};
-    left_.later = worker_.work(std::exchange(jobs_, {}), slice, lane);
+    left_.later = worker_.work(std::exchange(jobs_, {}), slice, pool);
     return std::move(left_);
   }
-  void pass_on(ScriptJob job, ScriptLane to) {
-    Jobs* const lanes[] = {&left_.writing, &left_.reading, &left_.slow, &left_.rows};
-    lanes[static_cast<size_t>(to)]->push_back(std::move(job));
+  void pass_on(ScriptJob job, ScriptPool to) {
+    Jobs* const pools[] = {&left_.writing, &left_.reading, &left_.slow, &left_.contended,
+                           &left_.rows};
+    pools[static_cast<size_t>(to)]->push_back(std::move(job));
   }
   std::string value(std::string_view key) {
     const Moment moment = node_->moment();
@@ -120,7 +122,7 @@ class ScriptWorking : public testing::Test {
   ScriptSources sources_;
   Left left_;
   ScriptWorker worker_{*node_, clock_, log_, sources_,
-                       [this](ScriptJob job, ScriptLane to) { pass_on(std::move(job), to); }};
+                       [this](ScriptJob job, ScriptPool to) { pass_on(std::move(job), to); }};
   std::vector<ScriptJob> jobs_;
   std::vector<std::string> replies_;
   Lookups lookups_;
@@ -153,11 +155,63 @@ TEST_F(ScriptWorking, WhoLooksAtAWholeTableGoesAlone) {
   EXPECT_EQ(replies_[1], ":1\r\n");
 }
 
+// Else what a later one writes would have the revision that an earlier one was told.
+TEST_F(ScriptWorking, WhoIsToldARevisionHasItsOwn) {
+  add({"RAM.CAS", "c", "0", "v"});
+  add_script(kAdd);
+  add_script("return redis.call('RAM.GETREV', KEYS[1])[4]");
+  Left left = work();
+  ASSERT_EQ(left.slow.size(), 2U);
+  for (ScriptJob& job : left.slow) {
+    jobs_.push_back(std::move(job));
+    work(std::chrono::hours(1), ScriptPool::kSlow);
+  }
+  EXPECT_EQ(replies_, (std::vector<std::string>{":2\r\n", ":1\r\n", ":1\r\n"}));
+}
+
+TEST_F(ScriptWorking, NoScriptIsToldARevisionThatIsNotKnown) {
+  add_script("return redis.call('RAM.CAS', KEYS[1], 0, 'v')");
+  add_script("return redis.call('RAM.IN', '0', 'RAM.CAS', KEYS[1], 0, 'v')");
+  work();
+  for (const std::string& reply : replies_) {
+    EXPECT_TRUE(reply.starts_with("-ERR RAM.CAS runs in no script")) << reply;
+  }
+  EXPECT_EQ(value("k"), "none");
+}
+
 TEST_F(ScriptWorking, WhoIsAlwaysOutrunIsTold) {
   come_between(1'000'000);
   add({"EVAL", kAdd, "1", "k"}, std::chrono::milliseconds(2));
-  work();
+  jobs_ = work().contended;
+  work(std::chrono::hours(1), ScriptPool::kContended);
   EXPECT_EQ(replies_[0], "-TRYAGAIN other writes came between, each time; nothing was applied");
+}
+
+TEST_F(ScriptWorking, NoLastAttemptIsSentTooLateForItsAnswer) {
+  constexpr auto kRoundTrip = std::chrono::milliseconds(30);
+  fake_node().write_status = [&] {
+    if (*fake_node().commit_timeout < kRoundTrip) return Status::unknown_outcome("perhaps");
+    (void)fake_node().cluster().commit(Batch().add("0", "k", 100));
+    for (const Instant back = clock_.now() + kRoundTrip; clock_.now() < back;) {
+    }
+    return Status();
+  };
+  add({"EVAL", kAdd, "1", "k"}, std::chrono::milliseconds(110));
+  work(std::chrono::hours(1), ScriptPool::kContended);
+  EXPECT_EQ(replies_[0], "-TRYAGAIN other writes came between, each time; nothing was applied");
+}
+
+TEST_F(ScriptWorking, WhoIsOutrunAgainAndAgainHoldsUpNoOther) {
+  come_between(1'000'000);
+  add_script(kAdd);
+  add({"EVAL", kAdd, "1", "mine"});
+  add({"EVAL", "return redis.call('EXISTS', KEYS[1])", "1", "none"});
+  jobs_ = work().contended;
+  EXPECT_EQ(replies_, (std::vector<std::string>{"none", ":1\r\n", ":0\r\n"}));
+  EXPECT_EQ(value("mine"), "1");
+  come_between(5);
+  work(std::chrono::hours(1), ScriptPool::kContended);
+  EXPECT_EQ(replies_[0], ":" + value("k") + "\r\n");
 }
 
 TEST_F(ScriptWorking, WhatOnlyReadsSendsNothing) {
@@ -266,6 +320,29 @@ TEST_F(ScriptWorking, WhatIsWatchedIsNotChangedByThoseBefore) {
     EXPECT_EQ(replies_, (std::vector<std::string>{"+OK\r\n", "-", "-"}));
     replies_.clear();
   }
+}
+
+// In one transaction they would leave no trace of it, for who watches it here or elsewhere.
+TEST_F(ScriptWorking, WhatOneMakesAndAnotherErasesHasComeAndGone) {
+  for (const char* const erases : {"redis.call('DEL', KEYS[1])", "redis.call('FLUSHDB')"}) {
+    const uint64_t before = node_->moment().last_change("0", "k");
+    add_script(kAdd);
+    add_script(erases);
+    add({"EVAL", kAdd, "1", "done"}, kPatience, "k");
+    while (!jobs_.empty()) jobs_ = work().later;
+    EXPECT_EQ(replies_.back(), "-") << erases;
+    EXPECT_EQ(value("k"), "none");
+    EXPECT_NE(node_->moment().last_change("0", "k"), before) << erases;
+  }
+  add_exec({{"EVAL", kAdd, "1", "k"}, {"EVAL", "redis.call('DEL', 'k')", "0"}});
+  jobs_.back().is_row = true;
+  EXPECT_EQ(work().rows.size(), 1U);
+}
+
+TEST_F(ScriptWorking, ThoseThatEraseWhatTheyMadeThemselvesGoTogether) {
+  for (int i = 0; i < 3; ++i) add_script("redis.call('INCR', 'k') return redis.call('DEL', 'k')");
+  EXPECT_TRUE(work().later.empty());
+  EXPECT_EQ(fake_node().commits, 1U);
 }
 
 TEST_F(ScriptWorking, WhatCameAfterAFlushIsKnownByName) {
@@ -390,7 +467,7 @@ TEST_F(ScriptWorking, WhoOnlyReadsIsNotToldOfOthersWrites) {
   EXPECT_TRUE(replies_[0].starts_with("-INDOUBT")) << replies_[0];
   ASSERT_EQ(left.reading.size(), 1U);
   jobs_ = std::move(left.reading);
-  work(std::chrono::hours(1), ScriptLane::kReading);
+  work(std::chrono::hours(1), ScriptPool::kReading);
   EXPECT_EQ(replies_[1], "$-1\r\n");
   EXPECT_EQ(fake_node().commits, 1U);
 }
@@ -399,14 +476,14 @@ TEST_F(ScriptWorking, WhoOnlyReadsIsNotToldOfOthersWrites) {
 TEST_F(ScriptWorking, WhoReadsWhatItNamedWaitsForNobody) {
   fake_node().key_lease = true;
   add_script("return redis.call('GET', KEYS[1])");
-  work(std::chrono::hours(1), ScriptLane::kReading);
+  work(std::chrono::hours(1), ScriptPool::kReading);
   EXPECT_EQ(replies_[0], "$-1\r\n");
   EXPECT_EQ(fake_node().fences, 0U);
   for (const char* const strays : {"return redis.call('GET', 'other')",
                                    "redis.call('SELECT', 1) return redis.call('GET', KEYS[1])"}) {
     const size_t fences = fake_node().fences;
     add_script(strays);
-    work(std::chrono::hours(1), ScriptLane::kReading);
+    work(std::chrono::hours(1), ScriptPool::kReading);
     EXPECT_EQ(replies_.back(), "$-1\r\n");
     EXPECT_EQ(fake_node().fences, fences + 1);
   }
@@ -418,7 +495,7 @@ TEST_F(ScriptWorking, WhoHadNoTurnMayYetRead) {
   }
   jobs_ = work().reading;
   ASSERT_EQ(jobs_.size(), 2U);
-  jobs_ = work(std::chrono::hours(1), ScriptLane::kReading).writing;
+  jobs_ = work(std::chrono::hours(1), ScriptPool::kReading).writing;
   ASSERT_EQ(jobs_.size(), 1U);
   EXPECT_EQ(replies_[0], "$-1\r\n");
   jobs_[0].deadline = clock_.now();

@@ -170,6 +170,24 @@ TEST_F(Transactions, AnAttemptAloneIsAnsweredWhenItHasTakenEffect) {
   EXPECT_EQ(ask("SETRANGE a 1 x"), "-INDOUBT perhaps\r\n");
 }
 
+// A node hears nothing of the time while no key ends and nobody writes.
+TEST_F(Transactions, AnEndThatWasJustSetIsPassedOnAsItWasAskedFor) {
+  fake_node().write_status = [] {
+    fake_node().pass(std::chrono::seconds(3));
+    return Status();
+  };
+  run("SET t v PX 2000\r\nRENAME t a\r\nCOPY a b\r\nSET c v\r\nPEXPIRE c 2000\r\nMOVE c u\r\n");
+  EXPECT_EQ(ask("PTTL a\r\nPTTL b"), ":2000\r\n:2000\r\n");
+  EXPECT_EQ(ask(connect(), "SELECT u\r\nPTTL c\r\n"), "+OK\r\n:2000\r\n");
+  // One that was there before stays the very same, though it looks like a new one.
+  fake_node().write_status = [] {
+    fake_node().pass(std::chrono::milliseconds(500));
+    return Status();
+  };
+  run("SET t v PX 2000\r\nRENAME a d\r\n");
+  EXPECT_EQ(ask("PTTL t\r\nPTTL d"), ":2000\r\n:1500\r\n");
+}
+
 TEST_F(Transactions, AnAttemptThatDoesTooMuchIsRefused) {
   for (const char* key : {"a", "b", "c"}) ask("SETRANGE " + std::string(key) + " 12582912 x");
   ask("SET t v EX 1000");
@@ -197,6 +215,19 @@ TEST_F(Transactions, AnAttemptThatIsAlwaysOutrunGetsThereInTheEnd) {
   client.type("MULTI\r\nSETRANGE a 0 x\r\nPING\r\nGET a\r\nEXEC\r\n");
   EXPECT_THAT(all_of(client, "!\r\n"),
               testing::EndsWith("*3\r\n:14\r\n+PONG\r\n$14\r\nx...!!!!!!!!!!\r\n"));
+}
+
+TEST_F(Transactions, MeanTheSameWhenTheyAreOutrunOrHaveAScript) {
+  TestClient& client = connect();
+  come_between(1, Batch().append("0", "a", "!"));
+  for (const std::string first : {"SETRANGE a 0 x", "EVAL \"return 1\" 0"}) {
+    client.type("MULTI\r\n" + first +
+                "\r\nDEL c\r\nRAM.CAS c 0 v\r\nRAM.OWN o v\r\nECHO end\r\nEXEC\r\n");
+    const std::string replies = all_of(client, "end\r\n");
+    const std::string revision =
+        ":" + std::to_string(node_->moment().last_change("0", "c")) + "\r\n";
+    EXPECT_THAT(replies, testing::EndsWith(revision + revision + "$3\r\nend\r\n")) << first;
+  }
 }
 
 TEST_F(Transactions, AnAttemptThatTakesLongHoldsUpNobody) {
@@ -405,6 +436,16 @@ TEST_F(SmallTransactions, TakeAsManyTurnsAsTheyNeed) {
   const std::string keys = run("KEYS key:*\r\nGET a\r\n");
   EXPECT_THAT(keys, StartsWith("*2\r\n*98\r\n$"));
   EXPECT_THAT(keys, testing::EndsWith("\r\n$1\r\n1\r\n"));
+}
+
+TEST_F(SmallTransactions, CountATableWithoutWalkingThroughIt) {
+  for (int i = 0; i < 200; ++i) ask("SET key:" + std::to_string(i) + " 1");
+  fake_node().lease = true;
+  TestClient& client = *clients_.front();
+  ask("MULTI\r\nDBSIZE");
+  client.type("EXEC\r\n");
+  front_->turn();
+  EXPECT_EQ(client.replies(), "*1\r\n:200\r\n");
 }
 
 TEST_F(SmallTransactions, RepliesThatAreTooLargeRefuseAll) {

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <chrono>
 #include <functional>
 #include <future>
 #include <stdexcept>
@@ -56,6 +57,33 @@ TEST_F(TransactTest, ReadsAndEditsAnyTablesAtOnePoint) {
   EXPECT_EQ(node_.table("log").fetch("moves").value()->revision, *moved);
 }
 
+TEST_F(TransactTest, AnEndThatItSetsCountsFromWhenItTakesEffect) {
+  const auto wall = [] {
+    return std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
+  };
+  ASSERT_TRUE(node_.table("t").put("a", "1").ok());
+  // What the node knows of the time is as old as that write.
+  const auto begun = wall() + 100ms;
+  while (wall() < begun) std::this_thread::yield();
+  const Result<uint64_t> done = node_.transact([&](Attempt& attempt) {
+    attempt.put("t", "after", "1", 1h);
+    attempt.put("t", "at", "1", begun + 1h);
+    const Ending after = attempt.ending("t", "after").value();
+    const Ending at = attempt.ending("t", "at").value();
+    EXPECT_EQ(after.left, 1h);
+    EXPECT_GE(after.at, begun + 1h);
+    EXPECT_EQ(at.at, begun + 1h);
+    EXPECT_LE(at.left, 1h);
+    attempt.put("u", "after", "1", after);
+    attempt.put("u", "at", "1", at);
+  });
+  ASSERT_TRUE(done.ok()) << done.status().message();
+  const Moment moment = node_.moment();
+  for (const char* const key : {"after", "at"}) {
+    EXPECT_EQ(moment.ending("u", key)->cluster_time, moment.ending("t", key)->cluster_time) << key;
+  }
+}
+
 // All of its values together are more than a transaction may have.
 TEST_F(TransactTest, OfALargeValueTheLastOneIsSent) {
   std::string map(1'000'000, '0');
@@ -67,6 +95,26 @@ TEST_F(TransactTest, OfALargeValueTheLastOneIsSent) {
   });
   ASSERT_TRUE(done.ok()) << done.status().message();
   EXPECT_EQ(value("t", "map"), map);
+}
+
+TEST_F(TransactTest, OfALargeValueTheLastOneIsSentWhateverStandsBetween) {
+  std::string map(1'000'000, '0');
+  const Result<uint64_t> done = node_.transact([&map](Attempt& attempt) {
+    attempt.put("t", "map", map, 1h);
+    for (size_t at = 0; at < 50; ++at) {
+      map[at] = '1';
+      Batch step;
+      step.put_keeping_end("t", "map", map).add("t", "count", 1);
+      EXPECT_TRUE(attempt.apply(std::move(step)).ok());
+    }
+    attempt.put("t", "text", map);
+    EXPECT_TRUE(attempt.apply(Batch().append("t", "text", "!")).ok());
+  });
+  ASSERT_TRUE(done.ok()) << done.status().message();
+  EXPECT_TRUE(value("t", "map") == map);
+  EXPECT_TRUE(node_.moment().ending("t", "map"));
+  EXPECT_EQ(value("t", "count"), "50");
+  EXPECT_TRUE(value("t", "text") == map + "!");
 }
 
 TEST_F(TransactTest, WhatOnlyReadsSendsNothing) {
@@ -114,6 +162,24 @@ TEST_F(TransactTest, EndsAtItsDeadlineAndHasNoEffect) {
   EXPECT_EQ(done.status().code(), Code::kUnavailable);
   EXPECT_THAT(done.status().message(), HasSubstr("not applied"));
   EXPECT_EQ(value("u", "b"), "none");
+}
+
+// Whether that took effect might not be known by the deadline.
+TEST_F(TransactTest, SendsNoLastAttemptAtTheLastMoment) {
+  std::optional<std::chrono::steady_clock::time_point> late;
+  const Result<uint64_t> done = node_.transact(
+      [&](Attempt& attempt) {
+        attempt.put("t", "b", std::to_string(number(attempt, "t", "a")));
+        if (!late) {
+          late = std::chrono::steady_clock::now() + 950ms;
+          EXPECT_TRUE(node_.table("t").put("a", "1").ok());
+          return;
+        }
+        while (std::chrono::steady_clock::now() < *late) std::this_thread::yield();
+      },
+      {.timeout = 1s});
+  EXPECT_EQ(done.status().code(), Code::kUnavailable);
+  EXPECT_EQ(value("t", "b"), "none");
 }
 
 TEST_F(TransactTest, AnExceptionLeavesNothingBehind) {
