@@ -64,11 +64,10 @@ class Attempt : public Moment {
   // Takes all edits back. What was read stays of importance.
   void undo();
 
-  // For who has several clients share an attempt: what is done from now on is the next one's.
-  void begin_part();
-  // Whether a part has perhaps erased a key that an earlier one made. If they took effect together,
-  // nobody who watches that key would notice either. Until undo().
-  bool hides_a_key() const;
+  // For who has several callers share an attempt: what is done from now on is the next one's. All
+  // of it takes effect at one point, but each portion has a revision of its own, and who watches is
+  // told of each. More than one needs the cluster's level 1.
+  void begin_portion();
 
   // Whether there is anything to commit.
   bool changes() const;

@@ -75,7 +75,7 @@ class Batch {
   // Has `key` stay until it is erased. Answer: number, 1 if it had an end.
   Batch& persist(std::string_view table, std::string_view key);
   // Has `key` go with `owner`, one of the node that commits this, if it exists. Answer: number, 1
-  // if it does.
+  // if it does. The batch is kInvalid if by then the owner has lost its keys, or has gone.
   Batch& own(std::string_view table, std::string_view key, const Owner& owner);
   // Reads `key` in the same moment. Answer: its value, if there is one.
   Batch& get(std::string_view table, std::string_view key);

@@ -25,8 +25,10 @@ std::vector<bool> replaced_values(const std::vector<value::Operation>& edits) {
   };
   if (edits.size() < 2 || std::ranges::none_of(edits, is_large)) return {};
   std::vector<bool> replaced(edits.size());
-  std::set<std::pair<std::string_view, std::string_view>> put_later;  // by table and key
+  // In the same portion; by table and key.
+  std::set<std::pair<std::string_view, std::string_view>> put_later;
   for (size_t i = edits.size(); i-- > 0;) {
+    if (i + 1 < edits.size() && edits[i + 1].step == value::Step::kPortion) put_later.clear();
     const value::Operation& edit = edits[i];
     if (!value::names_key(edit.kind)) continue;
     const std::pair name(edit.table, edit.key);
@@ -96,12 +98,8 @@ void Attempt::undo() {
   edits_->too_large = false;
 }
 
-void Attempt::begin_part() {
-  edits_->attempt.begin_part();
-}
-
-bool Attempt::hides_a_key() const {
-  return edits_->attempt.hides_a_key();
+void Attempt::begin_portion() {
+  edits_->attempt.begin_portion();
 }
 
 bool Attempt::changes() const {

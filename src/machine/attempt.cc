@@ -213,8 +213,8 @@ Revision Attempt::found(const Condition& condition, About about) {
   const value::Cell& cell = look(condition.table, condition.key);
   if (cell.exists()) return cell.revision() ? cell.revision() : kNoRevision;
   if (about == About::kEntry) return {};
-  const bool was_there =
-      table_of(condition.table).items.find(condition.key)->second.base.value != 0;
+  const Item& item = table_of(condition.table).items.find(condition.key)->second;
+  const bool was_there = item.base || item.is_written;
   return was_there ? kNoRevision : last_change(*reading_, condition.table, condition.key);
 }
 
@@ -222,11 +222,10 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
   ++operations_;
   const value::OperationRow& row = value::row_of(operation.kind);
   Operation edit = operation;
-  edit.step = value::Step::kSame;
   edit.rule = value::EndRule::kAlways;           // which end is later is decided here, by one clock
   edit.until.is_after_all = edit.until.is_wall;  // what follows here found the key
   if (value::is_message(operation.kind)) {
-    edits_.push_back(edit);
+    add(edit);
     answers.nothing();
     return Outcome::kApplied;
   }
@@ -236,8 +235,7 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
                                : table_of(operation.table).cleared_at;
     saved_.push_back({.cleared_at = &cleared_at, .cleared_before = cleared_at});
     cleared_at = operations_;
-    hides_a_key_ |= is_of_earlier_part(first_made_at_);
-    edits_.push_back(edit);
+    add(edit);
     answers.nothing();
     return Outcome::kApplied;
   }
@@ -246,16 +244,16 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
   saved_.push_back({.item = &item,
                     .cell = item.cell,
                     .is_based = item.is_based,
+                    .is_written = item.is_written,
                     .at = item.at,
                     .asked = item.asked});
   refresh(table, item);
   if (row.tells == Tells::kMuch) item.looked |= item.is_based;
   item.cell.settle();
-  const bool was_there = item.cell.exists();
   const Outcome outcome = row.run(item.cell, operation, answers, work_);
-  if (!item.base && !table.is_system) note_coming_and_going(item, was_there);
   if (row.tells == Tells::kNothing) item.is_based = false;
   item.at = operations_;
+  item.is_written |= item.cell.is_touched();
   if (item.cell.is_touched() && sets_end(row)) item.asked = asked_by(operation.until);
   // What nothing is known of may matter there, though it changes nothing here.
   const bool is_edit = item.cell.is_touched() || row.tells != Tells::kMuch;
@@ -263,18 +261,14 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
   if (edit.until.is_wall && !item.cell.exists()) {
     edit = {.kind = value::OperationKind::kErase, .table = operation.table, .key = operation.key};
   }
-  if (outcome == Outcome::kApplied && is_edit) edits_.push_back(edit);
+  if (outcome == Outcome::kApplied && is_edit) add(edit);
   return outcome;
 }
 
-// A step that fails does not take this back: at worst, parts go apart that could go together.
-void Attempt::note_coming_and_going(Item& item, bool was_there) {
-  if (item.cell.exists()) {
-    if (!was_there) item.made_at = operations_;
-    if (first_made_at_ == 0) first_made_at_ = operations_;
-  } else if (was_there) {
-    hides_a_key_ |= is_of_earlier_part(item.made_at);
-  }
+void Attempt::add(Operation edit) {
+  const bool begins_portion = !edits_.empty() && edits_.size() == portion_at_;
+  edit.step = begins_portion ? value::Step::kPortion : value::Step::kSame;
+  edits_.push_back(edit);
 }
 
 // What was looked at stays so: the caller was told that it failed.
@@ -286,6 +280,7 @@ void Attempt::back_to(const Point& point) {
     } else {
       saved.item->cell = saved.cell;
       saved.item->is_based = saved.is_based;
+      saved.item->is_written = saved.is_written;
       saved.item->at = saved.at;
       saved.item->asked = saved.asked;
     }
@@ -295,15 +290,16 @@ void Attempt::back_to(const Point& point) {
 
 void Attempt::undo() {
   edits_.clear();
+  portion_at_ = 0;
   work_.reset(value::Now(work_.now()));
-  all_cleared_at_ = first_made_at_ = 0;
-  hides_a_key_ = false;
+  all_cleared_at_ = 0;
   for (auto& [name, table] : tables_) {
     table.cleared_at = 0;
     for (auto& [key, item] : table.items) {
       item.cell = cell_of(find(*reading_, name, key));
       item.is_based = true;
-      item.at = item.made_at = 0;
+      item.is_written = false;
+      item.at = 0;
       item.asked = Asked::kBefore;
     }
   }

@@ -82,11 +82,8 @@ class Attempt {
   // As if nothing had been run. What was looked at stays so.
   void undo();
 
-  // What is run from now on is another's, who only shares the attempt.
-  void begin_part() { part_began_ = operations_; }
-  // Whether a part has perhaps erased a key that an earlier one made. The log would know nothing of
-  // that key: it keeps what is left of a transaction in the end.
-  bool hides_a_key() const { return hides_a_key_; }
+  // The next edit begins a portion (value/operation.h), unless it is the first.
+  void begin_portion() { portion_at_ = edits_.size(); }
 
   // What there is to be sent. Its strings live as long as this.
   const std::vector<value::Operation>& edits() const { return edits_; }
@@ -103,9 +100,9 @@ class Attempt {
     Revision base;         // that last changed the key, at the moment; none: there was no such key
     bool looked = false;   // the caller knows something of the base,
     bool is_based = true;  // and would yet: something of it is left
-    uint64_t at = 0;       // the last operation here: a later clear makes it void
+    bool is_written = false;
+    uint64_t at = 0;  // the last operation here: a later clear makes it void
     Asked asked = Asked::kBefore;
-    uint64_t made_at = 0;  // the last operation that made it, if there is no base
   };
   struct Table {
     std::map<std::string, Item, std::less<>> items;
@@ -119,6 +116,7 @@ class Attempt {
     Item* item = nullptr;
     value::Cell cell;
     bool is_based = false;
+    bool is_written = false;
     uint64_t at = 0;
     Asked asked = Asked::kBefore;
     uint64_t* cleared_at = nullptr;
@@ -145,11 +143,10 @@ class Attempt {
   friend value::Outcome run_steps(value::TransactionReader& transaction,
                                   value::AnswerWriter& answers, Worker& worker);
   value::Outcome operate(const value::Operation& operation, value::AnswerWriter& answers);
+  void add(value::Operation edit);
   value::Outcome room(size_t answered) const;
   void begin_step(uint32_t) { step_ = point(); }
   void undo_step(size_t) { back_to(step_); }
-  void note_coming_and_going(Item& item, bool was_there);
-  bool is_of_earlier_part(uint64_t at) const { return at != 0 && at <= part_began_; }
   Point point() const { return {saved_.size(), edits_.size()}; }
   void back_to(const Point& point);
 
@@ -160,10 +157,8 @@ class Attempt {
   std::map<std::string, Table, std::less<>> tables_;
   uint64_t all_cleared_at_ = 0;
   uint64_t operations_ = 0;
-  uint64_t part_began_ = 0;     // after this operation
-  uint64_t first_made_at_ = 0;  // of all items
-  bool hides_a_key_ = false;
   std::vector<value::Operation> edits_;
+  size_t portion_at_ = 0;                    // where in them the last one begins
   std::vector<value::Condition> histories_;  // that held: no look says as much
   std::vector<Saved> saved_;                 // of the transaction at hand
   Point step_{};                             // where its step at hand began

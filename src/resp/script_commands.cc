@@ -19,6 +19,8 @@ namespace {
 constexpr size_t kScriptBytesMax = size_t{128} << 20;
 // What took long will do so again: it is put aside at once, for so long.
 constexpr Duration kStaysSlow = std::chrono::seconds(10);
+// Unless it was only kept waiting by a busy machine: each quick run takes so much off.
+constexpr Duration kForgiven = std::chrono::milliseconds(100);
 constexpr size_t kSlowMax = 1'000;
 // To read a longer source takes long by itself.
 constexpr size_t kQuickSourceBytesMax = size_t{256} << 10;
@@ -82,7 +84,7 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   size_t reply_bytes = 0;
   for (const Deferred& command : job.said->commands) {
     if (has_slice(job) && clock_.now() > slice_end_) return End::kLate;
-    if (job.is_row || job.replies.each.empty()) attempt_->begin_part();
+    if (job.is_row || job.replies.each.empty()) attempt_->begin_portion();
     std::string& reply = job.replies.each.emplace_back();
     const End end = run(job, command, reply);
     if (end != End::kDone) return end;
@@ -231,7 +233,11 @@ ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
   }
   // What is remembered is forgotten with a flush before it.
   if (tries_->may_add && (has_flushed_ || sources_.is_wanted(sha))) keep(run.program, job);
-  if (!known->has_run && clock_.now() - began < kScriptSlice) known->has_run = true;
+  const Instant slow_until = known->slow_until;
+  if ((!known->has_run || began < slow_until) && clock_.now() - began < kScriptSlice) {
+    known->has_run = true;
+    known->slow_until = slow_until - kForgiven;
+  }
   return End::kDone;
 }
 

@@ -93,8 +93,8 @@ class ScriptCommands {
   std::string why_ended(script::Ending ending, const ScriptJob& job, const std::string& sha) const;
 
   bool has_slice(const ScriptJob& job) const { return slice_end_ < job.deadline; }
-  // Whether others may write in the same transaction. Then its revision is no job's own: who is
-  // told it could not tell that somebody wrote after it.
+  // Whether others may write in the same transaction. Then the revision that it answers may be
+  // that of another's portion.
   bool shares_revision() const { return writes_together(tries_->pool); }
   bool is_slow(const KnownScript& known, const ScriptJob& job) const;
 

@@ -77,9 +77,8 @@ bool ScriptGroup::stays(ScriptJob& job, Attempt& attempt, bool is_first, bool ha
   const bool is_row = has_several(job);
   if (end == End::kDone) {
     if (!is_clean_ || (!has_others && !is_row)) return true;
-    // Not if commands of it failed since others had spent what an attempt can hold; nor if who
-    // watches a key would miss that it came and went.
-    if (attempt.apply(Batch()).ok() && !attempt.hides_a_key()) return true;
+    // Not if commands of it failed since others had spent what an attempt can hold.
+    if (attempt.apply(Batch()).ok()) return true;
   }
   // Not if it ended at a limit only for what somebody did who has left.
   const bool is_told = is_clean_ && end == End::kRefused;

@@ -322,7 +322,6 @@ TEST_F(ScriptWorking, WhatIsWatchedIsNotChangedByThoseBefore) {
   }
 }
 
-// In one transaction they would leave no trace of it, for who watches it here or elsewhere.
 TEST_F(ScriptWorking, WhatOneMakesAndAnotherErasesHasComeAndGone) {
   for (const char* const erases : {"redis.call('DEL', KEYS[1])", "redis.call('FLUSHDB')"}) {
     const uint64_t before = node_->moment().last_change("0", "k");
@@ -334,9 +333,17 @@ TEST_F(ScriptWorking, WhatOneMakesAndAnotherErasesHasComeAndGone) {
     EXPECT_EQ(value("k"), "none");
     EXPECT_NE(node_->moment().last_change("0", "k"), before) << erases;
   }
-  add_exec({{"EVAL", kAdd, "1", "k"}, {"EVAL", "redis.call('DEL', 'k')", "0"}});
-  jobs_.back().is_row = true;
-  EXPECT_EQ(work().rows.size(), 1U);
+}
+
+TEST_F(ScriptWorking, ThoseThatGoTogetherHaveARevisionEach) {
+  const uint64_t before = node_->moment().revision();
+  for (int i = 0; i < 3; ++i) add_script(kAdd);
+  add_exec({{"EVAL", kAdd, "1", "k"}, {"EVAL", kAdd, "1", "k"}});  // one transaction
+  add_exec({{"EVAL", kAdd, "1", "k"}, {"EVAL", kAdd, "1", "k"}});
+  jobs_.back().is_row = true;  // two
+  EXPECT_TRUE(work().later.empty());
+  EXPECT_EQ(fake_node().commits, 1U);
+  EXPECT_EQ(node_->moment().revision(), before + 6);
 }
 
 TEST_F(ScriptWorking, ThoseThatEraseWhatTheyMadeThemselvesGoTogether) {

@@ -76,6 +76,22 @@ class Watches(unittest.TestCase):
         self.assertEqual(soon(changes)[1:], ["put", "0", "lock", "mine"])
         self.assertEqual(soon(changes)[1:], ["owner-gone", "0", "lock"])
 
+    def test_what_scripts_do_at_the_same_time_is_told_one_by_one(self):
+        one, two, _ = self.nodes.cluster(3, flags=["--request-timeout", "20s"])
+        changes = follow([two.client_port], "count")
+        self.assertIsNone(soon(changes))
+
+        def count():
+            pipeline = redis.Redis(port=one.client_port).pipeline(transaction=False)
+            for _ in range(50):
+                pipeline.eval("return redis.call('INCR', KEYS[1])", 1, "count")
+            pipeline.execute()
+
+        for _ in range(4):
+            threading.Thread(target=count, daemon=True).start()
+        for value in range(1, 201):
+            self.assertEqual(soon(changes)[4], str(value))
+
     def test_each_change_is_told_once_though_nodes_die(self):
         cluster = self.nodes.cluster(3)
         ports = [node.client_port for node in cluster]
