@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "access/password.h"
-#include "access/password_file.h"
 #include "base/ascii.h"
 #include "base/text.h"
 #include "cli/client_address.h"
@@ -53,7 +52,7 @@ struct LoadFlags {
 
 using Counts = std::map<std::string, uint64_t>;
 
-// "3 HSET (why), 2 ZADD (why)", the most of all first would be no help: by name.
+// "3 HSET (why), 2 ZADD (why)", in the order of their names.
 std::string listed(const Counts& counts) {
   constexpr size_t kShownMax = 20;
   std::string line;
@@ -263,51 +262,12 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
 
 // ---- from Redis ----
 
-// Nothing: there is none.
-Result<std::string> source_password(const std::string& path) {
-  if (path.empty()) return std::string();
-  Result<std::vector<std::string>> passwords = access::read_passwords(path);
-  if (passwords.ok()) return std::move(passwords->front());
-  return Status::invalid("--source-password-file: " + passwords.status().message());
-}
-
-Result<RespClient> connect_to_redis(const RedisUrl& url, const std::string& password) {
-  Result<RespClient> redis = RespClient::connect(url.address, kAnswerPatience);
-  if (!redis.ok()) {
-    // What follows the cause is how to start a node there.
-    const std::string& why = redis.status().message();
-    return Status(redis.status().code(),
-                  why.substr(0, why.find("; ")) + "; name the address of a Redis that runs");
-  }
-  if (password.empty()) return redis;
-  std::vector<std::string_view> words = {"AUTH", password};
-  if (!url.user.empty()) words.insert(words.begin() + 1, url.user);
-  if (const auto let_in = redis->call(words); !let_in.ok()) return let_in.status();
-  return redis;
-}
-
-// The same as long as it runs: where a scan was is of no use to another process.
-Result<std::string> name_of(RespClient& redis, const std::string& url) {
-  constexpr std::string_view kRun = "run_id:";
-  const Result<RespValue> info = redis.call({"INFO", "server"});
-  if (info.status().message().find("(NOAUTH)") != std::string::npos) {
-    return Status::unavailable(url +
-                               " asks for a password (NOAUTH): --source-password-file FILE "
-                               "names where it is");
-  }
-  if (!info.ok()) return info.status();
-  const size_t at = std::min(info->text.find(kRun), info->text.size());
-  return access::hash_of(url + info->text.substr(at, info->text.find('\r', at) - at));
-}
-
 int load_redis(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   const Result<RedisUrl> url = parse_redis_url(flags.source);
   if (!url.ok()) return fail("load", url.status());
-  const Result<std::string> password = source_password(flags.source_password_file);
-  if (!password.ok()) return fail("load", password.status());
-  Result<RespClient> redis = connect_to_redis(*url, *password);
+  Result<RespClient> redis = connect_to_redis(*url, flags.source_password_file, kAnswerPatience);
   if (!redis.ok()) return fail("load", redis.status());
-  const Result<std::string> name = name_of(*redis, flags.source);
+  const Result<std::string> name = name_of_redis(*redis, flags.source);
   if (!name.ok()) return fail("load", name.status());
   if (Status begun = target.begin(*name, flags.from, ""); !begun.ok()) return fail("load", begun);
 

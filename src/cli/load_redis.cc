@@ -4,6 +4,8 @@
 #include <charconv>
 #include <utility>
 
+#include "access/password.h"
+#include "access/password_file.h"
 #include "base/host.h"
 #include "base/limits.h"
 #include "resp/dump_format.h"
@@ -32,6 +34,14 @@ uint64_t number_in(std::string_view text, std::string_view before) {
   return number;
 }
 
+// Nothing: there is none.
+Result<std::string> source_password(const std::string& path) {
+  if (path.empty()) return std::string();
+  Result<std::vector<std::string>> passwords = access::read_passwords(path);
+  if (passwords.ok()) return std::move(passwords->front());
+  return Status::invalid("--source-password-file: " + passwords.status().message());
+}
+
 }  // namespace
 
 Result<RedisUrl> parse_redis_url(std::string_view url) {
@@ -54,6 +64,37 @@ Result<RedisUrl> parse_redis_url(std::string_view url) {
   const bool has_port = split_host_port(url).has_value() && !url.ends_with(']');
   if (!has_port) parsed.address += ":6379";
   return parsed;
+}
+
+Result<RespClient> connect_to_redis(const RedisUrl& url, const std::string& password_file,
+                                    std::chrono::milliseconds patience) {
+  const Result<std::string> password = source_password(password_file);
+  if (!password.ok()) return password.status();
+  Result<RespClient> redis = RespClient::connect(url.address, patience);
+  if (!redis.ok()) {
+    // What follows the cause is how to start a node there.
+    const std::string& why = redis.status().message();
+    return Status(redis.status().code(),
+                  why.substr(0, why.find("; ")) + "; name the address of a Redis that runs");
+  }
+  if (password->empty()) return redis;
+  std::vector<std::string_view> words = {"AUTH", *password};
+  if (!url.user.empty()) words.insert(words.begin() + 1, url.user);
+  if (const auto let_in = redis->call(words); !let_in.ok()) return let_in.status();
+  return redis;
+}
+
+Result<std::string> name_of_redis(RespClient& redis, const std::string& url) {
+  constexpr std::string_view kRun = "run_id:";
+  const Result<RespValue> info = redis.call({"INFO", "server"});
+  if (info.status().message().find("(NOAUTH)") != std::string::npos) {
+    return Status::unavailable(url +
+                               " asks for a password (NOAUTH): --source-password-file FILE "
+                               "names where it is");
+  }
+  if (!info.ok()) return info.status();
+  const size_t at = std::min(info->text.find(kRun), info->text.size());
+  return access::hash_of(url + info->text.substr(at, info->text.find('\r', at) - at));
 }
 
 Status RedisCopy::run(const std::string& table, const std::function<Status()>& seen) {

@@ -6,6 +6,7 @@
 // Blocking; not thread-safe.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -29,6 +30,12 @@ struct RedisUrl {
 inline constexpr std::string_view kRedisScheme = "redis://";
 // Errors: kInvalid, with one line that says what to write.
 Result<RedisUrl> parse_redis_url(std::string_view url);
+
+// With the first password of `password_file`, unless that is empty. `patience`: for each answer.
+Result<RespClient> connect_to_redis(const RedisUrl& url, const std::string& password_file,
+                                    std::chrono::milliseconds patience);
+// The same as long as it runs: where a scan was is of no use to another process.
+Result<std::string> name_of_redis(RespClient& redis, const std::string& url);
 
 class RedisCopy {
  public:
