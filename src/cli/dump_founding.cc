@@ -1,7 +1,6 @@
 #include "cli/dump_founding.h"
 
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "access/password.h"
@@ -12,6 +11,7 @@
 #include "resp/access_request.h"
 #include "resp/dump_format.h"
 #include "resp/founding.h"
+#include "resp/numbers.h"
 
 namespace ram::cli {
 namespace {
@@ -26,13 +26,6 @@ constexpr auto kSayEvery = 10s;
 constexpr auto kLookEvery = 50ms;
 // Nodes that are started together need some time to say what they have.
 constexpr auto kNoHurry = 3s;
-
-std::optional<uint64_t> number_of(std::string_view text) {
-  uint64_t number = 0;
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-  return number;
-}
 
 // The part of `text` up to the next blank, which it loses.
 std::string_view take_word(std::string_view& text) {
@@ -62,7 +55,7 @@ std::string_view add(std::string_view table, resp::Words words, Batch& edits) {
     edits.put(table, words[1], words[2]);
     return "";
   }
-  const std::optional<uint64_t> at = number_of(words[4]);
+  const std::optional<uint64_t> at = resp::parse_u64(words[4]);
   if (!at || *at == 0 || *at > INT64_MAX) return "has no time behind PXAT";
   const std::chrono::milliseconds since_1970(static_cast<int64_t>(*at));
   edits.put(table, words[1], words[2],
@@ -85,13 +78,13 @@ std::string encode(const FoundingState& state) {
 
 std::optional<FoundingState> decode_founding_state(std::string_view text) {
   if (take_word(text) != "1") return std::nullopt;
-  const std::optional<uint64_t> writes = number_of(take_word(text));
-  const std::optional<uint64_t> loader = number_of(take_word(text));
+  const std::optional<uint64_t> writes = resp::parse_u64(take_word(text));
+  const std::optional<uint64_t> loader = resp::parse_u64(take_word(text));
   if (!writes || !loader) return std::nullopt;
   FoundingState state{.writes = *writes, .loader = *loader};
   if (const std::string_view time = take_word(text); time != "-") state.time = time;
   while (!text.empty()) {
-    const std::optional<uint64_t> member = number_of(take_word(text));
+    const std::optional<uint64_t> member = resp::parse_u64(take_word(text));
     if (!member || text.empty()) return std::nullopt;
     state.dumps[*member] = take_word(text);
   }

@@ -11,8 +11,8 @@ namespace {
 
 constexpr std::string_view kPrefix = "RAM_";
 
-// What the other verbs read.
-constexpr std::string_view kOfVerbs[] = {"RAM_PASSWORD_FILE", "RAM_USER"};
+// What the other verbs read, and no option is named like.
+constexpr std::string_view kOfVerbs = "RAM_USER";
 
 // Kubernetes tells every pod of a Service "ram-clients": RAM_CLIENTS_SERVICE_HOST=10.0.0.7,
 // RAM_CLIENTS_PORT=tcp://10.0.0.7:6379, RAM_CLIENTS_PORT_6379_TCP_ADDR=10.0.0.7 and more.
@@ -42,9 +42,7 @@ Status read_environment(const char* const* variables, ToldOptions& told,
       if (Status wrong = told.tell(*row, value, name); !wrong.ok()) return wrong;
       continue;
     }
-    if (is_of_kubernetes(name, value) || std::ranges::find(kOfVerbs, name) != std::end(kOfVerbs)) {
-      continue;
-    }
+    if (is_of_kubernetes(name, value) || name == kOfVerbs) continue;
     if (const auto secret = meant_by(name.substr(kPrefix.size()), value);
         secret && secret->value == "FILE") {
       return Status::invalid(name + ": a secret stands in a file; write " +

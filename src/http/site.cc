@@ -24,8 +24,8 @@ std::string host_of(std::string_view text) {
   return "";
 }
 
-Answer refuse(int code, std::string why) {
-  return {.code = code, .body = std::move(why) + "\n"};
+Answer one_line(int code, std::string line) {
+  return {.code = code, .body = std::move(line) + "\n"};
 }
 
 // The page's own style and script carry it; what else found its way into the page is not run.
@@ -83,28 +83,28 @@ Answer Site::page() {
 
 Answer Site::metrics() {
   const Result<std::shared_ptr<const Sight>> sight = lookout_.look();
-  if (!sight.ok()) return refuse(503, sight.status().message());
+  if (!sight.ok()) return one_line(503, sight.status().message());
   return {.type = kMetricsType, .body = metrics_text(**sight)};
 }
 
 Answer Site::overview() {
   const Result<std::shared_ptr<const Sight>> sight = lookout_.look();
-  if (!sight.ok()) return refuse(503, sight.status().message());
+  if (!sight.ok()) return one_line(503, sight.status().message());
   return {.type = "application/json", .body = overview_json(**sight, events_->latest())};
 }
 
 Answer Site::health() {
   const Result<std::shared_ptr<const Sight>> sight = lookout_.look();
-  if (!sight.ok()) return refuse(503, "no answer");
-  return refuse(200, std::string(state_name((*sight)->node.state)));
+  if (!sight.ok()) return one_line(503, "no answer");
+  return one_line(200, std::string(state_name((*sight)->node.state)));
 }
 
 Answer Site::readiness() {
   const Result<std::shared_ptr<const Sight>> sight = lookout_.look();
-  if (!sight.ok()) return refuse(503, "no answer");
+  if (!sight.ok()) return one_line(503, "no answer");
   const NodeStatus& node = (*sight)->node;
   const bool serves = resp::health_of(node) == resp::Health::kServes;
-  return refuse(serves ? 200 : 503, std::string(state_name(node.state)));
+  return one_line(serves ? 200 : 503, std::string(state_name(node.state)));
 }
 
 std::optional<Answer> Site::refuse_stranger(const Request& request) const {
@@ -118,29 +118,30 @@ std::optional<Answer> Site::refuse_stranger(const Request& request) const {
     if (user == nullptr) front_.on_wrong_password(login->name, request.address);
   } else if (anybody) {
     if (!request.is_near && !insecure_) {
-      return refuse(403,
-                    "no password is set, so only this machine may look; start with "
-                    "--password-file, or with --insecure where everyone who gets here is trusted");
+      return one_line(
+          403,
+          "no password is set, so only this machine may look; start with "
+          "--password-file, or with --insecure where everyone who gets here is trusted");
     }
     if (!request.host.empty() && !is_own(request.host)) {
-      return refuse(421,
-                    "this node does not go by that name; use its IP address, or name it in "
-                    "--advertise or --advertise-client");
+      return one_line(421,
+                      "this node does not go by that name; use its IP address, or name it in "
+                      "--advertise or --advertise-client");
     }
     user = users_->find(access::kDefaultUser);
   }
   if (user == nullptr) {
-    Answer answer = refuse(401, "say who you are: a user of this cluster, and his password");
+    Answer answer = one_line(401, "say who you are: a user of this cluster, and his password");
     answer.headers["WWW-Authenticate"] = R"(Basic realm="ram", charset="UTF-8")";
     return answer;
   }
   if (user->may_run("info", users_->catalogue())) return std::nullopt;
-  return refuse(403, "this user may not run INFO, which says the same");
+  return one_line(403, "this user may not run INFO, which says the same");
 }
 
 Answer Site::answer(const Request& request) {
   if (request.method != "GET" && request.method != "HEAD") {
-    Answer answer = refuse(405, "only GET and HEAD: nothing can be changed here");
+    Answer answer = one_line(405, "only GET and HEAD: nothing can be changed here");
     answer.headers["Allow"] = "GET, HEAD";
     return answer;
   }
@@ -149,7 +150,7 @@ Answer Site::answer(const Request& request) {
     if (std::optional<Answer> refusal = refuse_stranger(request)) return *std::move(refusal);
   }
   if (page != pages().end()) return (this->*page->get)();
-  return refuse(404, "there are /, /metrics, /status.json, /health and /ready");
+  return one_line(404, "there are /, /metrics, /status.json, /health and /ready");
 }
 
 }  // namespace ram::http
