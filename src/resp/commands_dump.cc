@@ -11,6 +11,7 @@
 #include "resp/dump_stream.h"
 #include "resp/founding.h"
 #include "resp/front.h"
+#include "resp/health.h"
 
 namespace ram::resp {
 namespace {
@@ -31,17 +32,29 @@ bool another_dumps(const Front& front, uint64_t client) {
   });
 }
 
+void begin_dump(Front& front, uint64_t client, const NodeStatus& node, Reply& reply) {
+  // A stale read passes whatever the node has. What it has before it has any state would look like
+  // the whole dump of an empty cluster, and a later one than any other.
+  if (node.cluster.empty() || !front.serves()) {
+    const Status unwell = why_unwell(front.as_served(node));
+    return reply.error(Status::joining("this node has no cluster's state to dump" +
+                                       (unwell.ok() ? "" : ": " + unwell.message())));
+  }
+  if (another_dumps(front, client)) {
+    return reply.error("TRYAGAIN another client dumps at this node; ask another node, or wait");
+  }
+  client_of(front, client).dump = std::make_unique<DumpStream>(front.node(), front.clock());
+  reply.ok();
+}
+
 bool start(NodeCall& call, Finish finish, Reply&) {
-  const uint64_t id = call.connection.client().id;
-  call.node.fence(call.read_options, [finish, front = &call.front, id](const Status& status) {
-    finish([front, id, status](Reply& reply) {
-      if (!status.ok()) return reply.error(status);
-      if (another_dumps(*front, id)) {
-        return reply.error("TRYAGAIN another client dumps at this node; ask another node, or wait");
-      }
-      client_of(*front, id).dump = std::make_unique<DumpStream>(front->node(), front->clock());
-      reply.ok();
-    });
+  const auto begin = [front = &call.front, id = call.connection.client().id](const NodeStatus& node,
+                                                                             Reply& reply) {
+    begin_dump(*front, id, node, reply);
+  };
+  call.node.fence(call.read_options, [finish, begin, node = &call.node](const Status& current) {
+    if (current.ok()) return node->status(answer_with(finish, begin));
+    finish([current](Reply& reply) { reply.error(current); });
   });
   return true;
 }

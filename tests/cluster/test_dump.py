@@ -191,6 +191,19 @@ class Dump(unittest.TestCase):
         self.assertEqual(self.file.read_bytes(), before)
         self.assertEqual(list(self.nodes.directory.glob("*.part")), [])
 
+    def test_a_node_without_a_state_has_no_dump(self):
+        node, other = self.founders(2)
+        node.start()
+        nodes.wait_until(node.status, "it answers")
+        self.file.write_text("the backup", encoding="ascii")
+        words = ("dump", "--stale", f"127.0.0.1:{node.client_port}", "--output", self.file)
+        self.assertIn("LOADING", self.ram(*words, code=1))
+        self.assertEqual(self.file.read_text(encoding="ascii"), "the backup")
+        other.start()
+        node.wait_ok()
+        self.ram(*words)  # an empty cluster has one
+        self.assertIn(b"ram dump whole, keys: 0", self.file.read_bytes())
+
     def test_a_dump_that_is_refused_leaves_that_of_another_alone(self):
         node = self.one_node()
         part = self.file.with_name(self.file.name + ".part")
