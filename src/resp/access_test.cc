@@ -42,6 +42,26 @@ class AccessTest : public FrontTest {
   }
 };
 
+TEST_F(AccessTest, ThePasswordOfTheNodeRulesOnlyWhereTheUsersAreKnown) {
+  fake_node().lease = false;
+  fake_node().fence_status = [] { return Status::joining("no state"); };
+  EXPECT_EQ(ask("CONFIG RESETSTAT"), "+OK\r\n") << "no password, as where there are no users";
+  set_password("secret");
+  TestClient& client = connect_as("secret");
+  EXPECT_EQ(ask(client, "CONFIG RESETSTAT\r\n"), "-LOADING no state\r\n");
+  EXPECT_EQ(ask(client, "RAM.READS stale\r\nGET a\r\n"), "+OK\r\n-LOADING no state\r\n");
+  EXPECT_EQ(ask(client, "ACL WHOAMI\r\n"), "$7\r\ndefault\r\n");
+  fake_node().fence_status = [] { return Status::unavailable("no majority"); };
+  EXPECT_EQ(ask(client, "CONFIG RESETSTAT\r\nGET a\r\n"), "+OK\r\n$-1\r\n") << "an empty cluster";
+
+  fake_node().fence_status = nullptr;
+  FrontOptions options;
+  options.founds_from_dump = true;
+  make_front(options);
+  set_password("secret");
+  EXPECT_TRUE(ask(connect_as("secret"), "ACL SETUSER bob on\r\n").starts_with("-LOADING "));
+}
+
 // Every command, with as many words as it needs.
 std::vector<std::string> words_of(const Command& command) {
   std::vector<std::string> words;

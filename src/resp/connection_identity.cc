@@ -7,6 +7,7 @@
 #include "resp/client_line.h"
 #include "resp/command_table.h"
 #include "resp/connection.h"
+#include "resp/founding.h"
 #include "resp/front.h"
 
 namespace ram::resp {
@@ -57,6 +58,18 @@ std::string no_permission(const access::Verdict& verdict, const Command& command
       return nobody + "access one of the channels used as arguments";
   }
   return {};
+}
+
+// Whether `visitor` has a password of this node's file, and all rights for want of an entry. A node
+// that has no state yet finds none, whatever the cluster says of `default`.
+bool has_rights_unseen(const Visitor& visitor) {
+  return visitor.revision == 0 && visitor.user != nullptr && !visitor.user->rules.needs_no_password;
+}
+
+// Whether it would be done at a node that has no state, and is more than to ask how that is. A
+// stale read might find the state that came a moment after its user was looked for.
+bool needs_known_rights(const Command& command, Reads reads) {
+  return command.has(kAdmin) || (reads == Reads::kStale && !command.has(kLoading));
 }
 
 }  // namespace
@@ -160,25 +173,35 @@ bool Connection::asks_others(const Command& command) const {
 }
 
 Connection::Admission Connection::look_up(const Command& command, Words words) {
+  Guard& guard = front_.guard();
+  Visitor& visitor = *client_.identity.visitor;
+  guard.look_at(visitor);
+  const bool is_guess =
+      has_rights_unseen(visitor) && needs_known_rights(command, client_.reads) && user() != nullptr;
+  // A cluster that nobody has written to looks the same as none: a fence tells them apart.
+  const bool may_lack_state = is_guess && guard.revision() == 0;
   if (fence_ != 0) {
     const Status* const ended = front_.fence_status(fence_);
     if (ended == nullptr) return Admission::kWaits;
     const bool passed = ended->ok();
-    if (!passed && !refuse(error_line(*ended))) return Admission::kWaits;
+    const bool lacks_majority =
+        may_lack_state && ended->code() == Code::kUnavailable && !asks_others(command);
+    if (!passed && !lacks_majority && !refuse(error_line(*ended))) return Admission::kWaits;
     front_.leave_fence(std::exchange(fence_, 0));
-    if (!passed) return Admission::kRefused;
+    if (!passed) return lacks_majority ? Admission::kTaken : Admission::kRefused;
     looked_up_to_ = fence_covers_;
   }
-  Guard& guard = front_.guard();
-  Visitor& visitor = *client_.identity.visitor;
-  guard.look_at(visitor);
+  if (is_guess && !front_.serves()) {  // users are the last that a dump has
+    const bool told = refuse("LOADING waiting for " + std::string(kFoundingFromDump));
+    return told ? Admission::kRefused : Admission::kWaits;
+  }
   const std::string_view name = name_in_question(command, words);
   const bool is_current = name == visitor.name ? visitor.is_current : guard.is_current(name);
   if (is_current || parsed_ < looked_up_to_) return Admission::kTaken;
   // Without a lease only others know what this node misses. What does without them anyway does not
   // wait for them; nor does anybody where there are no users.
   const bool goes_by_what_is_known = !asks_others(command) || !guard.has_users();
-  if (goes_by_what_is_known && !guard.has_lease()) return Admission::kTaken;
+  if (goes_by_what_is_known && !guard.has_lease() && !may_lack_state) return Admission::kTaken;
   fence_ = front_.join_fence(*this);
   fence_covers_ = input_.end();
   return Admission::kWaits;

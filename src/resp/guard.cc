@@ -21,6 +21,8 @@ void Guard::look(Visitor& visitor) {
   // Before the moment: what was acknowledged by now is in it.
   visitor.is_current = is_current(visitor.name);
   const Moment moment = node_.moment();
+  // The first state may have come since `default` was looked for in this turn.
+  if (revision_ == 0 && &visitor != anybody_.get()) anybody_->turn = 0;
   revision_ = moment.revision();
   const std::optional<Found> found = moment.get(access::kUsersTable, visitor.name);
   const uint64_t revision = found ? found->revision : 0;

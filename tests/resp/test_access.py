@@ -83,6 +83,27 @@ class ThreeNodes(unittest.TestCase):
         self.log_in(late, "bob", "pw")
         nodes.wait_equal_digests([first, late])
 
+    def test_who_does_not_know_the_users_yet_gives_no_rights_away(self):
+        file = self.nodes.directory / "password"
+        file.write_text("pw\n")
+        ports = nodes.free_ports(4)
+        join = [f"127.0.0.1:{port}" for port in ports[2:]]
+        node, other = (self.nodes.add(f"n{i}", ports[i], ports[2 + i], join,
+                                      ("--password-file", str(file))) for i in range(2))
+        node.start()
+        nodes.wait_until(lambda: "clients at" in node.log(), "it listens")
+        with Raw(node.client_port) as stranger:
+            self.assertEqual(stranger.ask("RAM.LEAVE"), NOAUTH)
+        client = self.log_in(node, "pw")
+        change = ("CONFIG", "SET", "max-clients", "77")
+        for words in (change, ("RAM.LEAVE",), ("RAM.RECOVER",), ("CLIENT", "KILL", "ID", "9")):
+            self.assertTrue(client.ask(*words).startswith(b"-LOADING "), words)
+        code, text, _ = nodes.run("status", f"127.0.0.1:{node.client_port}", "--json",
+                                  "--password-file", str(file))
+        self.assertIn('"state": "joining"', text, code)
+        other.start()  # a cluster that nobody has written to
+        nodes.wait_until(lambda: client.ask(*change) == b"+OK\r\n", "it knows that all is allowed")
+
 
 class PasswordFile(unittest.TestCase):
     def setUp(self):
