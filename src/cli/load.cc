@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -22,6 +21,7 @@
 #include "cli/load_redis.h"
 #include "cli/load_survey.h"
 #include "cli/load_target.h"
+#include "cli/load_transaction.h"
 #include "cli/load_users.h"
 #include "cli/progress.h"
 #include "cli/stop_wish.h"
@@ -50,7 +50,7 @@ struct LoadFlags {
   CredentialFlags credentials;
 };
 
-using Counts = std::map<std::string, uint64_t>;
+using Counts = LoadTarget::Counts;
 
 // "3 HSET (why), 2 ZADD (why)", in the order of their names.
 std::string listed(const Counts& counts) {
@@ -67,7 +67,7 @@ std::string listed(const Counts& counts) {
 }
 
 int end(const LoadFlags& flags, const LoadTarget& target, Counts left_out, uint64_t users = 0) {
-  left_out.insert(target.refused().begin(), target.refused().end());
+  for (const auto& [what, count] : target.not_taken()) left_out[what] += count;
   const int told = finish(
       "load", std::to_string(target.taken()) + " writes of " + printable(flags.source) +
                   " are in the cluster of " + flags.address +
@@ -115,10 +115,18 @@ Status asked_to_stop() {
 
 bool is_aside(std::string_view name) {
   for (const std::string_view aside :
-       {"SELECT", "MULTI", "EXEC", "ECHO", "PING", "FLUSHALL", "FLUSHDB", "REPLCONF"}) {
+       {"SELECT", "MULTI", "EXEC", "DISCARD", "ECHO", "PING", "FLUSHALL", "FLUSHDB", "REPLCONF"}) {
     if (is_word(name, aside)) return true;
   }
   return false;
+}
+
+bool is_flush(std::string_view name) {
+  return is_word(name, "FLUSHALL") || is_word(name, "FLUSHDB");
+}
+
+Status only_from_a_file(const std::string& why) {
+  return Status::invalid(why + "; save it to a file, and load that");
 }
 
 // Why `words` cannot be run in `table`; empty: they can.
@@ -183,81 +191,139 @@ Status begin(const LoadFlags& flags, const Survey* survey, LoadTarget& target, u
   return {};
 }
 
+// Gives the target the commands that count, or says why not.
+class Feed {
+ public:
+  // `from`: the number of the first that the cluster does not have.
+  Feed(const LoadFlags& flags, LoadTarget& target, uint64_t from)
+      : target_(target),
+        takes_users_(flags.users),
+        first_(resp::parse_u64(flags.from).value_or(1)),
+        from_(from),
+        last_users_(flags.credentials.user) {}
+
+  // Errors: those of the target.
+  Status take(const FileCommand& command) {
+    const resp::Words words = command.words;
+    if (command.number < first_ || is_aside(words[0])) return {};
+    if (is_user(words) && !takes_users_) {
+      ++users_;
+      return {};
+    }
+    const std::string why = why_not(command.table, words, command.too_large);
+    if (why.empty() && last_users_.has(words)) {
+      last_users_.keep(words);
+      return {};
+    }
+    if (command.number < from_) return {};
+    std::string next = std::to_string(command.number + 1);
+    if (why.empty()) return target_.write(command.table, words, std::move(next));
+    target_.leave_out(why, 1, std::move(next));
+    return {};
+  }
+
+  const LastUsers& last_users() const { return last_users_; }
+  uint64_t users() const { return users_; }  // that nobody asked for
+
+ private:
+  LoadTarget& target_;
+  const bool takes_users_;
+  const uint64_t first_;  // that was asked for
+  const uint64_t from_;
+  LastUsers last_users_;
+  uint64_t users_ = 0;
+};
+
+// Nothing: it can be read only once.
+Result<std::optional<Survey>> survey_source(const LoadFlags& flags) {
+  if (!can_be_read_twice(flags.source)) return std::optional<Survey>();
+  Result<CommandReader> commands = open_commands(flags.source);
+  if (!commands.ok()) return commands.status();
+  Result<Survey> found = survey(*commands);
+  if (!found.ok()) return found.status();
+  if (Status good = judge(*found, flags); !good.ok()) return good;
+  return std::optional(std::move(*found));
+}
+
+// What is missing where the commands end so.
+Counts cut_off(CommandReader::Next came, const CommandPlace& place, const DumpCheck& dump) {
+  Counts cut;
+  if (came == CommandReader::Next::kCut) {
+    ++cut["command at the end, which is cut"];
+  } else if (place.in_dump() || (!dump.time().empty() && !dump.is_whole())) {
+    ++cut["end of the dump, which is cut"];
+  }
+  if (place.in_transaction()) ++cut["transaction at the end, which is cut"];
+  return cut;
+}
+
 int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   const auto refuse = [&](const Status& why) {
+    progress.clear();
     return fail("load", Status(why.code(), flags.source + ": " + why.message()));
   };
-  Survey known;
-  const bool surveyed = can_be_read_twice(flags.source);
-  if (surveyed) {
-    Result<CommandReader> first = open_commands(flags.source);
-    if (!first.ok()) return refuse(first.status());
-    Result<Survey> found = survey(*first);
-    if (!found.ok()) return refuse(found.status());
-    known = std::move(*found);
-    if (Status good = judge(known, flags); !good.ok()) return refuse(good);
-  }
+  const Result<std::optional<Survey>> surveyed = survey_source(flags);
+  if (!surveyed.ok()) return refuse(surveyed.status());
+  const Survey* const known = surveyed->has_value() ? &surveyed->value() : nullptr;
 
   Result<CommandReader> commands = open_commands(flags.source);
   if (!commands.ok()) return refuse(commands.status());
   uint64_t from = 0;
   std::string stream;
-  if (Status begun = begin(flags, surveyed ? &known : nullptr, target, from, stream); !begun.ok()) {
+  if (Status begun = begin(flags, known, target, from, stream); !begun.ok()) {
     return fail("load", begun);
   }
-  using Next = CommandReader::Next;
-  CommandPlace place;
-  Counts left_out;
-  uint64_t users = 0;  // that nobody asked for
-  LastUsers last_users(flags.credentials.user);
-  const uint64_t first = resp::parse_u64(flags.from).value_or(1);
   const auto stop = [&](const Status& why) {
     progress.clear();
     return stopped(flags, target, why, stream);
   };
+  using Next = CommandReader::Next;
+  CommandPlace place;
+  DumpCheck dump;
+  StreamedTransaction held;
+  Feed feed(flags, target, from);
+  const auto take = [&feed](const FileCommand& command) { return feed.take(command); };
   Next came;
   while ((came = commands->next()) == Next::kCommand || came == Next::kTooLarge) {
     if (Status wish = asked_to_stop(); !wish.ok()) return stop(wish);
     const resp::Words words = place.step(commands->words());
-    const bool is_last = flags.users && last_users.has(words);
-    if (place.number() < (is_last ? first : from) || !known.counts(place)) continue;
-    if (!surveyed && (is_word(words[0], "FLUSHALL") || is_word(words[0], "FLUSHDB"))) {
-      return refuse(Status::invalid(
-          "it has a " + to_upper(words[0]) +
-          ", which would erase what the cluster has; save it to a file, and load that"));
+    if (Status other = dump.step(place, words); !other.ok()) {
+      if (from == 1) (void)target.end();  // there is nothing to go on from
+      return refuse(other);
     }
-    if (is_aside(words[0])) continue;
-    if (is_user(words) && !flags.users) {
-      ++users;
-      continue;
+    const FileCommand command{.number = place.number(),
+                              .table = place.table(),
+                              .words = words,
+                              .too_large = came == Next::kTooLarge};
+    Status taken;
+    if (known != nullptr) {
+      if (known->counts(place)) taken = take(command);
+    } else if (place.number() >= from && is_flush(words[0])) {
+      return refuse(only_from_a_file("it has a " + to_upper(words[0]) +
+                                     ", which would erase what the cluster has"));
+    } else if (!place.in_transaction()) {
+      taken = held.end(words, take);
+      if (taken.ok()) taken = take(command);
+    } else if (!held.hold(command)) {
+      return refuse(only_from_a_file("it has a transaction that is too large to wait for its end"));
     }
-    if (std::string why = why_not(place.table(), words, came == Next::kTooLarge); !why.empty()) {
-      ++left_out[why];
-      continue;
-    }
-    if (is_last) {
-      last_users.keep(words);
-      continue;
-    }
-    const std::string next = std::to_string(place.number() + 1);
-    if (Status written = target.write(place.table(), words, next); !written.ok()) {
-      return stop(written);
-    }
+    if (!taken.ok()) return stop(taken);
     if (progress.due()) {
       progress.show(std::to_string(place.number()) +
-                    (surveyed ? " of " + std::to_string(known.commands) : "") + " commands");
+                    (known != nullptr ? " of " + std::to_string(known->commands) : "") +
+                    " commands");
     }
   }
   const bool malformed = came == Next::kMalformed;
   if (Status done = malformed ? target.flush() : target.end(); !done.ok()) return stop(done);
-  if (!malformed) last_users.take(target, left_out);
-  progress.clear();
   if (malformed) return refuse(Status::invalid(commands->error()));
   if (came == Next::kEnd && place.number() == 0) return refuse(nothing_there());
-  if (came == Next::kCut) ++left_out["command at the end, which is cut"];
-  if (came == Next::kEnd && place.in_dump()) ++left_out["end of the dump, which is cut"];
-  if (known.until != Survey::kNone) ++left_out["transaction at the end, which is cut"];
-  return end(flags, target, std::move(left_out), users);
+  Counts left_out = cut_off(came, place, dump);
+  feed.last_users().take(target, left_out);
+  progress.clear();
+  const int told = end(flags, target, std::move(left_out), feed.users());
+  const Status same = dump.end();
+  return same.ok() ? told : fail(kFailed, "load", flags.source + ": " + same.message());
 }
 
 // ---- from Redis ----

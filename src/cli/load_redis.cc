@@ -141,6 +141,10 @@ Status RedisCopy::copy_table(const std::string& table, std::string cursor,
   }
   do {
     place_ = table + ":" + cursor;
+    // No sooner: who goes on from the place before would count them again.
+    for (const auto& [what, count] : std::exchange(left_out_, {})) {
+      target_.leave_out(what, count, place_);
+    }
     const Result<RespValue> scanned = redis_.call({"SCAN", cursor, "COUNT", kScanCount});
     if (!scanned.ok()) return scanned.status();
     if (scanned->items.size() != 2) return unexpected("SCAN");

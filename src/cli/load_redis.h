@@ -47,7 +47,7 @@ class RedisCopy {
 
   uint64_t keys() const { return keys_; }     // seen so far
   uint64_t keys_all() const { return all_; }  // that there were
-  // How many were not taken, by what they are.
+  // How many of the last keys were not taken, by what they are. The target knows of those before.
   const std::map<std::string, uint64_t>& left_out() const { return left_out_; }
 
  private:

@@ -112,8 +112,12 @@ resp::Words CommandPlace::step(resp::Words words) {
   in_.reset();
   if (is_word(words[0], "SELECT") && words.size() == 2) {
     selected_ = words[1];
-  } else if (is_word(words[0], "MULTI")) {
+  } else if (is_word(words[0], "MULTI") && !in_transaction()) {
     transaction_ = number_;
+    selected_outside_ = selected_;
+  } else if (is_word(words[0], "DISCARD") && in_transaction()) {
+    transaction_ = 0;
+    selected_ = selected_outside_;
   } else if (is_word(words[0], "EXEC")) {
     transaction_ = 0;
   } else if (is_word(words[0], "ECHO") && words.size() == 2) {
@@ -131,16 +135,38 @@ bool is_user(resp::Words words) {
 
 bool Survey::counts(const CommandPlace& place) const {
   if (place.number() <= flushed || place.number() >= until) return false;
+  const auto next = discarded.lower_bound(place.number());
+  if (next != discarded.end() && next->second <= place.number()) return false;
   const auto table = flushed_tables.find(place.table());
   return table == flushed_tables.end() || place.number() > table->second;
+}
+
+Status DumpCheck::step(const CommandPlace& place, resp::Words words) {
+  said_.reset();  // it was not the last line
+  if (is_word(words[0], "SET")) ++sets_;
+  if (!is_word(words[0], "ECHO") || words.size() != 2) return {};
+  if (const auto head = resp::parse_dump_head(words[1]); head && place.number() == 1) {
+    if (head->version > resp::kDumpVersion) {
+      return Status::invalid("this dump is of a newer ram (format " +
+                             std::to_string(head->version) + "); load it with that");
+    }
+    time_ = head->time;
+  }
+  said_ = resp::parse_dump_tail(words[1]);
+  return {};
+}
+
+Status DumpCheck::end() const {
+  if (time_.empty() || !said_ || *said_ == sets_) return {};
+  return Status::invalid("this dump says that it has " + std::to_string(*said_) +
+                         " keys, and has " + std::to_string(sets_) + ": something was taken out");
 }
 
 Result<Survey> survey(CommandReader& commands) {
   using Next = CommandReader::Next;
   Survey survey;
   CommandPlace place;
-  std::optional<uint64_t> said;  // how many keys
-  uint64_t sets = 0;
+  DumpCheck dump;
   // Of the transaction at hand, by table, or of all: what has no EXEC has erased nothing.
   std::map<std::optional<std::string>, uint64_t> flushes;
   std::string text;  // what came before, as its hash, and some commands
@@ -151,23 +177,16 @@ Result<Survey> survey(CommandReader& commands) {
     if (survey.cut || came == Next::kEnd) break;
     resp::append_command(text, commands.words());
     if (text.size() > kHashedAtOnce) text = access::hash_of(text);
+    const uint64_t transaction = place.transaction();
     const resp::Words words = place.step(commands.words());
-    said.reset();  // it is not the last line
+    if (Status known = dump.step(place, words); !known.ok()) return known;
     if (is_word(words[0], "FLUSHALL")) {
       flushes[std::nullopt] = place.number();
     } else if (is_word(words[0], "FLUSHDB")) {
       flushes[place.table()] = place.number();
-    } else if (is_word(words[0], "SET")) {
-      ++sets;
-    } else if (is_word(words[0], "ECHO") && words.size() == 2) {
-      if (const auto head = resp::parse_dump_head(words[1]); head && place.number() == 1) {
-        if (head->version > resp::kDumpVersion) {
-          return Status::invalid("this dump is of a newer ram (format " +
-                                 std::to_string(head->version) + "); load it with that");
-        }
-        survey.time = head->time;
-      }
-      said = resp::parse_dump_tail(words[1]);
+    } else if (is_word(commands.words()[0], "DISCARD") && transaction != 0) {
+      survey.discarded[place.number()] = transaction;
+      flushes.clear();
     }
     if (flushes.empty() || place.in_transaction()) continue;
     for (const auto& [table, number] : flushes) {
@@ -178,11 +197,9 @@ Result<Survey> survey(CommandReader& commands) {
   survey.commands = place.number();
   survey.fingerprint = access::hash_of(text);
   if (place.in_transaction()) survey.until = place.transaction();
-  survey.whole = !survey.time.empty() && !survey.cut && said.has_value();
-  if (survey.whole && *said != sets) {
-    return Status::invalid("this dump says that it has " + std::to_string(*said) +
-                           " keys, and has " + std::to_string(sets) + ": something was taken out");
-  }
+  survey.time = dump.time();
+  survey.whole = dump.is_whole() && !survey.cut;
+  if (Status same = dump.end(); survey.whole && !same.ok()) return same;
   return survey;
 }
 

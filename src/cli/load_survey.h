@@ -40,6 +40,7 @@ class CommandPlace {
   std::string selected_ = "0";
   std::optional<std::string> in_;  // the table of RAM.IN
   uint64_t transaction_ = 0;
+  std::string selected_outside_;  // of that transaction: what a DISCARD goes back to
   bool in_dump_ = false;
 };
 
@@ -54,6 +55,8 @@ struct Survey {
   // The numbers of the commands up to which all, or all of a table, was erased again.
   uint64_t flushed = 0;
   std::map<std::string, uint64_t, std::less<>> flushed_tables;
+  // The transactions that end with DISCARD: by the number of that, the number of their MULTI.
+  std::map<uint64_t, uint64_t> discarded;
   // From there on nothing counts: a transaction that has no end.
   uint64_t until = kNone;
   bool cut = false;  // the last command
@@ -63,6 +66,23 @@ struct Survey {
 
   // Whether the command at `place` has an effect in the end.
   bool counts(const CommandPlace& place) const;
+};
+
+// Whether commands are a dump, and what it says of itself is so: found out as they come.
+class DumpCheck {
+ public:
+  // `words`: what `place` left of its command. Errors: kInvalid, a dump of a later format.
+  Status step(const CommandPlace& place, resp::Words words);
+  // After the last. Errors: kInvalid, it has other keys than it says.
+  Status end() const;
+
+  const std::string& time() const { return time_; }  // empty: it is no dump
+  bool is_whole() const { return !time_.empty() && said_.has_value(); }
+
+ private:
+  std::string time_;
+  std::optional<uint64_t> said_;  // how many keys, if the last command was a tail
+  uint64_t sets_ = 0;
 };
 
 // Errors: kInvalid, something in it is no command; a dump that is not what it says.

@@ -59,6 +59,13 @@ TEST_F(LoadSurvey, ATransactionErasesWithItsEnd) {
   }
 }
 
+TEST_F(LoadSurvey, WhatIsDiscardedDoesNotCount) {
+  EXPECT_EQ(counting("set a 1\nmulti\nset b 1\nflushall\ndiscard\nset c 1\n"), "ac");
+  EXPECT_EQ(counting("multi\nset a 1\ndiscard\nmulti\nset b 1\nexec\ndiscard\nset c 1\n"), "bc");
+  EXPECT_EQ(counting("multi\nset a 1\nmulti\nset b 1\ndiscard\n"), "") << "they do not nest";
+  EXPECT_EQ(counting("set a 1\nmulti\nselect 2\ndiscard\nflushdb\nset b 1\n"), "b");
+}
+
 TEST_F(LoadSurvey, ADumpIsWholeWithItsLastLine) {
   const std::string dump =
       "ECHO 'ram dump 1 of 2026-12-21T09:15:03.123Z'\nSET a 1\nRAM.IN colors SET sky blue\n";

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <initializer_list>
+#include <optional>
 #include <thread>
 #include <utility>
 
@@ -14,6 +15,7 @@
 #include "cli/stop_wish.h"
 #include "resp/command_table.h"
 #include "resp/dump_format.h"
+#include "resp/numbers.h"
 
 namespace ram::cli {
 namespace {
@@ -23,6 +25,9 @@ using Kind = RespValue::Kind;
 
 constexpr size_t kWritesAtOnce = 1'000;
 constexpr size_t kBytesAtOnce = size_t{1} << 20;
+// Of what was not taken, which goes with each transaction.
+constexpr size_t kKindsMax = 100;
+constexpr size_t kKindBytesMax = 512;
 constexpr std::chrono::milliseconds kPause{100};
 constexpr std::chrono::seconds kMoment{1};
 // For whoever has closed all connections without an answer: what listens there may be no node.
@@ -116,10 +121,11 @@ Status LoadTarget::begin(const std::string& source, const std::string& from,
   const std::array<std::string_view, 2> get = {"GET", key_};
   if (Status asked = run(kPlaces, get, found); !asked.ok()) return asked;
   if (from.empty() && found.kind == Kind::kText) {
-    mark_ = found.text;
+    go_on_from(std::move(found.text));
     return {};
   }
-  mark_ = (from.empty() ? first : from) + " " + access::random_digits(16);
+  reached_ = from.empty() ? first : from;
+  mark_ = new_mark();
   const std::array<std::string_view, 3> set = {"SET", key_, mark_};
   if (Status asked = run(kPlaces, set, found); !asked.ok()) return asked;
   return found.kind == Kind::kError ? why_ : Status();
@@ -129,29 +135,39 @@ Status LoadTarget::write(std::string_view table, resp::Words words, std::string 
   const resp::Command& command = *resp::find_command(words);
   Write write{.table = std::string(table),
               .name = is_user(words) ? "user " + printable(words[2]) : to_upper(command.name),
-              .bytes = {},
-              .place = std::move(place)};
+              .bytes = {}};
   resp::append_command(write.bytes, words);
   if (goes_alone(command, write.bytes.size())) {
     if (Status done = flush(); !done.ok()) return done;
     RespValue reply;
     if (Status done = run(table, words, reply); !done.ok()) return done;
     count(write, reply);
+    reached_ = std::move(place);
     return {};
   }
+  reached_ = std::move(place);
   waiting_bytes_ += write.bytes.size();
   waiting_.push_back(std::move(write));
   const bool full = waiting_.size() >= kWritesAtOnce || waiting_bytes_ >= kBytesAtOnce;
   return full ? flush() : Status();
 }
 
+void LoadTarget::leave_out(const std::string& what, uint64_t count, std::string place) {
+  count_not_taken(what, count);
+  reached_ = std::move(place);
+}
+
 Status LoadTarget::flush() {
-  if (waiting_.empty()) return {};
-  const std::string next_mark = waiting_.back().place + " " + access::random_digits(16);
-  if (Status done = insist([&] { return commit(next_mark); }); !done.ok()) return done;
-  mark_ = next_mark;
-  waiting_.clear();
-  waiting_bytes_ = 0;
+  // What the node refuses is known only afterwards: a transaction without writes says it then.
+  for (bool is_due = !waiting_.empty(); is_due;) {
+    const Counts said = not_taken_;
+    const std::string next_mark = new_mark();
+    if (Status done = insist([&] { return commit(next_mark); }); !done.ok()) return done;
+    mark_ = next_mark;
+    waiting_.clear();
+    waiting_bytes_ = 0;
+    is_due = not_taken_ != said;
+  }
   return {};
 }
 
@@ -160,6 +176,35 @@ Status LoadTarget::end() {
   RespValue reply;
   const std::array<std::string_view, 2> forget = {"DEL", key_};
   return run(kPlaces, forget, reply);
+}
+
+// ---- the mark ----
+
+std::string LoadTarget::new_mark() const {
+  std::string mark = reached_ + " " + access::random_digits(16);
+  for (const auto& [what, count] : not_taken_) mark += "\n" + std::to_string(count) + " " + what;
+  return mark;
+}
+
+void LoadTarget::go_on_from(std::string mark) {
+  mark_ = std::move(mark);
+  reached_ = place();
+  std::string_view rest = mark_;
+  for (size_t end = 0; (end = rest.find('\n')) != std::string_view::npos;) {
+    rest.remove_prefix(end + 1);
+    const std::string_view line = rest.substr(0, rest.find('\n'));
+    const size_t blank = line.find(' ');
+    const std::optional<uint64_t> count = resp::parse_u64(line.substr(0, blank));
+    if (count && blank != std::string_view::npos) {
+      not_taken_[std::string(line.substr(blank + 1))] += *count;
+    }
+  }
+}
+
+void LoadTarget::count_not_taken(std::string_view what, uint64_t count) {
+  const std::string line = printable(what.substr(0, kKindBytesMax));
+  const bool has_room = not_taken_.size() < kKindsMax || not_taken_.contains(line);
+  not_taken_[has_room ? line : "of other kinds"] += count;
 }
 
 // ---- a transaction ----
@@ -248,7 +293,7 @@ LoadTarget::Verdict LoadTarget::read_refusal(const Replies& replies,
 
 void LoadTarget::count(const Write& write, const RespValue& reply) {
   if (reply.kind == Kind::kError) {
-    ++refused_[write.name + ": " + reply.text];
+    count_not_taken(write.name + ": " + reply.text, 1);
   } else {
     ++taken_;
   }

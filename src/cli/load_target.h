@@ -4,7 +4,7 @@
 // from where the load goes on then, and it holds only while that is as it was before. So the
 // cluster itself knows how far it is: what was perhaps applied can be sent again, and a load that
 // was killed goes on where it stopped. What the node refuses for good is counted, and the rest goes
-// on.
+// on. What was not taken stands beside the place, so that the load that comes to the end names all.
 //
 // Blocking; not thread-safe.
 #pragma once
@@ -30,6 +30,7 @@ namespace ram::cli {
 class LoadTarget {
  public:
   using Connect = std::function<Result<RespClient>()>;
+  using Counts = std::map<std::string, uint64_t>;
   using Tell = std::function<void(const std::string& why)>;
 
   // `patience`: for how long a node, or a majority, that is away is waited for. `tell` is called
@@ -44,22 +45,23 @@ class LoadTarget {
   Status begin(const std::string& source, const std::string& from, const std::string& first);
   // `place`: from where to go on once this is written.
   Status write(std::string_view table, resp::Words words, std::string place);
+  // The same for `count` of `what` that cannot be taken.
+  void leave_out(const std::string& what, uint64_t count, std::string place);
   Status flush();
   // Last: the place is forgotten.
   Status end();
 
-  // All before it is in the cluster, or was refused.
+  // All before it is in the cluster, or among not_taken().
   std::string place() const { return mark_.substr(0, mark_.find(' ')); }
   uint64_t taken() const { return taken_; }
-  // How many were refused, by what they were and why.
-  const std::map<std::string, uint64_t>& refused() const { return refused_; }
+  // How many were left out or refused, by what they were and why; also before it was stopped.
+  const Counts& not_taken() const { return not_taken_; }
 
  private:
   struct Write {
     std::string table;
     std::string name;
     std::string bytes;  // as it is sent
-    std::string place;
   };
   using Replies = std::vector<RespValue>;
   // kAgain: not now; kOver: never. why_ says why.
@@ -75,6 +77,9 @@ class LoadTarget {
   Verdict commit(const std::string& next_mark);
   Verdict read_refusal(const Replies& replies, const std::vector<size_t>& places);
   void count(const Write& write, const RespValue& reply);
+  void count_not_taken(std::string_view what, uint64_t count);
+  std::string new_mark() const;
+  void go_on_from(std::string mark);
 
   const Connect connect_;
   const std::chrono::milliseconds patience_;
@@ -83,11 +88,14 @@ class LoadTarget {
   bool answered_ = false;  // else it may be no node
   Status why_;
   std::string key_;
-  std::string mark_;  // what stands there: the place, and digits that are others each time
+  // What stands there: the place, a blank, and digits that are others each time; then a line
+  // "COUNT WHAT" for each kind of what was not taken before that place.
+  std::string mark_;
+  std::string reached_;  // the place once all that waits is written
   std::vector<Write> waiting_;
   size_t waiting_bytes_ = 0;
   uint64_t taken_ = 0;
-  std::map<std::string, uint64_t> refused_;
+  Counts not_taken_;
 };
 
 }  // namespace ram::cli

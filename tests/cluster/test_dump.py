@@ -1,5 +1,7 @@
 """`ram dump` and `ram load`: what comes back is what there was, as of one moment."""
 
+import contextlib
+import os
 import pathlib
 import random
 import re
@@ -12,6 +14,7 @@ import unittest
 
 import nodes
 import resp
+from relay import Relay
 
 HERE = pathlib.Path(__file__).resolve().parent
 # Its end, in 2100, has not come when this is read.
@@ -128,34 +131,113 @@ class Dump(unittest.TestCase):
         self.load(target, "--from", 903)
         self.assertEqual(target.ask("DBSIZE"), 100)
 
+    def begin(self, words, **how):
+        """A load, which the test waits for."""
+        load = self.enterContext(subprocess.Popen(
+            words, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
+            **{"stdin": subprocess.DEVNULL, **how}))
+        self.addCleanup(load.kill)
+        return load
+
+    def pipe(self, node, text, code=0):
+        """What a load of `text` from standard input says."""
+        done = subprocess.run([nodes.BINARY, "load", "-", f"127.0.0.1:{node.client_port}"],
+                              input=text, text=True, capture_output=True, timeout=300, check=False)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stderr
+
     def test_a_load_that_is_killed_goes_on_and_counts_nothing_twice(self):
         node = self.one_node()
-        count = 100_000
+        relay = self.enterContext(Relay(node))
+        count = 20_000
         file = self.nodes.directory / "it's mine"
         file.write_bytes(b"INCR n\n" * count)
-        words = [nodes.BINARY, "load", "--users", file, f"127.0.0.1:{node.client_port}"]
-        reached = 0
-        for number in (signal.SIGKILL, signal.SIGTERM, signal.SIGINT):
-            with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                                  stderr=subprocess.PIPE, text=True) as load:
-                nodes.wait_until(lambda: int(node.ask("GET", "n") or 0) > reached, "it writes")
-                load.send_signal(number)
-                said = load.stderr.read()
-            self.assertEqual(load.returncode, -number, said)
-            if number != signal.SIGKILL:
-                words = self.typed(said)
-                self.assertIn("--users", words)
+        words = [nodes.BINARY, "load", "--users", file, relay.address]
+
+        def apply_unheard():
+            before = node.ask("GET", "n")
+            relay.release()
+            nodes.wait_until(lambda: node.ask("GET", "n") != before, "its last EXEC is applied")
+
+        load = self.begin(words)
+        relay.accept()
+        relay.hold_exec(2)
+        load.kill()
+        load.wait()
+        apply_unheard()
+        for number in (signal.SIGTERM, signal.SIGINT):
             reached = int(node.ask("GET", "n"))
-            self.assertLess(reached, count)
-        with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                              stderr=subprocess.PIPE, text=True) as load, node.connect() as client:
-            while load.poll() is None:  # nobody knows what came of what was under way
-                client.call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
-                client.call("WAIT", 1, 20)
-            self.assertIn("goes on with command", load.stderr.read())
-        self.assertEqual(load.returncode, 0)
+            load = self.begin(words)
+            relay.accept()
+            relay.hold_exec()
+            load.send_signal(number)
+            relay.pass_all()
+            said = load.stderr.read()
+            self.assertEqual(load.wait(), -number, said)
+            words = self.typed(said)
+            self.assertIn("--users", words)
+            self.assertTrue(reached < int(node.ask("GET", "n")) < count)
+
+        load = self.begin(words)
+        for is_applied in (True, False, False, True):  # it does not learn which
+            relay.accept()
+            relay.hold_exec(2)
+            relay.cut()
+            if is_applied:
+                apply_unheard()
+        relay.accept()
+        relay.pass_all()
+        self.assertIn("goes on with command", load.stderr.read())
+        self.assertEqual(load.wait(), 0)
         self.assertEqual(int(node.ask("GET", "n")), count)
         self.assertEqual(len(node.ask("RAM.TABLES")), 1)  # the place is forgotten
+
+    def test_a_load_that_goes_on_names_what_was_not_taken_before(self):
+        self.file.write_text("HSET h a 1\nSET s text\nINCR s\n" +
+                             ("INCR n\n" * 700 + "LPUSH l a\n") * 10, encoding="ascii")
+        for source, number in ((self.file, signal.SIGKILL), ("-", signal.SIGTERM)):
+            with self.subTest(source=source), open(self.file, "rb") as first, \
+                    open(self.file, "rb") as second:
+                node = self.one_node(number.name)
+                relay = self.enterContext(Relay(node))
+                words = [nodes.BINARY, "load", source, relay.address]
+                load = self.begin(words, stdin=first)
+                relay.accept()
+                relay.hold_exec(4)
+                load.send_signal(number)
+                if number == signal.SIGTERM:
+                    relay.pass_all()
+                    words = self.typed(load.stderr.read())
+                load.wait()
+                load = self.begin(words, stdin=second)
+                relay.accept()
+                relay.pass_all()
+                self.assertRegex(load.stderr.read(),
+                                 r"not taken: 1 HSET [^,]*, 1 INCR: ERR [^,]*, 10 LPUSH [^,]*$")
+                self.assertEqual(load.wait(), 1)
+                self.assertEqual(node.ask("GET", "n"), b"7000")
+
+    def test_a_dump_from_a_pipe_is_checked_too(self):
+        node = self.one_node()
+        self.assertIn("of a newer ram (format 2)",
+                      self.pipe(node, "ECHO 'ram dump 2 of 2027'\nSET a 1\n", code=2))
+        self.assertEqual(node.ask("RAM.TABLES"), [])
+        dump = "ECHO 'ram dump 1 of 2026'\nSET a 1\nECHO 'ram dump whole, keys: %d'\n"
+        self.assertIn("says that it has 2 keys, and has 1", self.pipe(node, dump % 2, code=1))
+        self.pipe(node, dump % 1)
+
+    def test_a_transaction_counts_only_with_its_exec(self):
+        text = ("MULTI\nSET a 1\nINCR a\nEXEC\nMULTI\nSET b 1\nSELECT 2\nDISCARD\nSET c 1\n"
+                "MULTI\n" + "SET d 1\n" * 2_000)
+        self.file.write_text(text, encoding="ascii")
+        node = self.one_node()
+        for load in (lambda: self.load(node, code=1), lambda: self.pipe(node, text, code=1)):
+            self.assertIn("not taken: 1 transaction at the end, which is cut\n", load())
+            self.assertEqual(content(node), {("0", b"a"): (b"2", -1), ("0", b"c"): (b"1", -1)})
+            node.ask("FLUSHALL")
+        large = "MULTI\n" + f"SET a {'v' * 60_000}\n" * 1_200 + "EXEC\n"
+        self.assertIn("save it to a file", self.pipe(node, large, code=2))
+        self.assertEqual(node.ask("DBSIZE"), 0)
 
     def typed(self, said):
         """What `said` tells to type, as a shell reads it."""

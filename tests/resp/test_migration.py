@@ -8,6 +8,7 @@ import redis
 
 import support
 from support import nodes
+from relay import Relay
 
 
 class Migration(unittest.TestCase):
@@ -49,6 +50,29 @@ class Migration(unittest.TestCase):
         self.assertEqual(self.ram().pexpiretime("ends"), 4_102_444_800_123)
         self.assertEqual(self.ram().get("large"), b"v" * (9 << 20))
         self.assertEqual(self.ram(3).get("k0"), b"other")
+
+    def test_a_copy_that_goes_on_names_what_was_not_taken_before(self):
+        with self.redis().pipeline(transaction=False) as writes:
+            for i in range(5_000):
+                writes.set(f"k{i}", i)
+                if i % 10 == 0:
+                    writes.hset(f"h{i}", "a", "1")
+            writes.execute()
+        relay = self.enterContext(Relay(self.node))
+        words = [nodes.BINARY, "load", f"redis://127.0.0.1:{self.server.port}", relay.address]
+        for is_killed in (True, False):
+            load = self.enterContext(subprocess.Popen(
+                words, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True))
+            self.addCleanup(load.kill)
+            relay.accept()
+            if is_killed:
+                relay.hold_exec(3)
+                load.kill()
+                load.wait()
+        relay.pass_all()
+        self.assertIn("not taken: 500 of type hash\n", load.stderr.read())
+        self.assertEqual(load.wait(), 1)
+        self.assertEqual(self.ram().dbsize(), 5_000)
 
     def test_a_password_is_read_from_a_file(self):
         self.redis().set("a", "1")
