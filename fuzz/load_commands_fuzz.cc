@@ -1,13 +1,21 @@
-// Whatever file somebody gives to `ram load`: the reader ends, and reads the same however the bytes
-// come.
+// Whatever `ram load` and --found-from read: a file, the head and tail of a dump, a URL, the
+// replies of a server, the state of a founding. Each reader ends, and reads the same however the
+// bytes come.
 #include <algorithm>
 #include <cstdint>
 #include <cstdlib>
+#include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
+#include "cli/dump_founding.h"
 #include "cli/load_commands.h"
+#include "cli/load_redis.h"
+#include "cli/load_survey.h"
+#include "cli/resp_reader.h"
+#include "resp/dump_format.h"
 
 namespace {
 
@@ -26,16 +34,18 @@ struct Read {
 constexpr CommandReader::Limits kLimits{
     .word_bytes_max = 64, .command_bytes_max = 256, .words_max = 16};
 
+CommandReader reader_of(const std::string& bytes, size_t piece) {
+  return {[&bytes, piece, at = size_t{0}](std::span<char> to) mutable {
+            const size_t size = std::min({piece, to.size(), bytes.size() - at});
+            std::copy_n(bytes.data() + at, size, to.begin());
+            at += size;
+            return Result<size_t>(size);
+          },
+          kLimits};
+}
+
 Read read(const std::string& bytes, size_t piece) {
-  size_t at = 0;
-  CommandReader reader(
-      [&](std::span<char> to) {
-        const size_t size = std::min({piece, to.size(), bytes.size() - at});
-        std::copy_n(bytes.data() + at, size, to.begin());
-        at += size;
-        return Result<size_t>(size);
-      },
-      kLimits);
+  CommandReader reader = reader_of(bytes, piece);
   Read all;
   while ((all.end = reader.next()) <= Next::kTooLarge) {
     if (reader.words().empty() || reader.bytes() > bytes.size() + 1) std::abort();
@@ -45,11 +55,67 @@ Read read(const std::string& bytes, size_t piece) {
   return all;
 }
 
+void check_survey(const std::string& bytes, const Read& all) {
+  CommandReader reader = reader_of(bytes, SIZE_MAX);
+  const Result<ram::cli::Survey> found = ram::cli::survey(reader);
+  if (!found.ok()) return;
+  if (all.end == Next::kMalformed || found->commands != all.commands.size()) std::abort();
+  if (found->whole && (found->time.empty() || all.end != Next::kEnd)) std::abort();
+  // Of a transaction nothing counts that no EXEC follows.
+  ram::cli::CommandPlace place;
+  bool some_counts = false;
+  for (const std::vector<std::string>& command : all.commands) {
+    const std::vector<std::string_view> words(command.begin(), command.end());
+    (void)place.step(words);
+    if (some_counts && found->discarded.contains(place.number())) std::abort();
+    some_counts = place.in_transaction() && (some_counts || found->counts(place));
+  }
+  if (some_counts) std::abort();
+}
+
+void check_word(const std::string& word) {
+  const auto head = ram::resp::parse_dump_head(word);
+  if (head && (!word.ends_with(head->time) || ram::resp::parse_dump_tail(word))) std::abort();
+  (void)ram::resp::parse_dump_tail(word);
+
+  const auto url = ram::cli::parse_redis_url(std::string(ram::cli::kRedisScheme) + word);
+  if (url.ok() && url->user.find(':') != std::string::npos) std::abort();  // a password
+
+  const auto state = ram::cli::decode_founding_state(word);
+  // No node writes the time of a dump empty.
+  const auto has_no_time = [](const auto& dump) { return dump.second.empty(); };
+  if (!state || std::ranges::any_of(state->dumps, has_no_time)) return;
+  if (ram::cli::decode_founding_state(encode(*state)) != state) std::abort();
+}
+
+void describe(const ram::cli::RespValue& value, std::string& text) {
+  text += std::to_string(static_cast<int>(value.kind)) + " " + std::to_string(value.integer) + " " +
+          value.text + "(";
+  for (const ram::cli::RespValue& item : value.items) describe(item, text);
+  text += ")";
+}
+
+std::string replies_in(const std::string& bytes, size_t piece) {
+  size_t at = 0;
+  ram::cli::RespReader reader([&](std::string& input) {
+    if (at >= bytes.size()) return false;
+    input.append(bytes, at, piece);
+    at += piece;
+    return true;
+  });
+  std::string text;
+  while (const std::optional<ram::cli::RespValue> value = reader.read()) describe(*value, text);
+  return text;
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string bytes(reinterpret_cast<const char*>(data), size);
   const Read whole = read(bytes, std::max<size_t>(size, 1));
   if (!(read(bytes, 1) == whole)) std::abort();
+  check_survey(bytes, whole);
+  check_word(bytes);
+  if (replies_in(bytes, 1) != replies_in(bytes, size)) std::abort();
   return 0;
 }

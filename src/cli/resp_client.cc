@@ -1,119 +1,36 @@
 #include "cli/resp_client.h"
 
-#include <charconv>
 #include <optional>
 #include <utility>
 
+#include "cli/resp_reader.h"
 #include "resp/dump_format.h"
 #include "resp/server.h"
 
 namespace ram::cli {
-namespace {
 
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-constexpr size_t kReplyBytesMax = size_t{64} << 20;
-constexpr int kDepthMax = 16;
-
-}  // namespace
-
-// Reads one reply from the connection, piece by piece.
+// Reads replies from the connection, and knows why there was none.
 class RespClient::Reply {
  public:
   Reply(Connection& connection, steady_clock::time_point until)
-      : connection_(connection), until_(until) {}
+      : reader_([this, &connection, until](std::string& input) {
+          progress_ = connection.receive(input, until);
+          return progress_ == Connection::Progress::kDone;
+        }) {}
+  Reply(const Reply&) = delete;
 
   // Nothing: the stream ended, was no RESP, or the time is over (timed_out()).
-  std::optional<RespValue> read(int depth = 0) {
-    const std::optional<std::string> line = read_line();
-    if (!line || line->empty() || depth > kDepthMax) return std::nullopt;
-    RespValue value;
-    const std::string_view rest = std::string_view(*line).substr(1);
-    switch (line->front()) {
-      case '+':
-        value.kind = RespValue::Kind::kText;
-        value.text = rest;
-        return value;
-      case '-':
-        value.kind = RespValue::Kind::kError;
-        value.text = rest;
-        return value;
-      case ':':
-        value.kind = RespValue::Kind::kInteger;
-        if (!parse(rest, value.integer)) return std::nullopt;
-        return value;
-      case '$':
-        return read_bulk(rest);
-      case '*':
-        return read_array(rest, depth);
-      default:
-        return std::nullopt;
-    }
-  }
+  std::optional<RespValue> read() { return reader_.read(); }
 
-  bool timed_out() const { return timed_out_; }
-  bool ended() const { return ended_; }
+  bool timed_out() const { return progress_ == Connection::Progress::kLate; }
+  bool ended() const { return progress_ == Connection::Progress::kEnded; }
 
  private:
-  static bool parse(std::string_view text, int64_t& number) {
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-    return error == std::errc() && end == text.data() + text.size();
-  }
-
-  std::optional<RespValue> read_bulk(std::string_view size_text) {
-    int64_t size = 0;
-    if (!parse(size_text, size)) return std::nullopt;
-    if (size == -1) return RespValue{};
-    if (size < 0 || static_cast<size_t>(size) > kReplyBytesMax) return std::nullopt;
-    const size_t wanted = static_cast<size_t>(size) + 2;
-    while (input_.size() - at_ < wanted) {
-      if (!receive()) return std::nullopt;
-    }
-    RespValue value{.kind = RespValue::Kind::kText, .text = input_.substr(at_, wanted - 2)};
-    at_ += wanted;
-    return value;
-  }
-
-  std::optional<RespValue> read_array(std::string_view count_text, int depth) {
-    int64_t count = 0;
-    if (!parse(count_text, count)) return std::nullopt;
-    if (count == -1) return RespValue{};
-    // Every element takes at least three bytes.
-    if (count < 0 || static_cast<size_t>(count) > kReplyBytesMax / 3) return std::nullopt;
-    RespValue value{.kind = RespValue::Kind::kArray};
-    for (int64_t i = 0; i < count; ++i) {
-      std::optional<RespValue> item = read(depth + 1);
-      if (!item) return std::nullopt;
-      value.items.push_back(std::move(*item));
-    }
-    return value;
-  }
-
-  std::optional<std::string> read_line() {
-    size_t end = 0;
-    while ((end = input_.find("\r\n", at_)) == std::string::npos) {
-      if (!receive()) return std::nullopt;
-    }
-    std::string line = input_.substr(at_, end - at_);
-    at_ = end + 2;
-    return line;
-  }
-
-  bool receive() {
-    if (input_.size() > kReplyBytesMax) return false;
-    const Connection::Progress progress = connection_.receive(input_, until_);
-    timed_out_ = progress == Connection::Progress::kLate;
-    ended_ = progress == Connection::Progress::kEnded;
-    return progress == Connection::Progress::kDone;
-  }
-
-  Connection& connection_;
-  const steady_clock::time_point until_;
-  std::string input_;
-  size_t at_ = 0;
-  bool timed_out_ = false;
-  bool ended_ = false;
+  Connection::Progress progress_ = Connection::Progress::kDone;
+  RespReader reader_;
 };
 
 Result<RespClient> RespClient::connect(const std::string& address, milliseconds timeout,
