@@ -379,20 +379,79 @@ class Dump(unittest.TestCase):
         self.assertEqual(after[1].ask("GET", "k0"), b"newer")
         self.assertEqual(after[0].ask("DBSIZE"), 29_999)
 
+    def test_the_manuals_planned_stop_leaves_all_rights_as_they_were(self):
+        manual = (HERE.parents[1] / "docs/operating.md").read_text("utf-8")
+        section = manual.split("\n## Stop everything, and start again\n")[1].split("\n## ")[0]
+        stop, _, go_on = re.findall(r"^```sh\n(.*?)^```", section, re.DOTALL | re.MULTILINE)
+        password = self.nodes.directory / "password"
+        password.write_text("of all\n", encoding="ascii")
+
+        def log_in(node, *words):
+            client = self.enterContext(node.connect())
+            client.call("AUTH", *words)
+            return client
+
+        def type_at(node, commands):
+            commands = commands.replace("-h 10.0.0.1", f"-p {node.client_port}").replace(
+                "10.0.0.1:6379", f"127.0.0.1:{node.client_port}").replace("sleep 5", ":")
+            path = f"{pathlib.Path(nodes.BINARY).resolve().parent}:{os.environ['PATH']}"
+            subprocess.run(["bash", "-ec", commands], cwd=self.nodes.directory, check=True,
+                           env={"PATH": path, "REDISCLI_AUTH": "of all"}, timeout=300,
+                           stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+
+        (before,) = self.founders(1, "--password-file", str(password))
+        before.start()
+        nodes.wait_until(lambda: "founded" in before.log(), "it is a cluster")
+        nodes.wait_until(lambda: "clients at" in before.log(), "it listens")
+        admin = log_in(before, "of all")
+        admin.call("ACL", "SETUSER", "reader", "on", ">pw", "~*", "+@read")
+        admin.call("ACL", "SETUSER", "shop*", "on", ">pw", "(+set ~shop:*)")
+        admin.call("ACL", "SETUSER", "former", "off", ">pw", "~*", "+@all")
+        users = admin.call("ACL", "LIST")
+        shop = log_in(before, "shop*", "pw")
+        shop.call("SET", "shop:1", "kept")
+        type_at(before, stop)
+        for client in (shop, admin):
+            self.assertRaisesRegex(resp.CommandError, "NOAUTH", client.call, "SET", "shop:1", "no")
+        before.kill(signal.SIGTERM)
+
+        (after,) = self.founders(1, "--password-file", str(password),
+                                 "--found-from", str(self.nodes.directory / "backup.ram"))
+        after.start()
+        nodes.wait_until(lambda: "founded from" in after.log(), "it has the dump")
+        type_at(after, go_on)
+        admin = log_in(after, "of all")
+        self.assertEqual(admin.call("ACL", "LIST"), users)
+        self.assertEqual(admin.call("GET", "shop:1"), b"kept")
+
     def test_another_founder_begins_again_when_the_first_dies_half_way(self):
-        big = self.nodes.directory / "big.ram"
         value = "v" * 1_000
-        sets = [f"SET k{i} {value}\n" for i in range(100_000)]
-        big.write_text("ECHO 'ram dump 1 of 2026-12-21T09:15:03.123Z'\n" + "".join(sets) +
-                       f"ECHO 'ram dump whole, keys: {len(sets)}'\n", encoding="ascii")
-        after = self.founders(3, "--found-from", str(big))
+        sets = [f"SET k{i} {value}\n" for i in range(20_000)]
+        whole = ("ECHO 'ram dump 1 of 2026-12-21T09:15:03.123Z'\n" + "".join(sets) +
+                 f"ECHO 'ram dump whole, keys: {len(sets)}'\n").encode()
+        self.file.write_bytes(whole)
+        after = self.founders(3, "--found-from", str(self.file))
         for node in after:
             node.start()
+            nodes.wait_until(lambda node=node: "clients at" in node.log(), "it has checked the dump")
+            if node is after[0]:
+                node.pause()  # nothing is founded without it
+        # Who loads first finds a pipe in its place, with half of it.
+        aside = self.file.rename(self.file.with_suffix(".aside"))
+        os.mkfifo(self.file)
+        after[0].resume()
 
-        def loader():
-            return next((node for node in after if "the dump of 2026" in node.log()), None)
-        killed = nodes.wait_until(loader, "somebody loads")
-        killed.kill()
+        def open_pipe():
+            with contextlib.suppress(OSError):
+                return os.open(self.file, os.O_WRONLY | os.O_NONBLOCK)
+            return None
+        with open(nodes.wait_until(open_pipe, "somebody loads"), "wb", buffering=0) as pipe:
+            killed = next(node for node in after if "the dump of 2026" in node.log())
+            aside.rename(self.file)
+            os.set_blocking(pipe.fileno(), True)
+            with contextlib.suppress(BrokenPipeError):  # it was taken for dead before its time
+                pipe.write(whole[:len(whole) // 2])
+            killed.kill()
         left = [node for node in after if node is not killed]
         nodes.wait_until(lambda: any("founded from" in node.log() for node in left),
                          "another has loaded it")
@@ -412,7 +471,9 @@ class Dump(unittest.TestCase):
         nodes.wait_until(lambda: re.search("no dump: f[12], f[12]; start each with --found-from",
                                            first.log()), "it names both")
         for node in others:
-            self.assertIn("--found-from", node.status()["waiting_for"])
+            # It may wait for a leader first, if that was who left last.
+            nodes.wait_until(lambda node=node: "--found-from" in node.status()["waiting_for"],
+                             "its status says so")
             nodes.wait_until(lambda node=node: "waiting for this node to be started with "
                              "--found-from" in node.log(), "its log says so")
             node.kill(signal.SIGTERM)
