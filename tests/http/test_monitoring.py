@@ -134,7 +134,9 @@ class Monitoring(unittest.TestCase):
             self.assertEqual(bounds, 1, rule["expr"])
             self.wait_for_numbers(asked)
 
-        self.assertEqual(self.alerts(), {"RamCertificateEnds"})
+        # What was so while the nodes started is pending until the rules are looked at again.
+        nodes.wait_until(lambda: self.alerts() == {"RamCertificateEnds"},
+                         "the certificate's is the only alert")
         next(node for node in self.cluster if node is not self.leader).kill()
         nodes.wait_until(lambda: {"RamNodeDown", "RamNoneMayFail"} <= self.alerts(),
                          "a dead node is noticed")
