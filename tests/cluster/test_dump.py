@@ -433,7 +433,7 @@ class Dump(unittest.TestCase):
         after = self.founders(3, "--found-from", str(self.file))
         for node in after:
             node.start()
-            nodes.wait_until(lambda node=node: "clients at" in node.log(), "it has checked the dump")
+            nodes.wait_until(lambda node=node: "clients at" in node.log(), "it has checked it")
             if node is after[0]:
                 node.pause()  # nothing is founded without it
         # Who loads first finds a pipe in its place, with half of it.
