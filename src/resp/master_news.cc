@@ -59,7 +59,10 @@ void MasterNews::want(const Topic& topic) {
   const bool hears = topic.kind == ChannelKind::kPattern
                          ? glob_match(topic.name, kChannel)
                          : topic.kind == ChannelKind::kPlain && topic.name == kChannel;
-  if (hears) topics_.insert(topic);
+  if (!hears) return;
+  topics_.insert(topic);
+  // At once: a master that has gone by the next look would never be known as the one before.
+  if (master_.empty()) look();
 }
 
 void MasterNews::forget(const Topic& topic) {

@@ -37,6 +37,15 @@ class Sentinel(unittest.TestCase):
         self.assertEqual(client.get("before"), b"1")
         self.assertIsNot(self.user(client), killed)
 
+    def test_who_has_just_subscribed_hears_of_the_next_master(self):
+        # Jedis asks once, and goes by these messages alone from then on.
+        leader = nodes.leader_of(self.all)
+        heir = next(node for node in self.all if node is not leader)
+        with heir.connect() as client:
+            client.call("SUBSCRIBE", "+switch-master")
+            leader.ask("RAM.TRANSFER", heir.name)
+            self.assertEqual(client.reply()[2].split()[2], b"%d" % leader.client_port)
+
     def test_replicas_take_writes_too(self):
         replicas = self.sentinel.discover_slaves("mymaster")
         master = self.sentinel.discover_master("mymaster")
