@@ -42,6 +42,11 @@ Status ask_leader(const std::string& typed, const StatusReport::Leader& leader,
   }
   const steady_clock::time_point until = steady_clock::now() + patience;
   Result<RespClient> client = RespClient::connect(leader.client, patience, credentials);
+  if (client.status().message().find("does not speak TLS") != std::string::npos) {
+    return Status::unavailable("it is known by " + leader.client +
+                               ", which has no TLS; start each node with --advertise-client and "
+                               "the address of its --tls-listen");
+  }
   if (!client.ok()) return client.status();
   const auto ask = [&client, until](std::string_view command) {
     const auto left = std::chrono::ceil<milliseconds>(until - steady_clock::now());

@@ -107,6 +107,16 @@ class WithTls(unittest.TestCase):
                 return False
         nodes.wait_until(goes_on, "the client found another node")
 
+    def test_status_names_the_flag_by_which_the_leader_is_reached_with_tls(self):
+        self.sentinel(advertises_tls=False)
+
+        def trouble():
+            leader = nodes.leader_of(self.nodes.all)
+            port = self.tls[self.nodes.all.index(leader) - 1]
+            _, said, _ = nodes.run("status", f"127.0.0.1:{port}", "--tls-ca", self.authority.path)
+            return "TLS" in said and "in time" not in said and said
+        self.assertIn("--advertise-client", nodes.wait_until(trouble, "it has tried the leader"))
+
     def test_all_are_named_where_they_advertise_tls(self):
         sentinel = self.sentinel(advertises_tls=True)
         told = [sentinel.discover_master("mymaster"), *sentinel.discover_slaves("mymaster")]
