@@ -25,6 +25,18 @@ class Page(unittest.TestCase):
     def save(self, name):
         self.browser.save(PICTURES / f"{name}.png")
 
+    def test_a_long_command_fits_on_a_phone(self):
+        (node,) = self.nodes.cluster(1, support.FLAGS)
+        node.ask("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
+        node.ask("SET", "key", "value")
+        page = self.browser
+        page.open(f"http://127.0.0.1:{port_of(node)}/")
+        page.wait_for("#commands", "get-master-addr-by-name")
+        for width in (740, 560, 500, 320, 360):
+            page.resize(width, 1500)
+            self.assertEqual(page.run("return document.documentElement.scrollWidth"), width)
+        self.save("phone-long-command")
+
     def test_tells_how_things_are(self):
         page = self.browser
         cluster = self.nodes.cluster(3, support.FLAGS)
