@@ -19,6 +19,7 @@
 #include "cli/flags.h"
 #include "cli/progress.h"
 #include "cli/resp_client.h"
+#include "cli/stop_wish.h"
 #include "cli/verb.h"
 #include "options/units.h"
 
@@ -56,8 +57,12 @@ class DumpFile {
     }
     struct stat there {};
     if (lstat(name_.c_str(), &there) == 0 && !S_ISREG(there.st_mode)) {
+      if (stat(name_.c_str(), &there) == 0 && S_ISDIR(there.st_mode)) {
+        return Status::invalid(name_ + " is a directory; name a file in it");
+      }
       return Status::invalid(name_ + " is no file that can be replaced; write ram dump > " + name_);
     }
+    hear_stop_wish();  // from here on there is something to remove
     // What users keep here is for them alone.
     file_ = ::open(part().c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, S_IRUSR | S_IWUSR);
     return file_ < 0 ? cannot_write(part()) : Status();
@@ -92,15 +97,17 @@ class DumpFile {
   int file_ = -1;  // not open: a file of that name is another's
 };
 
-Status dump(RespClient& node, const DumpFlags& flags, DumpFile& file) {
+Status dump(RespClient& node, const DumpFlags& flags) {
   if (flags.stale) {
     if (const auto reads = node.call({"RAM.READS", "stale"}); !reads.ok()) return reads.status();
   }
   if (const auto begun = node.call({"RAM.DUMP", "START"}); !begun.ok()) return begun.status();
+  DumpFile file(flags.output);
   if (Status opened = file.open(); !opened.ok()) return opened;
   Progress progress("ram dump");
   for (size_t bytes = 0;;) {
     const Result<RespValue> piece = node.call({"RAM.DUMP", "NEXT"});
+    if (stop_wish() != 0) return Status::unavailable("stopped");
     if (!piece.ok()) return piece.status();
     if (piece->kind == RespValue::Kind::kNull) return file.finish();
     if (Status written = file.write(piece->text); !written.ok()) return written;
@@ -118,8 +125,8 @@ int run_dump(const DumpFlags& flags) {
   (void)std::signal(SIGPIPE, SIG_IGN);  // it is an error of write() then
   Result<RespClient> node = RespClient::connect(flags.address, kPatience, *credentials);
   if (!node.ok()) return fail("dump", node.status());
-  DumpFile file(flags.output);
-  const Status done = dump(*node, flags, file);
+  const Status done = dump(*node, flags);
+  if (stop_wish() != 0) end_as_wished();
   return done.ok() ? kDone : fail(kFailed, "dump", done.message());
 }
 

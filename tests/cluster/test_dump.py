@@ -7,6 +7,7 @@ import random
 import re
 import shlex
 import signal
+import socket
 import subprocess
 import threading
 import time
@@ -272,6 +273,25 @@ class Dump(unittest.TestCase):
         self.ram("dump", address, "--output", self.file, code=1)
         self.assertEqual(self.file.read_bytes(), before)
         self.assertEqual(list(self.nodes.directory.glob("*.part")), [])
+
+    def test_a_directory_is_no_output(self):
+        said = self.ram("dump", f"127.0.0.1:{self.one_node().client_port}", "--output",
+                        self.nodes.directory, code=1)
+        self.assertIn("is a directory; name a file in it", said)
+
+    def test_a_dump_that_is_stopped_leaves_no_part(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        listener.settimeout(nodes.PATIENCE)
+        dump = self.begin([nodes.BINARY, "dump", f"127.0.0.1:{listener.getsockname()[1]}",
+                           "--output", self.file], env=nodes.ENVIRONMENT)
+        with listener.accept()[0] as node, node.makefile("rb") as asked:
+            self.assertIn(b"START\r\n", asked)  # reads up to that line
+            node.sendall(b"+OK\r\n")
+            self.assertIn(b"NEXT\r\n", asked)
+            dump.terminate()
+            node.sendall(b"$4\r\nsome\r\n")
+            self.assertEqual(dump.wait(nodes.PATIENCE), -signal.SIGTERM)
+        self.assertEqual(list(self.nodes.directory.glob("dump.ram*")), [])
 
     def test_a_node_without_a_state_has_no_dump(self):
         node, other = self.founders(2)
