@@ -217,9 +217,9 @@ DumpFounding::Step DumpFounding::choose(FoundingState state, uint64_t revision,
     const auto now = std::chrono::steady_clock::now();
     if (waits_since_ == decltype(waits_since_)()) waits_since_ = now;
     if (now - waits_since_ >= kNoHurry) {
-      say(Severity::kWarning, "founding from " + options_.path + " waits for nodes that have " +
-                                  "named no dump: " + missing +
-                                  "; start each with --found-from, too");
+      say(Severity::kWarning,
+          "founding from " + options_.path + " waits for nodes that have " + "named no dump: " +
+              missing + "; start each with --found-from, too, and see that its file is there");
     }
     return Step::kAgain;
   }

@@ -163,6 +163,10 @@ Result<std::string> read_dump_time(const ServeOptions& options) {
   if (time.ok()) return time;
   const std::string why = "--found-from: " + options.found_from + ": " + time.status().message();
   if (options.join.empty()) return Status::invalid(why);
+  // Found out later, it would keep all founders waiting.
+  if (::access(options.found_from.c_str(), F_OK) == 0) {
+    return Status::invalid(why + "; to join a cluster that is there, leave the flag out");
+  }
   // Where the cluster is there, the file is not needed any more.
   options.log(Severity::kError, why);
   return std::string();

@@ -505,10 +505,11 @@ class Dump(unittest.TestCase):
     def test_a_cut_dump_founds_nothing(self):
         self.file.write_text("ECHO 'ram dump 1 of 2026-12-21T09:15:03.123Z'\nSET a 1\n",
                              encoding="ascii")
-        ports = nodes.free_ports(2)
-        told = self.ram("serve", "--listen", f"127.0.0.1:{ports[0]}", "--cluster-listen",
-                        f"127.0.0.1:{ports[1]}", "--found-from", self.file, code=2)
-        self.assertIn("this dump is cut", told)
+        ports = nodes.free_ports(3)
+        for join in ((), ("--join", f"127.0.0.1:{ports[1]},127.0.0.1:{ports[2]}")):
+            told = self.ram("serve", "--listen", f"127.0.0.1:{ports[0]}", "--cluster-listen",
+                            f"127.0.0.1:{ports[1]}", *join, "--found-from", self.file, code=2)
+            self.assertIn("this dump is cut", told)
 
     def test_a_dump_that_changes_meanwhile_founds_nothing(self):
         def write(file, day, said, there):
