@@ -161,7 +161,8 @@ Status judge(const Survey& survey, const LoadFlags& flags) {
 
 bool can_be_read_twice(const std::string& path) {
   struct stat kind {};
-  return path != "-" && stat(path.c_str(), &kind) == 0 && S_ISREG(kind.st_mode);
+  const int failed = path == "-" ? fstat(STDIN_FILENO, &kind) : stat(path.c_str(), &kind);
+  return failed == 0 && S_ISREG(kind.st_mode);
 }
 
 // Of a stream that cannot be looked at before: the cluster knows how far it is by such a word.
@@ -236,25 +237,52 @@ class Feed {
 
 // Nothing: it can be read only once.
 Result<std::optional<Survey>> survey_source(const LoadFlags& flags) {
-  if (!can_be_read_twice(flags.source)) return std::optional<Survey>();
+  if (!can_be_read_twice(flags.source) || flags.from.starts_with(kStreamMark)) {
+    return std::optional<Survey>();
+  }
+  const bool standard = flags.source == "-";
+  const off_t beginning = standard ? lseek(STDIN_FILENO, 0, SEEK_CUR) : 0;
   Result<CommandReader> commands = open_commands(flags.source);
   if (!commands.ok()) return commands.status();
   Result<Survey> found = survey(*commands);
   if (!found.ok()) return found.status();
   if (Status good = judge(*found, flags); !good.ok()) return good;
+  if (standard && lseek(STDIN_FILENO, beginning, SEEK_SET) < 0) {
+    return Status::invalid("it cannot be read a second time; name the file");
+  }
   return std::optional(std::move(*found));
 }
 
 // What is missing where the commands end so.
-Counts cut_off(CommandReader::Next came, const CommandPlace& place, const DumpCheck& dump) {
+Counts cut_off(CommandReader::Next came, const CommandPlace& place) {
   Counts cut;
-  if (came == CommandReader::Next::kCut) {
-    ++cut["command at the end, which is cut"];
-  } else if (place.in_dump() || (!dump.time().empty() && !dump.is_whole())) {
-    ++cut["end of the dump, which is cut"];
-  }
+  if (came == CommandReader::Next::kCut) ++cut["command at the end, which is cut"];
   if (place.in_transaction()) ++cut["transaction at the end, which is cut"];
   return cut;
+}
+
+// Ok, or why the dump that was taken is not all of one.
+Status check_end(const CommandPlace& place, const DumpCheck& dump) {
+  if (!place.in_dump() && (dump.time().empty() || dump.is_whole())) return dump.end();
+  return Status::invalid("this dump is incomplete: it is cut after " +
+                         std::to_string(place.number()) +
+                         " commands; those were loaded, and nobody knows how many are missing");
+}
+
+// Ok, unless tables have fewer keys than the dump has for them without an end: the place of a load
+// outlasts a FLUSHDB.
+Status check_kept(const DumpCheck& dump, LoadTarget& target) {
+  if (!dump.is_whole() || !target.not_taken().empty()) return {};
+  Result<Counts> sizes = target.table_sizes();
+  if (!sizes.ok()) return {};  // loading takes no right to ask that
+  uint64_t missing = 0;
+  for (const auto& [table, keys] : dump.lasting_keys()) {
+    missing += keys - std::min(keys, (*sizes)[table]);
+  }
+  if (missing == 0) return {};
+  return Status::invalid("the cluster lacks at least " + std::to_string(missing) +
+                         " of its keys, which were erased since the load first began; to have "
+                         "them, load it once more, without --from");
 }
 
 int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
@@ -318,12 +346,14 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   if (Status done = malformed ? target.flush() : target.end(); !done.ok()) return stop(done);
   if (malformed) return refuse(Status::invalid(commands->error()));
   if (came == Next::kEnd && place.number() == 0) return refuse(nothing_there());
-  Counts left_out = cut_off(came, place, dump);
+  Counts left_out = cut_off(came, place);
+  Status all = check_end(place, dump);
+  const bool went_on = from > 1 && !resp::parse_u64(flags.from);
+  if (all.ok() && went_on) all = check_kept(dump, target);
   feed.last_users().take(target, left_out);
   progress.clear();
   const int told = end(flags, target, std::move(left_out), feed.users());
-  const Status same = dump.end();
-  return same.ok() ? told : fail(kFailed, "load", flags.source + ": " + same.message());
+  return all.ok() ? told : fail(kFailed, "load", flags.source + ": " + all.message());
 }
 
 // ---- from Redis ----
@@ -397,8 +427,8 @@ Verb add_load(CLI::App& ram) {
   add_credentials(*app, flags->credentials);
   app->add_option("--from", flags->from,
                   "Begin there, and not where a load of the same stopped: the\n"
-                  "number of a command; of standard input what the line said\n"
-                  "with which it stopped")
+                  "number of a command; of a pipe what the line said with\n"
+                  "which it stopped")
       ->check(check_not_empty)
       ->type_name("PLACE");
   app->add_flag("--partial", flags->partial, "Take a dump of which the end is missing");
@@ -412,6 +442,9 @@ Verb add_load(CLI::App& ram) {
       "What the cluster has stays, but for keys of the same names. Redis' strings are taken, with\n"
       "their ends; how much else there is, is said at the end, and the exit code is 1 then. If it\n"
       "was stopped or killed, type it again: it goes on where it was, and writes nothing twice.\n\n"
+      "Not so from a pipe: typed again, it begins again, and an INCR counts twice. It goes on\n"
+      "only with the --from that it names when it is stopped. And of a dump that is cut it takes\n"
+      "what comes, and fails at the end.\n\n"
       "Examples:\n"
       "  ram load backup.ram\n"
       "  ram load appendonly.aof 10.0.0.1:6379\n"

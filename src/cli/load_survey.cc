@@ -143,9 +143,17 @@ bool Survey::counts(const CommandPlace& place) const {
 
 Status DumpCheck::step(const CommandPlace& place, resp::Words words) {
   said_.reset();  // it was not the last line
-  if (is_word(words[0], "SET")) ++sets_;
+  if (is_word(words[0], "SET")) {
+    ++sets_;
+    if (!time_.empty() && words.size() == 3) ++lasting_keys_[place.table()];
+  }
   if (!is_word(words[0], "ECHO") || words.size() != 2) return {};
-  if (const auto head = resp::parse_dump_head(words[1]); head && place.number() == 1) {
+  const std::optional<resp::DumpHead> head = resp::parse_dump_head(words[1]);
+  if (head && !time_.empty()) {
+    return Status::invalid("a second dump begins with command " + std::to_string(place.number()) +
+                           "; load each by itself");
+  }
+  if (head && place.number() == 1) {
     if (head->version > resp::kDumpVersion) {
       return Status::invalid("this dump is of a newer ram (format " +
                              std::to_string(head->version) + "); load it with that");
@@ -159,7 +167,8 @@ Status DumpCheck::step(const CommandPlace& place, resp::Words words) {
 Status DumpCheck::end() const {
   if (time_.empty() || !said_ || *said_ == sets_) return {};
   return Status::invalid("this dump says that it has " + std::to_string(*said_) +
-                         " keys, and has " + std::to_string(sets_) + ": something was taken out");
+                         " keys, and has " + std::to_string(sets_) + ": something was " +
+                         (sets_ < *said_ ? "taken out" : "put in"));
 }
 
 Result<Survey> survey(CommandReader& commands) {

@@ -71,18 +71,22 @@ struct Survey {
 // Whether commands are a dump, and what it says of itself is so: found out as they come.
 class DumpCheck {
  public:
-  // `words`: what `place` left of its command. Errors: kInvalid, a dump of a later format.
+  // `words`: what `place` left of its command. Errors: kInvalid, a dump of a later format, or
+  // one behind another.
   Status step(const CommandPlace& place, resp::Words words);
   // After the last. Errors: kInvalid, it has other keys than it says.
   Status end() const;
 
   const std::string& time() const { return time_; }  // empty: it is no dump
   bool is_whole() const { return !time_.empty() && said_.has_value(); }
+  // By table: how many keys of the dump have no end.
+  const std::map<std::string, uint64_t>& lasting_keys() const { return lasting_keys_; }
 
  private:
   std::string time_;
   std::optional<uint64_t> said_;  // how many keys, if the last command was a tail
   uint64_t sets_ = 0;
+  std::map<std::string, uint64_t> lasting_keys_;
 };
 
 // Errors: kInvalid, something in it is no command; a dump that is not what it says.

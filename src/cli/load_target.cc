@@ -178,6 +178,19 @@ Status LoadTarget::end() {
   return run(kPlaces, forget, reply);
 }
 
+Result<LoadTarget::Counts> LoadTarget::table_sizes() {
+  RespValue reply;
+  const std::array<std::string_view, 1> tables = {"RAM.TABLES"};
+  if (Status asked = run(kPlaces, tables, reply); !asked.ok()) return asked;
+  if (reply.kind == Kind::kError) return why_;
+  Counts sizes;
+  for (const RespValue& table : reply.items) {
+    const std::vector<RespValue>& fields = table.items;  // "name", that, "size", that
+    if (fields.size() >= 4) sizes[fields[1].text] = static_cast<uint64_t>(fields[3].integer);
+  }
+  return sizes;
+}
+
 // ---- the mark ----
 
 std::string LoadTarget::new_mark() const {

@@ -50,6 +50,8 @@ class LoadTarget {
   Status flush();
   // Last: the place is forgotten.
   Status end();
+  // How many keys each table of the cluster has now.
+  Result<Counts> table_sizes();
 
   // All before it is in the cluster, or among not_taken().
   std::string place() const { return mark_.substr(0, mark_.find(' ')); }

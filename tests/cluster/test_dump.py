@@ -126,7 +126,7 @@ class Dump(unittest.TestCase):
             piped = subprocess.run([nodes.BINARY, "load", "-", f"127.0.0.1:{target.client_port}"],
                                    input=whole[:size], capture_output=True, timeout=300)
             self.assertEqual(piped.returncode, 1)
-            self.assertIn(b"is cut", piped.stderr)
+            self.assertIn(b"this dump is incomplete", piped.stderr)
             target.ask("FLUSHALL")
         # The head and SELECT are commands, too.
         self.load(target, "--from", 903)
@@ -146,6 +146,51 @@ class Dump(unittest.TestCase):
                               input=text, text=True, capture_output=True, timeout=300, check=False)
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return done.stderr
+
+    def pipe_of(self, file):
+        """Its bytes, which can be read only once."""
+        cat = self.enterContext(subprocess.Popen(["cat", file], stdout=subprocess.PIPE))
+        return cat.stdout
+
+    def kill_half_way(self, node, source, **how):
+        """A load that has written some thousand commands."""
+        relay = self.enterContext(Relay(node))
+        load = self.begin([nodes.BINARY, "load", source, relay.address], **how)
+        relay.accept()
+        relay.hold_exec(3)
+        load.kill()
+        load.wait()
+
+    def test_a_file_as_standard_input_is_a_file(self):
+        node = self.one_node()
+        words = [nodes.BINARY, "load", "-", f"127.0.0.1:{node.client_port}"]
+        self.file.write_bytes(b"INCR n\n" * 5_000)
+        with open(self.file, "rb") as first, open(self.file, "rb") as second:
+            self.kill_half_way(node, "-", stdin=first)
+            self.assertEqual(self.begin(words, stdin=second).wait(), 0)
+        self.assertEqual(node.ask("GET", "n"), b"5000")
+        self.file.write_bytes(b"ECHO 'ram dump 1 of 2026'\nSET a 1\n")
+        with open(self.file, "rb") as cut:
+            self.assertEqual(self.begin(words, stdin=cut).wait(), 2)
+        self.assertEqual(node.ask("EXISTS", "a"), 0)
+
+    def test_a_load_that_goes_on_misses_what_was_erased_meanwhile(self):
+        node = self.one_node()
+        self.file.write_text("ECHO 'ram dump 1 of 2026'\nSET over 1 PXAT 1\n" +
+                             "".join(f"SET k{i} 1\n" for i in range(5_000)) +
+                             "ECHO 'ram dump whole, keys: 5001'\n", encoding="ascii")
+        self.kill_half_way(node, self.file)
+        node.ask("FLUSHDB")
+        self.assertIn("lacks at least 1999 of its keys", self.load(node, code=1))
+        self.load(node)
+        self.assertEqual(node.ask("DBSIZE"), 5_000)
+        node.ask("FLUSHDB")
+        self.kill_half_way(node, self.file)
+        self.assertIn("goes on", self.load(node))  # a key whose time is up is not missed
+
+    def test_two_dumps_in_one_file_are_called_so(self):
+        self.file.write_bytes((HERE / "dump-1.ram").read_bytes() * 2)
+        self.assertIn("a second dump begins", self.load(self.one_node(), code=2))
 
     def test_a_load_that_is_killed_goes_on_and_counts_nothing_twice(self):
         node = self.one_node()
@@ -197,8 +242,8 @@ class Dump(unittest.TestCase):
         self.file.write_text("HSET h a 1\nSET s text\nINCR s\n" +
                              ("INCR n\n" * 700 + "LPUSH l a\n") * 10, encoding="ascii")
         for source, number in ((self.file, signal.SIGKILL), ("-", signal.SIGTERM)):
-            with self.subTest(source=source), open(self.file, "rb") as first, \
-                    open(self.file, "rb") as second:
+            with self.subTest(source=source):
+                first, second = (self.pipe_of(self.file) for _ in range(2))
                 node = self.one_node(number.name)
                 relay = self.enterContext(Relay(node))
                 words = [nodes.BINARY, "load", source, relay.address]
