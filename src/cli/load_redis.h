@@ -6,6 +6,7 @@
 // Blocking; not thread-safe.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -30,6 +31,12 @@ inline constexpr std::string_view kRedisScheme = "redis://";
 // Errors: kInvalid, with one line that says what to write.
 Result<RedisUrl> parse_redis_url(std::string_view url);
 
+// With the first password of `password_file`, unless that is empty. `patience`: for each answer.
+Result<RespClient> connect_to_redis(const RedisUrl& url, const std::string& password_file,
+                                    std::chrono::milliseconds patience);
+// The same as long as it runs: where a scan was is of no use to another process.
+Result<std::string> name_of_redis(RespClient& redis, const std::string& url);
+
 class RedisCopy {
  public:
   RedisCopy(RespClient redis, LoadTarget& target) : redis_(std::move(redis)), target_(target) {}
@@ -40,7 +47,7 @@ class RedisCopy {
 
   uint64_t keys() const { return keys_; }     // seen so far
   uint64_t keys_all() const { return all_; }  // that there were
-  // How many were not taken, by what they are.
+  // How many of the last keys were not taken, by what they are. The target knows of those before.
   const std::map<std::string, uint64_t>& left_out() const { return left_out_; }
 
  private:

@@ -1,10 +1,13 @@
 """`ram dump` and `ram load`: what comes back is what there was, as of one moment."""
 
+import contextlib
+import os
 import pathlib
 import random
 import re
 import shlex
 import signal
+import socket
 import subprocess
 import threading
 import time
@@ -12,6 +15,7 @@ import unittest
 
 import nodes
 import resp
+from relay import Relay
 
 HERE = pathlib.Path(__file__).resolve().parent
 # Its end, in 2100, has not come when this is read.
@@ -122,40 +126,164 @@ class Dump(unittest.TestCase):
             piped = subprocess.run([nodes.BINARY, "load", "-", f"127.0.0.1:{target.client_port}"],
                                    input=whole[:size], capture_output=True, timeout=300)
             self.assertEqual(piped.returncode, 1)
-            self.assertIn(b"is cut", piped.stderr)
+            self.assertIn(b"this dump is incomplete", piped.stderr)
             target.ask("FLUSHALL")
         # The head and SELECT are commands, too.
         self.load(target, "--from", 903)
         self.assertEqual(target.ask("DBSIZE"), 100)
 
+    def begin(self, words, **how):
+        """A load, which the test waits for."""
+        load = self.enterContext(subprocess.Popen(
+            words, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True,
+            **{"stdin": subprocess.DEVNULL, **how}))
+        self.addCleanup(load.kill)
+        return load
+
+    def pipe(self, node, text, code=0):
+        """What a load of `text` from standard input says."""
+        done = subprocess.run([nodes.BINARY, "load", "-", f"127.0.0.1:{node.client_port}"],
+                              input=text, text=True, capture_output=True, timeout=300, check=False)
+        self.assertEqual(done.returncode, code, done.stdout + done.stderr)
+        return done.stderr
+
+    def pipe_of(self, file):
+        """Its bytes, which can be read only once."""
+        cat = self.enterContext(subprocess.Popen(["cat", file], stdout=subprocess.PIPE))
+        return cat.stdout
+
+    def kill_half_way(self, node, source, **how):
+        """A load that has written some thousand commands."""
+        relay = self.enterContext(Relay(node))
+        load = self.begin([nodes.BINARY, "load", source, relay.address], **how)
+        relay.accept()
+        relay.hold_exec(3)
+        load.kill()
+        load.wait()
+
+    def test_a_file_as_standard_input_is_a_file(self):
+        node = self.one_node()
+        words = [nodes.BINARY, "load", "-", f"127.0.0.1:{node.client_port}"]
+        self.file.write_bytes(b"INCR n\n" * 5_000)
+        with open(self.file, "rb") as first, open(self.file, "rb") as second:
+            self.kill_half_way(node, "-", stdin=first)
+            self.assertEqual(self.begin(words, stdin=second).wait(), 0)
+        self.assertEqual(node.ask("GET", "n"), b"5000")
+        self.file.write_bytes(b"ECHO 'ram dump 1 of 2026'\nSET a 1\n")
+        with open(self.file, "rb") as cut:
+            self.assertEqual(self.begin(words, stdin=cut).wait(), 2)
+        self.assertEqual(node.ask("EXISTS", "a"), 0)
+
+    def test_a_load_that_goes_on_misses_what_was_erased_meanwhile(self):
+        node = self.one_node()
+        self.file.write_text("ECHO 'ram dump 1 of 2026'\nSET over 1 PXAT 1\n" +
+                             "".join(f"SET k{i} 1\n" for i in range(5_000)) +
+                             "ECHO 'ram dump whole, keys: 5001'\n", encoding="ascii")
+        self.kill_half_way(node, self.file)
+        node.ask("FLUSHDB")
+        self.assertIn("lacks at least 1999 of its keys", self.load(node, code=1))
+        self.load(node)
+        self.assertEqual(node.ask("DBSIZE"), 5_000)
+        node.ask("FLUSHDB")
+        self.kill_half_way(node, self.file)
+        self.assertIn("goes on", self.load(node))  # a key whose time is up is not missed
+
+    def test_two_dumps_in_one_file_are_called_so(self):
+        self.file.write_bytes((HERE / "dump-1.ram").read_bytes() * 2)
+        self.assertIn("a second dump begins", self.load(self.one_node(), code=2))
+
     def test_a_load_that_is_killed_goes_on_and_counts_nothing_twice(self):
         node = self.one_node()
-        count = 100_000
+        relay = self.enterContext(Relay(node))
+        count = 20_000
         file = self.nodes.directory / "it's mine"
         file.write_bytes(b"INCR n\n" * count)
-        words = [nodes.BINARY, "load", "--users", file, f"127.0.0.1:{node.client_port}"]
-        reached = 0
-        for number in (signal.SIGKILL, signal.SIGTERM, signal.SIGINT):
-            with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                                  stderr=subprocess.PIPE, text=True) as load:
-                nodes.wait_until(lambda: int(node.ask("GET", "n") or 0) > reached, "it writes")
-                load.send_signal(number)
-                said = load.stderr.read()
-            self.assertEqual(load.returncode, -number, said)
-            if number != signal.SIGKILL:
-                words = self.typed(said)
-                self.assertIn("--users", words)
+        words = [nodes.BINARY, "load", "--users", file, relay.address]
+
+        def apply_unheard():
+            before = node.ask("GET", "n")
+            relay.release()
+            nodes.wait_until(lambda: node.ask("GET", "n") != before, "its last EXEC is applied")
+
+        load = self.begin(words)
+        relay.accept()
+        relay.hold_exec(2)
+        load.kill()
+        load.wait()
+        apply_unheard()
+        for number in (signal.SIGTERM, signal.SIGINT):
             reached = int(node.ask("GET", "n"))
-            self.assertLess(reached, count)
-        with subprocess.Popen(words, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                              stderr=subprocess.PIPE, text=True) as load, node.connect() as client:
-            while load.poll() is None:  # nobody knows what came of what was under way
-                client.call("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
-                client.call("WAIT", 1, 20)
-            self.assertIn("goes on with command", load.stderr.read())
-        self.assertEqual(load.returncode, 0)
+            load = self.begin(words)
+            relay.accept()
+            relay.hold_exec()
+            load.send_signal(number)
+            relay.pass_all()
+            said = load.stderr.read()
+            self.assertEqual(load.wait(), -number, said)
+            words = self.typed(said)
+            self.assertIn("--users", words)
+            self.assertTrue(reached < int(node.ask("GET", "n")) < count)
+
+        load = self.begin(words)
+        for is_applied in (True, False, False, True):  # it does not learn which
+            relay.accept()
+            relay.hold_exec(2)
+            relay.cut()
+            if is_applied:
+                apply_unheard()
+        relay.accept()
+        relay.pass_all()
+        self.assertIn("goes on with command", load.stderr.read())
+        self.assertEqual(load.wait(), 0)
         self.assertEqual(int(node.ask("GET", "n")), count)
         self.assertEqual(len(node.ask("RAM.TABLES")), 1)  # the place is forgotten
+
+    def test_a_load_that_goes_on_names_what_was_not_taken_before(self):
+        self.file.write_text("HSET h a 1\nSET s text\nINCR s\n" +
+                             ("INCR n\n" * 700 + "LPUSH l a\n") * 10, encoding="ascii")
+        for source, number in ((self.file, signal.SIGKILL), ("-", signal.SIGTERM)):
+            with self.subTest(source=source):
+                first, second = (self.pipe_of(self.file) for _ in range(2))
+                node = self.one_node(number.name)
+                relay = self.enterContext(Relay(node))
+                words = [nodes.BINARY, "load", source, relay.address]
+                load = self.begin(words, stdin=first)
+                relay.accept()
+                relay.hold_exec(4)
+                load.send_signal(number)
+                if number == signal.SIGTERM:
+                    relay.pass_all()
+                    words = self.typed(load.stderr.read())
+                load.wait()
+                load = self.begin(words, stdin=second)
+                relay.accept()
+                relay.pass_all()
+                self.assertRegex(load.stderr.read(),
+                                 r"not taken: 1 HSET [^,]*, 1 INCR: ERR [^,]*, 10 LPUSH [^,]*$")
+                self.assertEqual(load.wait(), 1)
+                self.assertEqual(node.ask("GET", "n"), b"7000")
+
+    def test_a_dump_from_a_pipe_is_checked_too(self):
+        node = self.one_node()
+        self.assertIn("of a newer ram (format 2)",
+                      self.pipe(node, "ECHO 'ram dump 2 of 2027'\nSET a 1\n", code=2))
+        self.assertEqual(node.ask("RAM.TABLES"), [])
+        dump = "ECHO 'ram dump 1 of 2026'\nSET a 1\nECHO 'ram dump whole, keys: %d'\n"
+        self.assertIn("says that it has 2 keys, and has 1", self.pipe(node, dump % 2, code=1))
+        self.pipe(node, dump % 1)
+
+    def test_a_transaction_counts_only_with_its_exec(self):
+        text = ("MULTI\nSET a 1\nINCR a\nEXEC\nMULTI\nSET b 1\nSELECT 2\nDISCARD\nSET c 1\n"
+                "MULTI\n" + "SET d 1\n" * 2_000)
+        self.file.write_text(text, encoding="ascii")
+        node = self.one_node()
+        for load in (lambda: self.load(node, code=1), lambda: self.pipe(node, text, code=1)):
+            self.assertIn("not taken: 1 transaction at the end, which is cut\n", load())
+            self.assertEqual(content(node), {("0", b"a"): (b"2", -1), ("0", b"c"): (b"1", -1)})
+            node.ask("FLUSHALL")
+        large = "MULTI\n" + f"SET a {'v' * 60_000}\n" * 1_200 + "EXEC\n"
+        self.assertIn("save it to a file", self.pipe(node, large, code=2))
+        self.assertEqual(node.ask("DBSIZE"), 0)
 
     def typed(self, said):
         """What `said` tells to type, as a shell reads it."""
@@ -190,6 +318,38 @@ class Dump(unittest.TestCase):
         self.ram("dump", address, "--output", self.file, code=1)
         self.assertEqual(self.file.read_bytes(), before)
         self.assertEqual(list(self.nodes.directory.glob("*.part")), [])
+
+    def test_a_directory_is_no_output(self):
+        said = self.ram("dump", f"127.0.0.1:{self.one_node().client_port}", "--output",
+                        self.nodes.directory, code=1)
+        self.assertIn("is a directory; name a file in it", said)
+
+    def test_a_dump_that_is_stopped_leaves_no_part(self):
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        listener.settimeout(nodes.PATIENCE)
+        dump = self.begin([nodes.BINARY, "dump", f"127.0.0.1:{listener.getsockname()[1]}",
+                           "--output", self.file], env=nodes.ENVIRONMENT)
+        with listener.accept()[0] as node, node.makefile("rb") as asked:
+            self.assertIn(b"START\r\n", asked)  # reads up to that line
+            node.sendall(b"+OK\r\n")
+            self.assertIn(b"NEXT\r\n", asked)
+            dump.terminate()
+            node.sendall(b"$4\r\nsome\r\n")
+            self.assertEqual(dump.wait(nodes.PATIENCE), -signal.SIGTERM)
+        self.assertEqual(list(self.nodes.directory.glob("dump.ram*")), [])
+
+    def test_a_node_without_a_state_has_no_dump(self):
+        node, other = self.founders(2)
+        node.start()
+        nodes.wait_until(node.status, "it answers")
+        self.file.write_text("the backup", encoding="ascii")
+        words = ("dump", "--stale", f"127.0.0.1:{node.client_port}", "--output", self.file)
+        self.assertIn("LOADING", self.ram(*words, code=1))
+        self.assertEqual(self.file.read_text(encoding="ascii"), "the backup")
+        other.start()
+        node.wait_ok()
+        self.ram(*words)  # an empty cluster has one
+        self.assertIn(b"ram dump whole, keys: 0", self.file.read_bytes())
 
     def test_a_dump_that_is_refused_leaves_that_of_another_alone(self):
         node = self.one_node()
@@ -284,20 +444,79 @@ class Dump(unittest.TestCase):
         self.assertEqual(after[1].ask("GET", "k0"), b"newer")
         self.assertEqual(after[0].ask("DBSIZE"), 29_999)
 
+    def test_the_manuals_planned_stop_leaves_all_rights_as_they_were(self):
+        manual = (HERE.parents[1] / "docs/operating.md").read_text("utf-8")
+        section = manual.split("\n## Stop everything, and start again\n")[1].split("\n## ")[0]
+        stop, _, go_on = re.findall(r"^```sh\n(.*?)^```", section, re.DOTALL | re.MULTILINE)
+        password = self.nodes.directory / "password"
+        password.write_text("of all\n", encoding="ascii")
+
+        def log_in(node, *words):
+            client = self.enterContext(node.connect())
+            client.call("AUTH", *words)
+            return client
+
+        def type_at(node, commands):
+            commands = commands.replace("-h 10.0.0.1", f"-p {node.client_port}").replace(
+                "10.0.0.1:6379", f"127.0.0.1:{node.client_port}").replace("sleep 5", ":")
+            path = f"{pathlib.Path(nodes.BINARY).resolve().parent}:{os.environ['PATH']}"
+            subprocess.run(["bash", "-ec", commands], cwd=self.nodes.directory, check=True,
+                           env={"PATH": path, "REDISCLI_AUTH": "of all"}, timeout=300,
+                           stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+
+        (before,) = self.founders(1, "--password-file", str(password))
+        before.start()
+        nodes.wait_until(lambda: "founded" in before.log(), "it is a cluster")
+        nodes.wait_until(lambda: "clients at" in before.log(), "it listens")
+        admin = log_in(before, "of all")
+        admin.call("ACL", "SETUSER", "reader", "on", ">pw", "~*", "+@read")
+        admin.call("ACL", "SETUSER", "shop*", "on", ">pw", "(+set ~shop:*)")
+        admin.call("ACL", "SETUSER", "former", "off", ">pw", "~*", "+@all")
+        users = admin.call("ACL", "LIST")
+        shop = log_in(before, "shop*", "pw")
+        shop.call("SET", "shop:1", "kept")
+        type_at(before, stop)
+        for client in (shop, admin):
+            self.assertRaisesRegex(resp.CommandError, "NOAUTH", client.call, "SET", "shop:1", "no")
+        before.kill(signal.SIGTERM)
+
+        (after,) = self.founders(1, "--password-file", str(password),
+                                 "--found-from", str(self.nodes.directory / "backup.ram"))
+        after.start()
+        nodes.wait_until(lambda: "founded from" in after.log(), "it has the dump")
+        type_at(after, go_on)
+        admin = log_in(after, "of all")
+        self.assertEqual(admin.call("ACL", "LIST"), users)
+        self.assertEqual(admin.call("GET", "shop:1"), b"kept")
+
     def test_another_founder_begins_again_when_the_first_dies_half_way(self):
-        big = self.nodes.directory / "big.ram"
         value = "v" * 1_000
-        sets = [f"SET k{i} {value}\n" for i in range(100_000)]
-        big.write_text("ECHO 'ram dump 1 of 2026-12-21T09:15:03.123Z'\n" + "".join(sets) +
-                       f"ECHO 'ram dump whole, keys: {len(sets)}'\n", encoding="ascii")
-        after = self.founders(3, "--found-from", str(big))
+        sets = [f"SET k{i} {value}\n" for i in range(20_000)]
+        whole = ("ECHO 'ram dump 1 of 2026-12-21T09:15:03.123Z'\n" + "".join(sets) +
+                 f"ECHO 'ram dump whole, keys: {len(sets)}'\n").encode()
+        self.file.write_bytes(whole)
+        after = self.founders(3, "--found-from", str(self.file))
         for node in after:
             node.start()
+            nodes.wait_until(lambda node=node: "clients at" in node.log(), "it has checked it")
+            if node is after[0]:
+                node.pause()  # nothing is founded without it
+        # Who loads first finds a pipe in its place, with half of it.
+        aside = self.file.rename(self.file.with_suffix(".aside"))
+        os.mkfifo(self.file)
+        after[0].resume()
 
-        def loader():
-            return next((node for node in after if "the dump of 2026" in node.log()), None)
-        killed = nodes.wait_until(loader, "somebody loads")
-        killed.kill()
+        def open_pipe():
+            with contextlib.suppress(OSError):
+                return os.open(self.file, os.O_WRONLY | os.O_NONBLOCK)
+            return None
+        with open(nodes.wait_until(open_pipe, "somebody loads"), "wb", buffering=0) as pipe:
+            killed = next(node for node in after if "the dump of 2026" in node.log())
+            aside.rename(self.file)
+            os.set_blocking(pipe.fileno(), True)
+            with contextlib.suppress(BrokenPipeError):  # it was taken for dead before its time
+                pipe.write(whole[:len(whole) // 2])
+            killed.kill()
         left = [node for node in after if node is not killed]
         nodes.wait_until(lambda: any("founded from" in node.log() for node in left),
                          "another has loaded it")
@@ -317,7 +536,9 @@ class Dump(unittest.TestCase):
         nodes.wait_until(lambda: re.search("no dump: f[12], f[12]; start each with --found-from",
                                            first.log()), "it names both")
         for node in others:
-            self.assertIn("--found-from", node.status()["waiting_for"])
+            # It may wait for a leader first, if that was who left last.
+            nodes.wait_until(lambda node=node: "--found-from" in node.status()["waiting_for"],
+                             "its status says so")
             nodes.wait_until(lambda node=node: "waiting for this node to be started with "
                              "--found-from" in node.log(), "its log says so")
             node.kill(signal.SIGTERM)
@@ -329,10 +550,11 @@ class Dump(unittest.TestCase):
     def test_a_cut_dump_founds_nothing(self):
         self.file.write_text("ECHO 'ram dump 1 of 2026-12-21T09:15:03.123Z'\nSET a 1\n",
                              encoding="ascii")
-        ports = nodes.free_ports(2)
-        told = self.ram("serve", "--listen", f"127.0.0.1:{ports[0]}", "--cluster-listen",
-                        f"127.0.0.1:{ports[1]}", "--found-from", self.file, code=2)
-        self.assertIn("this dump is cut", told)
+        ports = nodes.free_ports(3)
+        for join in ((), ("--join", f"127.0.0.1:{ports[1]},127.0.0.1:{ports[2]}")):
+            told = self.ram("serve", "--listen", f"127.0.0.1:{ports[0]}", "--cluster-listen",
+                            f"127.0.0.1:{ports[1]}", *join, "--found-from", self.file, code=2)
+            self.assertIn("this dump is cut", told)
 
     def test_a_dump_that_changes_meanwhile_founds_nothing(self):
         def write(file, day, said, there):

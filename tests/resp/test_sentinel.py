@@ -37,6 +37,15 @@ class Sentinel(unittest.TestCase):
         self.assertEqual(client.get("before"), b"1")
         self.assertIsNot(self.user(client), killed)
 
+    def test_who_has_just_subscribed_hears_of_the_next_master(self):
+        # Jedis asks once, and goes by these messages alone from then on.
+        leader = nodes.leader_of(self.all)
+        heir = next(node for node in self.all if node is not leader)
+        with heir.connect() as client:
+            client.call("SUBSCRIBE", "+switch-master")
+            leader.ask("RAM.TRANSFER", heir.name)
+            self.assertEqual(client.reply()[2].split()[2], b"%d" % leader.client_port)
+
     def test_replicas_take_writes_too(self):
         replicas = self.sentinel.discover_slaves("mymaster")
         master = self.sentinel.discover_master("mymaster")
@@ -97,6 +106,16 @@ class WithTls(unittest.TestCase):
             except (redis.ConnectionError, redis.TimeoutError):
                 return False
         nodes.wait_until(goes_on, "the client found another node")
+
+    def test_status_names_the_flag_by_which_the_leader_is_reached_with_tls(self):
+        self.sentinel(advertises_tls=False)
+
+        def trouble():
+            leader = nodes.leader_of(self.nodes.all)
+            port = self.tls[self.nodes.all.index(leader) - 1]
+            _, said, _ = nodes.run("status", f"127.0.0.1:{port}", "--tls-ca", self.authority.path)
+            return "TLS" in said and "in time" not in said and said
+        self.assertIn("--advertise-client", nodes.wait_until(trouble, "it has tried the leader"))
 
     def test_all_are_named_where_they_advertise_tls(self):
         sentinel = self.sentinel(advertises_tls=True)
