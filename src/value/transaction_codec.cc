@@ -185,9 +185,10 @@ inline uint8_t TransactionReader::next_head(std::string_view& first_table, bool 
     if (first) reader_.fail();
     table = first_table;
   } else {
-    table = reader_.bytes();
-    if (!is_table_name(table) || level_of_table(table) > level_) reader_.fail();
-    if (first) first_table = table;
+    const std::string_view named = reader_.bytes();
+    if (!is_table_name(named) || level_of_table(named) > level_) reader_.fail();
+    if (first) first_table = named;
+    table = named;
   }
   return head;
 }
