@@ -13,10 +13,13 @@ namespace {
 
 // The address sanitizer knows malloc's blocks, and keeps those that were freed apart for a while.
 #if defined(__SANITIZE_ADDRESS__)
-constexpr size_t kFromSlabsMax = 0;
+constexpr bool kAddressSanitizer = true;
+#elif defined(__has_feature)
+constexpr bool kAddressSanitizer = __has_feature(address_sanitizer);
 #else
-constexpr size_t kFromSlabsMax = Slabs::kBlockBytesMax;
+constexpr bool kAddressSanitizer = false;
 #endif
+constexpr size_t kFromSlabsMax = kAddressSanitizer ? 0 : Slabs::kBlockBytesMax;
 
 void* checked(void* block) {
   RAM_CHECK(block != nullptr);                               // out of memory ends the process

@@ -49,6 +49,7 @@ struct Slabs::Region {
 
   std::array<Slab, kSlabsInRegion> slabs;
   size_t bare = kSlabsInRegion;
+  bool has_holes = false;  // pages were given back
 };
 
 void Slabs::List::add(Slab& slab) {
@@ -115,7 +116,10 @@ Slabs::Slab& Slabs::take_empty() {
   if (bare_.first() == nullptr) map_region();
   Slab& slab = *bare_.first();
   bare_.remove(slab);
-  --Region::of(&slab).bare;
+  Region& region = Region::of(&slab);
+  if (--region.bare == 0 && std::exchange(region.has_holes, false) && regions_ > kSmallRegions) {
+    prefer_large_pages(&region, kRegionBytes);
+  }
   return slab;
 }
 
@@ -132,7 +136,7 @@ void Slabs::make_bare(Slab& slab) {
   Region& region = Region::of(&slab);
   if (++region.bare < kSlabsInRegion) {
     // Or the system would fill the hole, to have a large page again.
-    prefer_small_pages(&region, kRegionBytes);
+    if (!std::exchange(region.has_holes, true)) prefer_small_pages(&region, kRegionBytes);
     upkeep::discard(region.begin_of(slab), region.bytes_of(slab));
     return;
   }
