@@ -5,6 +5,7 @@
 // counted, under the path's name and how often it ran.
 #include <valgrind/callgrind.h>
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <cstdio>
@@ -58,9 +59,19 @@ void count(const char* path, uint64_t times, uint64_t each, Run run) {
   CALLGRIND_DUMP_STATS_AT(name.c_str());
 }
 
+// What only this program does.
+template <class Run>
+void uncounted(Run run) {
+  CALLGRIND_TOGGLE_COLLECT;
+  run();
+  CALLGRIND_TOGGLE_COLLECT;
+}
+
 Parcel transaction_of(uint64_t number) {
-  const std::string value(kValueBytes, 'v');
-  return *BatchAccess::take(std::move(Batch().put("0", key_of(number), value)));
+  static const std::string value(kValueBytes, 'v');
+  static std::string key;
+  uncounted([number] { key = key_of(number); });
+  return *BatchAccess::take(std::move(Batch().put("0", key, value)));
 }
 
 void parse() {
@@ -166,13 +177,12 @@ class Village {
     House(Village& in, size_t number)
         : village(in), at(number), address("n" + std::to_string(number) + ":1") {}
     void send(const std::string& to, Lane, node::Pieces frame) override {
-      std::string bytes;
-      for (const SharedBytes& piece : frame) bytes += piece.view();
-      for (const auto& house : village.houses_) {
-        if (house->address != to) continue;
-        village.letters_.push_back({at, house.get(), SharedBytes(std::move(bytes))});
-        return;
-      }
+      uncounted([&] {
+        std::string bytes;
+        for (const SharedBytes& piece : frame) bytes += piece.view();
+        const auto house = std::ranges::find(village.houses_, to, &House::address);
+        village.letters_.push_back({at, house->get(), SharedBytes(std::move(bytes))});
+      });
     }
     void forget(const std::string&) override {}
 
@@ -208,9 +218,9 @@ class Village {
 
   // Everyone takes what has come, and then has its turn: as in runtime.cc.
   void pass() {
-    for (std::deque<Letter> letters = std::exchange(letters_, {}); !letters.empty();) {
-      Letter letter = std::move(letters.front());
-      letters.pop_front();
+    for (size_t left = letters_.size(); left > 0; --left) {
+      Letter letter = std::move(letters_.front());
+      letters_.pop_front();
       letter.to->core->receive(clock_.time,
                                {NodeId(letter.from + 1), houses_[letter.from]->address},
                                std::move(letter.bytes));
@@ -244,7 +254,7 @@ void whole_way() {
   sets("SET at the leader, 64 at once, three nodes", village.leader(), 64);
   sets("SET at a follower, 64 at once, three nodes", village.follower(), 64);
   const std::string key = key_of(1);
-  count("GET under a lease", 2'000, 1, [&](uint64_t) {
+  count("look up under a lease", 2'000, 1, [&](uint64_t) {
     const std::string found = village.get(village.follower(), key);
     RAM_CHECK(found.size() == kValueBytes);
   });
