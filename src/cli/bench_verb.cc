@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -26,14 +27,14 @@ using namespace std::chrono_literals;
 struct BenchFlags {
   std::string workload;
   std::vector<std::string> addresses;
-  std::string command;
+  std::optional<std::string> command;
   std::string duration = "10s";
   uint64_t requests = 0;
   size_t connections = 50;
   size_t pipeline = 1;
   size_t wait = 0;
   size_t threads = 1;
-  double rate = 0;
+  std::optional<double> rate;
   uint64_t records = 100'000;
   size_t value_bytes = 0;
   bool no_fill = false;
@@ -43,6 +44,8 @@ struct BenchFlags {
 };
 
 constexpr uint64_t kRecordsMax = 1'000'000'000;
+constexpr uint64_t kRequestsMax = 1'000'000'000'000;
+constexpr double kRateMax = 1e9;
 constexpr size_t kConnectionsMax = 50'000;
 constexpr size_t kPipelineMax = 10'000;
 constexpr size_t kOtherFiles = 32;  // besides connections: those of each thread, the terminal
@@ -50,14 +53,17 @@ constexpr size_t kOtherFiles = 32;  // besides connections: those of each thread
 Result<BenchPlan> plan_of(const BenchFlags& flags) {
   BenchPlan plan{.addresses = flags.addresses,
                  .records = flags.records,
-                 .writes_records = !flags.no_fill && flags.command.empty(),
+                 .writes_records = !flags.no_fill && !flags.command,
                  .connections = flags.connections,
                  .threads = std::min(flags.threads, flags.connections),
                  .pipeline = flags.pipeline,
                  .wait = flags.wait,
-                 .rate = flags.rate,
+                 .rate = flags.rate.value_or(0),
                  .requests = flags.requests,
                  .seed = flags.seed};
+  if (flags.rate && !(*flags.rate >= 1 && *flags.rate <= kRateMax)) {
+    return Status::invalid("--rate: requests a second are from 1 to 1000000000");
+  }
   // What is meant by `ram bench 127.0.0.1:6379 ...`, or with a command alone.
   std::string workload = flags.workload;
   if (workload.find(':') != std::string::npos) {
@@ -67,11 +73,11 @@ Result<BenchPlan> plan_of(const BenchFlags& flags) {
   for (const std::string& address : plan.addresses) {
     if (Status good = check_client_address(address); !good.ok()) return good;
   }
-  if (!flags.command.empty()) {
+  if (flags.command) {
     if (!workload.empty()) {
       return Status::invalid("a workload and --command are two loads; give one of them");
     }
-    Result<std::vector<std::string>> words = words_of(flags.command);
+    Result<std::vector<std::string>> words = words_of(*flags.command);
     if (!words.ok()) return words.status();
     plan.command = std::move(*words);
     plan.workload = command_workload();
@@ -142,7 +148,9 @@ Verb add_bench(CLI::App& ram) {
   app->add_option("--duration", flags->duration, "For how long")
       ->type_name("TIME")
       ->capture_default_str();
-  app->add_option("--requests", flags->requests, "Instead: how many")->type_name("N");
+  app->add_option("--requests", flags->requests, "Instead: how many")
+      ->check(CLI::Range(uint64_t{1}, kRequestsMax))
+      ->type_name("N");
   app->add_option("--connections", flags->connections, "Dealt out to the servers in turn")
       ->check(CLI::Range(size_t{1}, kConnectionsMax))
       ->type_name("N")
@@ -164,7 +172,6 @@ Verb add_bench(CLI::App& ram) {
                   "Requests a second, due whether the servers keep up or\n"
                   "not; their latency counts from then. Without it, each\n"
                   "connection asks again when it was answered")
-      ->check(CLI::NonNegativeNumber)
       ->type_name("N");
   app->add_option("--records", flags->records, "Keys that are asked for")
       ->check(CLI::Range(uint64_t{1}, kRecordsMax))
@@ -182,7 +189,8 @@ Verb add_bench(CLI::App& ram) {
   app->footer(
       names_of_workloads() +
       "\nKeys have 16 bytes and begin with bench: ; they stay. Servers of this machine are\n"
-      "also asked what processor time they spent.\n\n"
+      "also asked what processor time they spent. Answers are waited for 30 s, also after\n"
+      "Ctrl-C; a second one ends it at once.\n\n"
       "Examples:\n"
       "  ram bench get\n"
       "  ram bench ycsb-a 127.0.0.1:6371 127.0.0.1:6372 127.0.0.1:6373 --rate 20000\n"

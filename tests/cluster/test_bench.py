@@ -93,6 +93,9 @@ class Bench(unittest.TestCase):
                 (WRONG_USAGE, ("ycsb",), "there is no workload 'ycsb'"),
                 (WRONG_USAGE, ("get", "--duration", "x"), "--duration: 'x' is no time"),
                 (WRONG_USAGE, ("--command", "GET 'a"), "is no command"),
+                (WRONG_USAGE, ("--command", "", self.addresses[0]), "is no command"),
+                (WRONG_USAGE, ("get", self.addresses[0], "--rate", "nan"), "--rate: "),
+                (WRONG_USAGE, ("get", self.addresses[0], "--requests", "0"), "--requests"),
                 (FAILED, ("--command", "LPOP {key}", self.addresses[0], "--requests", "9"),
                  "all answers were errors: ERR "),
                 (FAILED, ("get", f"127.0.0.1:{nodes.free_ports(1)[0]}"), "nobody listens at")):

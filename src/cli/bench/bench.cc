@@ -141,6 +141,12 @@ Result<BenchResult> run_bench(
   if (!tally.ok()) return tally.status();
   BenchResult result{.tally = std::move(*tally)};
   result.took = result.tally.last_answer - load.begin;
+  if (plan.rate > 0) {
+    // The last request has its share of time, too.
+    const std::chrono::duration<double> due(static_cast<double>(result.tally.answers()) /
+                                            plan.rate);
+    result.took = std::max(result.took, std::chrono::round<std::chrono::nanoseconds>(due));
+  }
   if (*processes) {
     const ServerUsage after = sum_of(**processes);
     result.cpu = after.cpu - before.cpu;

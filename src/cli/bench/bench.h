@@ -41,7 +41,7 @@ struct BenchResult {
   Tally tally;
   std::chrono::nanoseconds took{};
   // Of all the servers that run on this machine; nothing if one does not.
-  std::optional<std::chrono::milliseconds> cpu;
+  std::optional<std::chrono::nanoseconds> cpu;
   std::optional<uint64_t> resident_bytes;
 };
 

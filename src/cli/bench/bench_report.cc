@@ -32,9 +32,14 @@ double us_of(std::chrono::nanoseconds time) {
   return std::chrono::duration<double, std::micro>(time).count();
 }
 
+// An error may be quick, and is no work done.
+uint64_t done_in(const BenchResult& result) {
+  return result.tally.answers() - result.tally.errors;
+}
+
 double rate_of(const BenchResult& result) {
   const double seconds = std::chrono::duration<double>(result.took).count();
-  return seconds > 0 ? static_cast<double>(result.tally.answers()) / seconds : 0;
+  return seconds > 0 ? static_cast<double>(done_in(result)) / seconds : 0;
 }
 
 // 1 234 567
@@ -51,7 +56,7 @@ std::string right(const std::string& text, size_t width) {
 // Of the processor, for a million answers.
 double cpu_seconds(const BenchResult& result) {
   return std::chrono::duration<double>(*result.cpu).count() * 1e6 /
-         static_cast<double>(std::max<uint64_t>(result.tally.answers(), 1));
+         static_cast<double>(std::max<uint64_t>(done_in(result), 1));
 }
 
 std::string latency_table(const Tally& tally) {
@@ -76,13 +81,13 @@ std::string bench_table(const BenchPlan& plan, const BenchResult& result) {
   const Tally& tally = result.tally;
   std::string out = std::string(plan.workload.name) + ": " +
                     grouped(static_cast<uint64_t>(rate_of(result))) + " a second (" +
-                    grouped(tally.answers()) + " in " +
+                    grouped(done_in(result)) + " in " +
                     fixed(std::chrono::duration<double>(result.took).count(), 1) + " s), " +
                     std::to_string(plan.connections) + " connections, pipeline " +
                     std::to_string(plan.pipeline) + "\n";
   if (plan.rate > 0 && rate_of(result) < 0.99 * plan.rate) {
     out += "the servers did not keep up with --rate " + grouped(static_cast<uint64_t>(plan.rate)) +
-           ": not all was sent that was due\n";
+           "\n";
   }
   if (tally.errors < tally.answers()) out += latency_table(tally);
   if (tally.errors > 0) {
@@ -105,6 +110,7 @@ std::string bench_json(const BenchPlan& plan, const BenchResult& result) {
                     ",\"answers\":" + std::to_string(tally.answers()) +
                     ",\"per_second\":" + fixed(rate_of(result), 1) +
                     ",\"errors\":" + std::to_string(tally.errors);
+  if (plan.rate > 0) out += ",\"asked_per_second\":" + fixed(plan.rate, 1);
   if (tally.errors > 0) out += ",\"first_error\":" + json_string(tally.first_error);
   if (result.cpu) {
     out += ",\"cpu_seconds_per_million\":" + fixed(cpu_seconds(result), 3) +

@@ -1,9 +1,11 @@
 #include "cli/bench/crew.h"
 
 #include <sys/epoll.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include "base/check.h"
@@ -19,6 +21,8 @@ using namespace std::chrono_literals;
 constexpr nanoseconds kPatience = 30s;
 // How often it looks whether it is to stop.
 constexpr nanoseconds kGlance = 100ms;
+// What was due before the end is sent for so long after it: it has waited longest.
+constexpr nanoseconds kOvertime = 1s;
 
 }  // namespace
 
@@ -63,6 +67,7 @@ Crew::~Crew() {
 }
 
 Status Crew::run() {
+  prctl(PR_SET_TIMERSLACK, 1);  // or being woken late would count as the servers' latency
   std::array<epoll_event, 128> events{};
   BenchTime now = steady_clock::now();
   tally_.last_answer = now;
@@ -85,6 +90,9 @@ Status Crew::run() {
         goes_on && !free_.empty() ? std::clamp<nanoseconds>(due - now, 0ns, kGlance) : kGlance;
     const timespec limit{wait / 1s, (wait % 1s).count()};
     const int ready = epoll_pwait2(poll_, events.data(), events.size(), &limit, nullptr);
+    if (ready < 0 && errno != EINTR) {
+      return Status::unavailable("cannot wait for answers (epoll_pwait2, of Linux 5.11 and later)");
+    }
     for (int i = 0; i < ready; ++i) {
       Client& client = *static_cast<Client*>(events[static_cast<size_t>(i)].data.ptr);
       const uint32_t what = events[static_cast<size_t>(i)].events;
@@ -103,7 +111,7 @@ Status Crew::run() {
 // ---- sending ----
 
 bool Crew::next_due(BenchTime now, BenchTime& due) {
-  if (load_.stop || load_.left <= 0 || now >= load_.end) return false;
+  if (load_.stop || load_.left <= 0 || now >= load_.end + kOvertime) return false;
   due = now;
   if (load_.rate > 0) {
     // The threads take turns.

@@ -30,9 +30,20 @@ TEST(RecordChoice, AsksForAllAlike) {
 TEST(RecordChoice, AsksForSomeFarMore) {
   std::vector<int> counts = draw(Popularity::kZipfian, kRecords);
   std::ranges::sort(counts, std::greater());
-  // 1 / sum of n^-0.99, which is 7.73 for a thousand; the tenth most popular has a tenth of that.
-  EXPECT_NEAR(counts[0], kDraws / 7.73, kDraws / 7.73 / 10);
-  EXPECT_NEAR(counts[9], kDraws / 7.73 / 9.77, kDraws / 7.73 / 9.77 / 5);
+  // 1 / sum of n^-0.99, which is 26.47; the tenth most popular has a tenth of that. Each has its
+  // share of the many ranks that are hardly ever drawn, too.
+  constexpr double kShare = 0.7 * kDraws / kRecords;
+  EXPECT_NEAR(counts[0], kDraws / 26.47 + kShare, kDraws / 26.47 / 10);
+  EXPECT_NEAR(counts[9], kDraws / 26.47 / 9.77 + kShare, kDraws / 26.47 / 9.77 / 5);
+  EXPECT_GT(counts.back(), 0);
+}
+
+TEST(RecordChoice, KeepsToThePopularOnesWhileOthersCome) {
+  Random random(1);
+  RecordChoice choice(Popularity::kZipfian, kRecords);
+  std::vector<int> counts(kRecords + kDraws);
+  for (uint64_t i = 0; i < kDraws; ++i) ++counts.at(choice.next(random, kRecords + i));
+  EXPECT_GT(std::ranges::max(counts), kDraws / 30);
 }
 
 TEST(RecordChoice, AsksForTheLatestMost) {

@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <charconv>
+#include <ctime>
 #include <fstream>
 #include <iterator>
 #include <sstream>
@@ -33,21 +34,17 @@ std::optional<int> process_of(std::string_view address, std::string_view info) {
 }
 
 std::optional<ServerUsage> usage_of(int process) {
-  // Its name, in brackets, may have blanks; user and system time are the 12th and 13th after it.
-  const std::string stat = file_of(process, "stat");
-  const size_t name_end = stat.rfind(')');
-  if (name_end == std::string::npos) return std::nullopt;
-  std::istringstream rest(stat.substr(name_end + 1));
-  std::string skipped;
-  for (int i = 0; i < 11; ++i) rest >> skipped;
-  int64_t user = 0, system = 0;
-  rest >> user >> system;
+  // Not /proc's own count, which is in hundredths of a second.
+  clockid_t clock{};
+  timespec spent{};
+  if (clock_getcpuclockid(process, &clock) != 0) return std::nullopt;
+  if (clock_gettime(clock, &spent) != 0) return std::nullopt;  // tidy: clock: another process's
   std::istringstream pages(file_of(process, "statm"));
   uint64_t all = 0, resident = 0;
   pages >> all >> resident;
-  if (!rest || !pages) return std::nullopt;
+  if (!pages) return std::nullopt;
   return ServerUsage{
-      .cpu = std::chrono::milliseconds((user + system) * 1000 / sysconf(_SC_CLK_TCK)),
+      .cpu = std::chrono::seconds(spent.tv_sec) + std::chrono::nanoseconds(spent.tv_nsec),
       .resident_bytes = resident * static_cast<uint64_t>(sysconf(_SC_PAGESIZE))};
 }
 

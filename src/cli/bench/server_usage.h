@@ -12,7 +12,7 @@
 namespace ram::cli {
 
 struct ServerUsage {
-  std::chrono::milliseconds cpu{};
+  std::chrono::nanoseconds cpu{};
   uint64_t resident_bytes = 0;
 };
 

@@ -4,7 +4,8 @@
 // Those of YCSB are its core workloads (Cooper et al., "Benchmarking Cloud Serving Systems with
 // YCSB", SoCC 2010, table 1): its records are ten fields of 100 bytes, which here are one value,
 // read and written whole. Records are numbered without gaps, so a short range of E is one MGET: any
-// server can answer that, and none has to keep them in order.
+// server can answer that, and none has to keep them in order. Inserts end in any order: one of the
+// latest may be read before it is there.
 //
 // Pure.
 #pragma once
