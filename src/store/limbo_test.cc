@@ -14,6 +14,7 @@ void read_beside_a_write(bool seal_early) {
   Subject s;
   const std::string old(500, 'o');  // a block that no later write takes again
   s.put("a", old);
+  s.put("z", old);  // nor its slab
   s.drain();
   s.store().put(*s.table, s.store().key("a"), "new", s.next());
   if (seal_early) StorePeer::seal(s.store());

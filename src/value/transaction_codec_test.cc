@@ -296,7 +296,7 @@ TEST(TransactionCodec, BadPartsAreRefused) {
            "0001 0f 0174 016b",                 // an operation of level 1
            "800000 0001 07 0174 016b",          // level 0 is not named
            "8000ff 0001 07 0174 016b",          // a level that is not known
-           "800001 0001 c7 0174 016b",          // no such step
+           "0001 c7 0174 016b",                 // a portion at level 0
            "800001 0001 1f 0174 016b",          // no such operation
            "800001 0001 0c 0174 016b 0002 06",  // no such rule
            "800001 0001 0c 0174 016b 0202 00",  // neither of the two clocks
