@@ -45,7 +45,7 @@ def flag(words, name, default):
 
 class Shell(unittest.TestCase):
     def test_clients_find_the_password_also_while_it_is_changed(self):
-        line, = re.findall(r"^export .*REDISCLI_AUTH=.*$", PAGE, re.M)
+        line, = re.findall(r"^export .*REDISCLI_AUTH=.*/etc/ram/password.*$", PAGE, re.M)
         with tempfile.TemporaryDirectory() as directory:
             pathlib.Path(directory, "password").write_text("# of clients\nnew\nold\n", "utf-8")
             done = subprocess.run(["sh", "-c", line.replace("/etc/ram", directory) +
