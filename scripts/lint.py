@@ -8,7 +8,8 @@
 
 New is what was added since the commit BASE below; a file that was moved, or split out of another,
 is not. Older files have findings that nobody has looked into, and a change of a line is no reason
-to. clang-tidy takes its checks from .clang-tidy and its command lines from build/release.
+to. clang-tidy takes its checks from .clang-tidy and its command lines from build/release; what it
+found clean is remembered in ~/.cache/ram-lint, as ccache does for the compiler.
 """
 
 import argparse
@@ -27,6 +28,8 @@ from typing import Callable, Iterable
 
 BASE = "aa66af550c549ed25bf06963dd2636de678a2883"
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+
+CLEAN = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "ram-lint")
 
 CXX = (".h", ".cc")
 FLAKE8 = ["flake8", "--max-line-length=100"]
@@ -160,9 +163,11 @@ def read_commands(commands: str, scratch: str) -> dict[str, list[str]]:
     return preprocess
 
 
-def tidy(path: str, new: set[str], root: str, scratch: str, preprocess: list[str] | None) -> str:
+def tidy(path: str, new: set[str], root: str, scratch: str, clean: str,
+         preprocess: list[str] | None) -> str:
     """What clang-tidy finds in a source, and in the header of its name if that is new, too. A
-    source that was clean, and sees the same text after preprocessing, is so still."""
+    source that was clean, and sees the same text after preprocessing, is so still, in whichever
+    checkout: `clean` is the folder that remembers them."""
     own_header = re.sub(r"\.cc$", ".h", path)
     headers = f"(^|/){re.escape(own_header)}$" if own_header in new - {path} else "^$"
     command = ["clang-tidy", "--quiet", f"--header-filter={headers}", "-p", scratch, path]
@@ -176,9 +181,9 @@ def tidy(path: str, new: set[str], root: str, scratch: str, preprocess: list[str
             if os.path.exists(os.path.join(root, each)):
                 with open(os.path.join(root, each), "rb") as file:
                     text += file.read()
-        text += seen.stdout
+        text = (text + seen.stdout).replace(root.encode(), b"")
         if seen.returncode == 0:
-            mark = os.path.join(scratch, "clean", hashlib.sha256(text).hexdigest())
+            mark = os.path.join(clean, hashlib.sha256(text).hexdigest())
             if os.path.exists(mark):
                 return ""
     said = complaint(command, root)
@@ -189,7 +194,7 @@ def tidy(path: str, new: set[str], root: str, scratch: str, preprocess: list[str
     return re.sub(r"(?m)^\d+ warnings? generated\.\n", "", said)
 
 
-def lint(tree: dict[str, str], root: str, commands: str, scratch: str) -> str:
+def lint(tree: dict[str, str], root: str, commands: str, scratch: str, clean: str) -> str:
     """What is found in the files of `tree`, which lie in `root`."""
     cxx = [path for path in tree if path.endswith(CXX)]
     python = [path for path in tree if path not in cxx]
@@ -209,7 +214,7 @@ def lint(tree: dict[str, str], root: str, commands: str, scratch: str) -> str:
         for path in sorted(cxx, key=lambda path: len(tree[path]), reverse=True):
             if path.endswith(".h") and path[:-2] + ".cc" in new:
                 continue
-            jobs.append(functools.partial(tidy, path, new, root, scratch,
+            jobs.append(functools.partial(tidy, path, new, root, scratch, clean,
                                           preprocess.get(os.path.join(root, path))))
     processors = int(os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or os.cpu_count() or 1)
     with concurrent.futures.ThreadPoolExecutor(processors) as pool:
@@ -274,8 +279,9 @@ def self_test() -> int:
                            for path in tree], file)
             new = {path: text for path, text in tree.items() if not path.startswith("old/")}
             scratch = os.path.join(root, "scratch")
-            said = [lint(new, root, commands, scratch) for _ in range(2)]
-            remembered = os.path.isdir(os.path.join(scratch, "clean"))
+            clean = os.path.join(root, "clean")
+            said = [lint(new, root, commands, scratch, clean) for _ in range(2)]
+            remembered = os.path.isdir(clean)
         if (remembered != (wanted == "" and "x.cc" in tree)
                 or any((each == "") != (wanted == "") or wanted not in each for each in said)):
             failures += 1
@@ -313,7 +319,7 @@ def main() -> int:
         return 0
     said = lint({path: tree[path] for path in new}, ROOT,
                 os.path.join(ROOT, "build", "release", "compile_commands.json"),
-                os.path.join(ROOT, "build", "lint"))
+                os.path.join(ROOT, "build", "lint"), CLEAN)
     print(said, end="")
     print(f"{len(new)} files" + (", with findings" if said else ""))
     return 1 if said else 0
