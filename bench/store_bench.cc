@@ -194,7 +194,7 @@ void find_16_at_once(benchmark::State& state) {
   benchmark::DoNotOptimize(bytes);
 }
 
-void flat_set_among(benchmark::State& state, size_t names, bool chained) {
+const FlatSet& bare_set() {
   static const FlatSet* set = [] {
     auto* made = new FlatSet;
     const Reading reading(filled().slot);
@@ -206,17 +206,30 @@ void flat_set_among(benchmark::State& state, size_t names, bool chained) {
     RAM_CHECK(made->size() == kEntries);
     return made;
   }();
+  return *set;
+}
+
+// `kIdle`: so many instructions more for each lookup, which do nothing.
+template <int kIdle = 0>
+void flat_set_among(benchmark::State& state, size_t names, bool chained) {
+  const FlatSet& set = bare_set();
   Random random(7);
   char out[256] = {};
   size_t bytes = 0;
   for (auto _ : state) {
     const size_t more = chained ? static_cast<uint8_t>(out[99]) & 1 : 0;
-    bytes += copy_out(*set->find(Name(random.below(names - 1) + more).view()), out);
+    bytes += copy_out(*set.find(Name(random.below(names - 1) + more).view()), out);
+    asm volatile(".rept %c0\n nop\n .endr" : : "i"(kIdle));
   }
   benchmark::DoNotOptimize(bytes);
 }
 void flat_set(benchmark::State& state) {
   flat_set_among(state, kEntries, false);
+}
+// How long a lookup may be for the processor to begin the next one while it waits for memory.
+template <int kIdle>
+void flat_set_longer_by(benchmark::State& state) {
+  flat_set_among<kIdle>(state, kEntries, false);
 }
 void flat_set_hot(benchmark::State& state) {
   flat_set_among(state, kHot, false);
@@ -349,6 +362,10 @@ void freeze_and_iterate(benchmark::State& state) {
 
 BENCHMARK(find)->Threads(1)->Threads(2);
 BENCHMARK(flat_set);
+BENCHMARK(flat_set_longer_by<50>);
+BENCHMARK(flat_set_longer_by<100>);
+BENCHMARK(flat_set_longer_by<200>);
+BENCHMARK(flat_set_longer_by<400>);
 BENCHMARK(find_chained);
 BENCHMARK(flat_set_chained);
 BENCHMARK(find_16_at_once);

@@ -6,6 +6,7 @@ ram_layer(NAME store
   PRIVATE_THIRD_PARTY xxhash)
 ram_test(NAME store_epoch_test SOURCES epoch_test.cc DEPENDS store)
 ram_test(NAME store_limbo_test SOURCES limbo_test.cc DEPENDS store)
+ram_test(NAME store_same_bytes_test SOURCES same_bytes_test.cc DEPENDS store)
 ram_test(NAME store_slabs_test SOURCES slabs_test.cc DEPENDS store)
 ram_test(NAME store_test SOURCES store_test.cc DEPENDS store)
 ram_test(NAME store_model_test SOURCES store_model_test.cc DEPENDS store)

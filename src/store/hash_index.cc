@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "store/hash.h"
+#include "store/same_bytes.h"
 #include "store/step.h"
 
 namespace ram::store {
@@ -85,14 +86,14 @@ uint64_t HashIndex::walk(uint64_t position, FunctionRef<void(const Entry&)> each
   return range.end();
 }
 
-std::atomic<HashIndex::Word>* HashIndex::find_slot(Key key) const {
+std::atomic<HashIndex::Word>* HashIndex::find_slot(const Key& key) const {
   const uint64_t tag = tag_of(key.hash);
   Bucket* line = bucket(number_of(key.hash, state_.load(std::memory_order_relaxed)));
   for (; line != nullptr; line = next_of(line)) {
     for (uint32_t hits = matches(*line, tag); hits != 0; hits &= hits - 1) {
       auto& slot = line->slot[static_cast<size_t>(std::countr_zero(hits))];
       const Word word = own(slot);
-      if (word != 0 && entry_of(word)->key() == key.bytes) return &slot;
+      if (word != 0 && same_bytes(key.bytes, entry_of(word)->key())) return &slot;
     }
   }
   return nullptr;

@@ -49,7 +49,7 @@ class HashIndex {
   // ---- any thread, within an epoch ----
 
   // The version of `key` at revision `at`, or null.
-  const Entry* find(Key key, Revision at) const;
+  const Entry* find(const Key& key, Revision at) const;
   void prefetch(uint64_t hash) const {
     // acquire, as in find().
     __builtin_prefetch(bucket(number_of(hash, state_.load(std::memory_order_acquire))));
@@ -131,11 +131,16 @@ class HashIndex {
   static Word word_of(uint64_t hash, const Entry* entry) {
     return tag_of(hash) << 48 | reinterpret_cast<uintptr_t>(entry);
   }
+  // Of 0: 0.
+  static size_t highest_bit(uint64_t number) {
+    return static_cast<size_t>(63 ^ std::countl_zero(number | 1));
+  }
   static uint64_t number_of(uint64_t hash, uint64_t state) {
     const uint64_t count = count_of(state);
-    const uint64_t low = std::bit_floor(count) - 1;
-    const uint64_t wide = hash & (low * 2 + 1);
-    return wide < count ? wide : hash & low;
+    const uint64_t half = uint64_t{1} << highest_bit(count);
+    const uint64_t wide = hash & (half * 2 - 1);
+    // No branch: it would go by chance.
+    return wide - (half & -static_cast<uint64_t>(wide >= count));
   }
   // The bucket that holds `position`, and the positions that it holds.
   struct Range {
@@ -153,9 +158,7 @@ class HashIndex {
   }
   bool has_segment(size_t segment) const { return ((present_ >> segment) & 1) != 0; }
   static size_t segment_bytes(size_t segment) { return segment_buckets(segment) * sizeof(Bucket); }
-  static size_t segment_of(uint64_t number) {
-    return static_cast<size_t>(std::bit_width(number / kFirstBuckets));
-  }
+  static size_t segment_of(uint64_t number) { return highest_bit(number / (kFirstBuckets / 2)); }
   static uint64_t segment_first(size_t segment) {
     return segment == 0 ? 0 : kFirstBuckets << (segment - 1);
   }
@@ -175,10 +178,10 @@ class HashIndex {
   static uint32_t matches(const Bucket& bucket, uint64_t tag) {
     uint32_t hits = 0;
 #pragma GCC unroll 7
-    for (size_t i = 0; i < kSlots; ++i) {
+    for (size_t i = kSlots; i > 0; --i) {
       // acquire: whoever sees a removal sees the state that was published before it.
-      const Word word = bucket.slot[i].load(std::memory_order_acquire);
-      hits |= static_cast<uint32_t>((word >> 48) == tag) << i;
+      const Word word = bucket.slot[i - 1].load(std::memory_order_acquire);
+      hits += hits + static_cast<uint32_t>((word ^ tag << 48) < uint64_t{1} << 48);
     }
     return hits;
   }
@@ -189,7 +192,7 @@ class HashIndex {
     return slot.load(std::memory_order_relaxed);  // relaxed: the loop wrote it
   }
 
-  std::atomic<Word>* find_slot(Key key) const;
+  std::atomic<Word>* find_slot(const Key& key) const;
   void add(Bucket* to, Word word);
   Bucket* new_overflow();
   void grew(size_t bytes);

@@ -3,11 +3,12 @@
 
 #include "store/hash.h"
 #include "store/hash_index.h"
+#include "store/same_bytes.h"
 #include "store/step.h"
 
 namespace ram::store {
 
-const Entry* HashIndex::find(Key key, Revision at) const {
+const Entry* HashIndex::find(const Key& key, Revision at) const {
   const uint64_t tag = tag_of(key.hash);
   for (;;) {
     // acquire: the buckets up to this count are filled.
@@ -30,7 +31,7 @@ const Entry* HashIndex::find(Key key, Revision at) const {
         if (word == 0) continue;
         const Entry* entry = entry_of(word);
         Entry::prefetch(entry);
-        if (entry->key() == key.bytes) return entry->version_at(at);
+        if (same_bytes(key.bytes, entry->key())) return entry->version_at(at);
       }
       line = next;
     }

@@ -25,7 +25,7 @@ Table* TableDirectory::find_hashed(std::string_view name) const {
     if (table == nullptr) return nullptr;
     // relaxed: stored before the table was.
     if (slot.hash.load(std::memory_order_relaxed) != hash || table == removed()) continue;
-    if (table->name_ == name) return table;
+    if (same_bytes(name, table->name_)) return table;
   }
 }
 

@@ -16,6 +16,7 @@
 #include "base/function_ref.h"
 #include "store/blocks.h"
 #include "store/limbo.h"
+#include "store/same_bytes.h"
 #include "store/table.h"
 
 namespace ram::store {
@@ -30,7 +31,7 @@ class TableDirectory {
   Table* find(std::string_view name) const {
     // acquire: pairs with the release that published the table.
     Table* first = first_.load(std::memory_order_acquire);
-    if (first != nullptr && first->name_ == name) return first;
+    if (first != nullptr && same_bytes(name, first->name_)) return first;
     return find_hashed(name);
   }
   // Hands out each table that is there from now until the end of the call, and perhaps others.
