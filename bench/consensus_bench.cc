@@ -227,11 +227,10 @@ AppendEntries message_of(int64_t entries, int64_t bytes) {
 
 void encode_message(benchmark::State& state) {
   const Message message = message_of(state.range(0), state.range(1));
-  std::vector<SharedBytes> pieces;
   for (auto _ : state) {
-    pieces.clear();
-    encode(message, pieces);
-    benchmark::DoNotOptimize(pieces.data());
+    PieceWriter out;
+    encode(message, out);
+    benchmark::DoNotOptimize(std::move(out).finish());
   }
 }
 BENCHMARK(encode_message)->Args({0, 0})->Args({1, 102})->Args({64, 102})->Args({4, 262'144});

@@ -22,6 +22,11 @@ if(NOT CMAKE_BUILD_TYPE)
 endif()
 # No NDEBUG: RAM_CHECK is on in every build, and so may assert be.
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64" AND NOT CMAKE_CXX_FLAGS MATCHES "-m(arch|tune)=")
+  # Runs on any such processor. Untuned, GCC clears small structs with `rep stos`, which takes
+  # longer to start than most of our functions to run.
+  string(APPEND CMAKE_CXX_FLAGS_RELEASE " -mtune=skylake")
+endif()
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O1 -g")
 
 find_program(RAM_CCACHE ccache)

@@ -61,10 +61,10 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   std::string whole;
   encode(*message, whole);
   RAM_CHECK(whole == input);
-  std::vector<SharedBytes> pieces;
+  ram::PieceWriter pieces;
   encode(*message, pieces);
   std::string joined;
-  for (const SharedBytes& piece : pieces) joined += piece.view();
+  for (const SharedBytes& piece : std::move(pieces).finish()) joined += piece.view();
   RAM_CHECK(joined == input);
 
   give(*message, Role::kVoter);    // a follower, then a candidate

@@ -24,15 +24,15 @@ static_assert(std::endian::native == std::endian::little, "the formats are littl
 
 class Reader {
  public:
-  explicit Reader(std::string_view input) : rest_(input) {}
+  explicit Reader(std::string_view input) : at_(input.data()), left_(input.size()) {}
 
-  bool ok() const { return ok_; }
+  bool ok() const { return failures_ == 0; }
   // True if everything was read, and without an error.
-  bool finished() const { return ok_ && rest_.empty(); }
-  std::string_view rest() const { return rest_; }
+  bool finished() const { return ok() && left_ == 0; }
+  std::string_view rest() const { return {at_, left_}; }
   void fail() {
-    ok_ = false;
-    rest_ = {};
+    ++failures_;
+    left_ = 0;
   }
 
   uint8_t u8() { return fixed<uint8_t>(); }
@@ -45,41 +45,49 @@ class Reader {
   bool flag() {
     const uint8_t value = u8();
     if (value > 1) fail();
-    return ok_ && value == 1;
+    return ok() && value == 1;
   }
 
-  uint64_t varint() {
+  [[gnu::always_inline]] uint64_t varint() {
     // Most are of one byte.
-    return !rest_.empty() && (rest_.front() & 0x80) == 0 ? u8() : long_varint();
+    if (left_ > 0 && (*at_ & 0x80) == 0) return u8();
+    const auto [value, size] = long_varint(rest());
+    if (size == 0) fail();
+    raw(size);
+    return value;
   }
 
   std::string_view raw(uint64_t size) {
-    if (size > rest_.size()) [[unlikely]] {
+    if (size > left_) [[unlikely]] {
       fail();
       return {};
     }
-    const std::string_view taken(rest_.data(), size);
-    rest_.remove_prefix(size);
+    const std::string_view taken(at_, size);
+    at_ += size;
+    left_ -= size;
     return taken;
   }
 
   [[gnu::always_inline]] std::string_view bytes() { return raw(varint()); }
 
  private:
-  [[gnu::noinline]] uint64_t long_varint() {
+  struct Varint {
     uint64_t value = 0;
-    for (unsigned shift = 0; shift < 64; shift += 7) {
-      const uint8_t group = u8();
-      if (!ok_) return 0;
+    size_t size = 0;  // 0: there is none
+  };
+  // Static, so that a Reader can stay in registers.
+  [[gnu::noinline]] static Varint long_varint(std::string_view bytes) {
+    uint64_t value = 0;
+    for (size_t at = 0, shift = 0; at < bytes.size() && shift < 64; ++at, shift += 7) {
+      const auto group = static_cast<uint8_t>(bytes[at]);
       if (shift == 63 && group > 1) break;  // past 64 bits
       value |= static_cast<uint64_t>(group & 0x7f) << shift;
       if ((group & 0x80) == 0) {
         if (group == 0 && shift > 0) break;  // not canonical
-        return value;
+        return {value, at + 1};
       }
     }
-    fail();
-    return 0;
+    return {};
   }
 
   template <std::unsigned_integral T>
@@ -90,8 +98,11 @@ class Reader {
     return value;
   }
 
-  std::string_view rest_;  // empty after an error
-  bool ok_ = true;
+  // Plain words, which a copy loads as they were stored: a load of anything else waits for the
+  // cache.
+  const char* at_;
+  size_t left_;  // 0 after an error
+  size_t failures_ = 0;
 };
 
 class Writer {

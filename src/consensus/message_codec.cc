@@ -19,9 +19,6 @@ enum class Kind : uint8_t {
   kTimeoutNow = 6
 };
 
-// Payloads from this size on are shared: below, one more piece to write costs more than the copy.
-constexpr size_t kSharedFrom = 512;
-
 uint16_t short_varint(Reader& in) {
   const uint64_t value = in.varint();
   if (value > std::numeric_limits<uint16_t>::max()) in.fail();
@@ -210,22 +207,12 @@ void encode(const Message& message, std::string& out) {
   }
 }
 
-void encode(const Message& message, std::vector<SharedBytes>& out) {
-  std::string run;
-  run.reserve(kSharedFrom);
-  Writer writer(run);
+void encode(const Message& message, PieceWriter& out) {
+  Writer writer = out.end();
   write_head(writer, message);
   if (const auto* append = std::get_if<AppendEntries>(&message)) {
-    for (const LogEntry& entry : append->entries) {
-      if (entry.payload.size() < kSharedFrom) {
-        writer.raw(entry.payload.view());
-        continue;
-      }
-      if (!run.empty()) out.emplace_back(std::exchange(run, {}));
-      out.push_back(entry.payload);
-    }
+    for (const LogEntry& entry : append->entries) out.add(entry.payload);
   }
-  if (!run.empty()) out.emplace_back(std::move(run));
 }
 
 std::optional<Message> decode(const SharedBytes& frame) {

@@ -23,10 +23,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "base/bytes.h"
 #include "base/codec.h"
+#include "base/pieces.h"
 #include "consensus/message.h"
 
 namespace ram::consensus {
@@ -35,9 +35,8 @@ inline constexpr uint8_t kMessageVersion = 1;
 
 // Appends the message to `out`, payloads copied.
 void encode(const Message& message, std::string& out);
-// Appends the message as pieces to be written one after the other. Payloads that are worth it are
-// not copied but shared.
-void encode(const Message& message, std::vector<SharedBytes>& out);
+// The same; those that are worth it are shared.
+void encode(const Message& message, PieceWriter& out);
 
 // The payloads of the entries share the block of `frame`.
 std::optional<Message> decode(const SharedBytes& frame);

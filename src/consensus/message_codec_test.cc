@@ -25,11 +25,15 @@ std::string bytes_of(const Message& message) {
   return out;
 }
 
+Pieces pieces_of(const Message& message) {
+  PieceWriter out;
+  encode(message, out);
+  return std::move(out).finish();
+}
+
 std::string bytes_of_pieces(const Message& message) {
-  std::vector<SharedBytes> pieces;
-  encode(message, pieces);
   std::string out;
-  for (const SharedBytes& piece : pieces) out += piece.view();
+  for (const SharedBytes& piece : pieces_of(message)) out += piece.view();
   return out;
 }
 
@@ -130,8 +134,7 @@ TEST(MessageCodec, CopiesNoPayloadWorthSharing) {
   AppendEntries append{.term = Term(1), .version = 0};
   append.entries = {record(1, "small"), record(1, std::string(4096, 'a')), record(1, "small"),
                     record(1, "small"), record(1, std::string(512, 'b'))};
-  std::vector<SharedBytes> pieces;
-  encode(append, pieces);
+  const Pieces pieces = pieces_of(append);
   ASSERT_EQ(pieces.size(), 4u);  // head and small, a, two small, b
   EXPECT_EQ(pieces[1].view().data(), append.entries[1].payload.view().data());
   EXPECT_EQ(pieces[3].view().data(), append.entries[4].payload.view().data());

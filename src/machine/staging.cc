@@ -312,9 +312,7 @@ Staging::Item& Staging::item_of(const value::Operation& operation) {
 
   const bool is_new = item == nullptr;
   if (is_new) {
-    item = &items_.emplace_back();
-    item->use = use;
-    item->key = name.key;
+    item = &items_.emplace_back(use, name.key);
     if (!item_of_name_.empty()) {
       item_of_name_.emplace(name, static_cast<uint32_t>(items_.size() - 1));
     } else if (items_.size() > kFew) {

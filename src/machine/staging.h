@@ -72,7 +72,9 @@ class Staging {
   };
   // A key that it names in an operation.
   struct Item {
-    uint32_t use = 0;
+    Item(uint32_t of_use, const store::Key& its_key) : use(of_use), key(its_key) {}
+
+    uint32_t use;
     uint32_t at = 0;         // the operation that last looked here: what a later clear makes void
     uint32_t saved_for = 0;  // the last step that looked here, if it can be undone
     bool is_stale = false;   // only a step that was undone looked here

@@ -26,7 +26,7 @@ void OutQueue::append(std::string_view bytes) {
   if (may_grow()) {
     pieces_.back().own.append(bytes);
   } else {
-    pieces_.push_back({std::string(bytes), {}});
+    pieces_.push_back({std::move(spare_.assign(bytes)), {}});
   }
 }
 
@@ -71,12 +71,13 @@ void OutQueue::sent(size_t bytes) {
   RAM_CHECK(bytes <= bytes_);
   bytes_ -= bytes;
   while (bytes > 0) {
-    const Piece& front = pieces_.front();
+    Piece& front = pieces_.front();
     const size_t taken = std::min(bytes, front.view().size() - front_sent_);
     if (front.own.empty()) shared_bytes_ -= taken;
     bytes -= taken;
     front_sent_ += taken;
     if (front_sent_ < front.view().size()) break;
+    if (front.own.capacity() <= kCopyBytesMax) spare_ = std::move(front.own);
     pieces_.pop_front();
     front_sent_ = 0;
   }

@@ -46,6 +46,7 @@ class OutQueue {
   bool may_grow() const;
 
   std::deque<Piece> pieces_;  // none is empty
+  std::string spare_;         // the memory of a small one that was sent, for the next
   size_t front_sent_ = 0;     // of the first piece
   size_t lent_ = 0;           // pieces
   size_t bytes_ = 0;

@@ -5,15 +5,13 @@
 #pragma once
 
 #include <string>
-#include <vector>
 
-#include "base/bytes.h"
 #include "base/lane.h"
+#include "base/pieces.h"
 
 namespace ram::node {
 
-// One frame, in pieces that are sent one after the other; payloads are shared, not copied.
-using Pieces = std::vector<SharedBytes>;
+using ram::Pieces;  // of one frame
 
 class Network {
  public:

@@ -25,7 +25,7 @@ LeaderNews Outbox::news_for(Instant now, NodeId member, const News& news) {
 void Outbox::send_messages(const Context& context, const News& news) {
   const Instant now = context.now;
   const consensus::Replica& replica = context.replica;
-  for (auto& [to, message] : std::exchange(messages_, {})) {
+  for (auto& [to, message] : messages_) {
     RaftMessage raft;
     const Term term = std::visit([](const auto& m) { return m.term; }, message);
     const bool of_now = term == replica.term();
@@ -45,8 +45,9 @@ void Outbox::send_messages(const Context& context, const News& news) {
       if (!vote->pre_vote) raft.news = VoteNews{news.leases.quiet(now)};
     }
     raft.message = std::move(message);
-    context.peers.post_to(to, raft);
+    context.peers.post_to(to, std::move(raft));
   }
+  messages_.clear();
 }
 
 void Outbox::tell_members(const Context& context, const News& news) {

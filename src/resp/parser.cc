@@ -52,6 +52,22 @@ std::string shown(char c) {
   return "?";
 }
 
+// A few digits and the end of their line, as nearly all numbers are. Returns how many bytes these
+// take; 0: `line` is something else.
+size_t read_usual_number(std::string_view line, int64_t& number) {
+  constexpr size_t kDigitsMax = 9;
+  const size_t most = std::min(line.size(), kDigitsMax);
+  size_t digits = 0;
+  int64_t read = 0;
+  for (; digits < most && line[digits] >= '0' && line[digits] <= '9'; ++digits) {
+    read = read * 10 + (line[digits] - '0');
+  }
+  if (digits == 0 || line.front() == '0' || line.size() < digits + 2) return 0;
+  if (line[digits] != '\r' || line[digits + 1] != '\n') return 0;
+  number = read;
+  return digits + 2;
+}
+
 }  // namespace
 
 void Parser::accept() {
@@ -170,6 +186,10 @@ bool Parser::split_words(std::span<char> line, size_t offset) {
 
 Parser::Progress Parser::read_number(std::string_view input, const char* what, int64_t& number) {
   const std::string_view line = input.substr(at_ + 1, kNumberBytesMax + 2);
+  if (const size_t bytes = read_usual_number(line, number)) {
+    at_ += 1 + bytes;
+    return Progress::kRequest;
+  }
   const size_t digits = line.find('\r');
   if (digits == std::string_view::npos) {
     if (line.size() > kNumberBytesMax) return malformed(std::string("invalid ") + what);

@@ -73,6 +73,72 @@ Status bad(const char* what) {
   return Status::invalid(what);
 }
 
+// ---- reading: from a copy of the Reader, which can stay in registers while these are inlined ----
+
+// The head of the next part, and its table.
+[[gnu::always_inline]] inline uint8_t read_head(Reader& in, Level level,
+                                                std::string_view& first_table, bool first,
+                                                std::string_view& table) {
+  const uint8_t head = in.u8();
+  if ((head & kSameTable) != 0) {
+    if (first) in.fail();
+    table = first_table;
+  } else {
+    const std::string_view named = in.bytes();
+    if (!is_table_name(named) || level_of_table(named) > level) in.fail();
+    if (first) first_table = named;
+    table = named;
+  }
+  return head;
+}
+
+[[gnu::always_inline]] inline std::string_view read_key(Reader& in) {
+  const std::string_view key = in.bytes();
+  if (key.size() > kKeyBytesMax) in.fail();
+  return key;
+}
+
+[[gnu::always_inline]] inline void read_number(Reader& in, Operand operand, Operation& operation) {
+  switch (operand) {
+    case Operand::kDelta:
+      operation.delta = unzigzag(in.varint());
+      break;
+    case Operand::kRevision:
+      operation.revision = Revision(in.varint());
+      break;
+    case Operand::kUntil: {
+      const auto form = static_cast<EndForm>(in.u8());
+      if (form > EndForm::kAtWallAfterAll) in.fail();
+      operation.until.is_wall = form == EndForm::kAtWall || form == EndForm::kAtWallAfterAll;
+      operation.until.is_after_all = form == EndForm::kAtWallAfterAll;
+      operation.until.is_same = form == EndForm::kSame;
+      operation.until.ms = unzigzag(in.varint());
+      if (form == EndForm::kSame) operation.until.same_wall_ms = unzigzag(in.varint());
+      break;
+    }
+    case Operand::kRule: {
+      const uint8_t rule = in.u8();
+      if (rule >= kEndRules) in.fail();
+      if (in.ok()) operation.rule = static_cast<EndRule>(rule);
+      break;
+    }
+    case Operand::kWhy: {
+      const uint8_t why = in.u8();
+      if (why >= kGoneKinds) in.fail();
+      if (in.ok()) operation.why = static_cast<Gone>(why);
+      break;
+    }
+    case Operand::kOwner:
+      operation.owner = in.varint();
+      if (operation.table.size() + operation.key.size() > kOwnedNamesBytesMax) in.fail();
+      break;
+    case Operand::kKey:
+    case Operand::kValue:
+    case Operand::kNone:
+      break;
+  }
+}
+
 }  // namespace
 
 Level encode(std::string& section, const Condition& condition) {
@@ -160,108 +226,93 @@ Level level_of(std::string_view transaction) {
   return Level{static_cast<uint8_t>(transaction[kLevelMark.size()])};
 }
 
-TransactionReader::TransactionReader(std::string_view bytes) : reader_(bytes) {
+TransactionReader::TransactionReader(std::string_view bytes) : reader_({}) {
+  Reader in(bytes);
   if (has_level(bytes)) {
-    reader_.raw(kLevelMark.size());
-    level_ = Level{reader_.u8()};
-    if (level_ == kLevelZero || level_ > kLevelOfThis) reader_.fail();
+    in.raw(kLevelMark.size());
+    level_ = Level{in.u8()};
+    if (level_ == kLevelZero || level_ > kLevelOfThis) in.fail();
   }
-  const uint64_t conditions = reader_.varint();
-  const uint64_t operations = reader_.varint();
+  const uint64_t conditions = in.varint();
+  const uint64_t operations = in.varint();
   // Each is checked alone first: the sum must not wrap.
   if (bytes.size() > kTransactionBytesMax || conditions > kTransactionParts ||
       operations > kTransactionParts || conditions + operations > kTransactionParts) {
-    reader_.fail();
+    in.fail();
   }
-  if (!reader_.ok()) return;
+  reader_ = in;
+  if (!in.ok()) return;
   conditions_ = conditions_left_ = static_cast<uint32_t>(conditions);
   operations_ = operations_left_ = static_cast<uint32_t>(operations);
 }
 
-inline uint8_t TransactionReader::next_head(std::string_view& first_table, bool first,
-                                            std::string_view& table) {
-  const uint8_t head = reader_.u8();
-  if ((head & kSameTable) != 0) {
-    if (first) reader_.fail();
-    table = first_table;
-  } else {
-    const std::string_view named = reader_.bytes();
-    if (!is_table_name(named) || level_of_table(named) > level_) reader_.fail();
-    if (first) first_table = named;
-    table = named;
-  }
-  return head;
-}
-
-inline std::string_view TransactionReader::next_key() {
-  const std::string_view key = reader_.bytes();
-  if (key.size() > kKeyBytesMax) reader_.fail();
-  return key;
-}
-
-bool TransactionReader::next(Condition& condition) {
-  if (conditions_left_ == 0 || !reader_.ok()) return false;
+bool TransactionReader::read(Condition& condition) {
+  Reader in = reader_;
   condition = Condition();
-  const uint8_t head =
-      next_head(condition_table_, conditions_left_ == conditions_, condition.table);
+  const bool is_first = conditions_left_-- == conditions_;
+  const uint8_t head = read_head(in, level_, condition_table_, is_first, condition.table);
   condition.kind = static_cast<ConditionKind>(head & kKindMask);
-  --conditions_left_;
   if (!is_known(condition.kind) || row_of(condition.kind).since > level_ ||
       head >> kStepShift != 0) {
     reader_.fail();
     return false;
   }
   for (const Operand operand : row_of(condition.kind).operands) {
-    if (operand == Operand::kKey) condition.key = next_key();
-    if (operand == Operand::kRevision) condition.revision = Revision(reader_.varint());
+    if (operand == Operand::kKey) condition.key = read_key(in);
+    if (operand == Operand::kRevision) condition.revision = Revision(in.varint());
   }
-  return reader_.ok();
+  reader_ = in;
+  return in.ok();
 }
 
-bool TransactionReader::next(Operation& operation) {
-  if (conditions_left_ > 0) {
-    for (Condition skipped; next(skipped);) {
-    }
+void TransactionReader::skip_conditions() {
+  for (Condition skipped; next(skipped);) {
   }
-  if (operations_left_ == operations_beyond_ || !reader_.ok()) return false;
-  const uint8_t head =
-      next_head(operation_table_, operations_left_ == operations_, operation.table);
-  operation.kind = static_cast<OperationKind>(head & kKindMask);
-  operation.step = static_cast<Step>(head >> kStepShift);
+}
+
+bool TransactionReader::read(Operation& operation) {
+  Reader in = reader_;
+  const bool is_first = operations_left_-- == operations_;
+  std::string_view table;
+  const uint8_t head = read_head(in, level_, operation_table_, is_first, table);
+  const auto kind = static_cast<OperationKind>(head & kKindMask);
+  const auto step = static_cast<Step>(head >> kStepShift);
+  // One by one: to assign a whole one takes longer than all the rest.
+  operation.kind = kind;
+  operation.step = step;
   operation.rule = EndRule::kAlways;
   operation.why = Gone::kErased;
+  operation.table = table;
   operation.key = {};
   operation.value = {};
   operation.delta = 0;
   operation.until = {};
   operation.revision = Revision();
   operation.owner = 0;
-  --operations_left_;
-  if (!is_known(operation.kind)) {
+  if (!is_known(kind)) {
     reader_.fail();
     return false;
   }
-  const OperationRow& row = row_of(operation.kind);
-  const bool is_step = operation.step != Step::kSame;
-  if (row.since > level_ || (is_step && level_ == kLevelZero)) reader_.fail();
-  if (!names_table(operation.kind) && !operation.table.empty()) reader_.fail();
+  const OperationRow& row = row_of(kind);
+  if (row.since > level_ || (step != Step::kSame && level_ == kLevelZero)) in.fail();
+  if (!names_table(kind) && !table.empty()) in.fail();
   for (const Operand operand : row.operands) {
     if (operand == Operand::kNone) break;
     if (operand == Operand::kKey) {
-      operation.key = next_key();
+      operation.key = read_key(in);
     } else if (operand == Operand::kValue) {
-      operation.value = reader_.bytes();
-      if (operation.value.size() > kValueBytesMax) reader_.fail();
+      operation.value = in.bytes();
+      if (operation.value.size() > kValueBytesMax) in.fail();
     } else {
-      next_number(operand, operation);
+      read_number(in, operand, operation);
     }
   }
-  return reader_.ok();
+  reader_ = in;
+  return in.ok();
 }
 
 std::optional<TransactionReader> TransactionReader::next_portion() {
-  for (Condition skipped; next(skipped);) {
-  }
+  skip_conditions();
   TransactionReader portion = *this;
   Operation operation;
   if (!next(operation)) return std::nullopt;
@@ -269,47 +320,6 @@ std::optional<TransactionReader> TransactionReader::next_portion() {
     *this = ahead;
   portion.operations_beyond_ = operations_left_;
   return portion;
-}
-
-void TransactionReader::next_number(Operand operand, Operation& operation) {
-  switch (operand) {
-    case Operand::kDelta:
-      operation.delta = unzigzag(reader_.varint());
-      break;
-    case Operand::kRevision:
-      operation.revision = Revision(reader_.varint());
-      break;
-    case Operand::kUntil: {
-      const auto form = static_cast<EndForm>(reader_.u8());
-      if (form > EndForm::kAtWallAfterAll) reader_.fail();
-      operation.until.is_wall = form == EndForm::kAtWall || form == EndForm::kAtWallAfterAll;
-      operation.until.is_after_all = form == EndForm::kAtWallAfterAll;
-      operation.until.is_same = form == EndForm::kSame;
-      operation.until.ms = unzigzag(reader_.varint());
-      if (form == EndForm::kSame) operation.until.same_wall_ms = unzigzag(reader_.varint());
-      break;
-    }
-    case Operand::kRule: {
-      const uint8_t rule = reader_.u8();
-      if (rule >= kEndRules) reader_.fail();
-      if (reader_.ok()) operation.rule = static_cast<EndRule>(rule);
-      break;
-    }
-    case Operand::kWhy: {
-      const uint8_t why = reader_.u8();
-      if (why >= kGoneKinds) reader_.fail();
-      if (reader_.ok()) operation.why = static_cast<Gone>(why);
-      break;
-    }
-    case Operand::kOwner:
-      operation.owner = reader_.varint();
-      if (operation.table.size() + operation.key.size() > kOwnedNamesBytesMax) reader_.fail();
-      break;
-    case Operand::kKey:
-    case Operand::kValue:
-    case Operand::kNone:
-      break;
-  }
 }
 
 Status check_transaction(std::string_view bytes, Level highest) {

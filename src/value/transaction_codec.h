@@ -72,9 +72,12 @@ class TransactionReader {
   uint32_t operations() const { return operations_; }
 
   // False: there is no further one, or the bytes are bad.
-  bool next(Condition& condition);
+  bool next(Condition& condition) { return conditions_left_ > 0 && ok() && read(condition); }
   // Skips the conditions that were not read.
-  bool next(Operation& operation);
+  bool next(Operation& operation) {
+    if (conditions_left_ > 0) skip_conditions();
+    return operations_left_ != operations_beyond_ && ok() && read(operation);
+  }
   // A reader of the operations up to the next portion, which this one passes over. Nothing: there
   // is no further one, or the bytes are bad.
   std::optional<TransactionReader> next_portion();
@@ -88,10 +91,9 @@ class TransactionReader {
   }
 
  private:
-  // The head of the next part, and its table.
-  uint8_t next_head(std::string_view& first_table, bool first, std::string_view& table);
-  std::string_view next_key();
-  void next_number(Operand operand, Operation& operation);
+  bool read(Condition& condition);
+  bool read(Operation& operation);
+  void skip_conditions();
 
   Reader reader_;
   Level level_{};

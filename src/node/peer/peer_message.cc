@@ -98,95 +98,96 @@ Subscribers read_subscribers(Reader& in) {
   return {std::move(news)};
 }
 
-// The body of `message`, but for payloads, which go to `payloads`.
-void write_body(Writer& out, Pieces& payloads, const PeerMessage& message) {
-  std::visit(
-      Overloaded{
-          [&](const RaftMessage& m) {
-            out.u8(static_cast<uint8_t>(m.news.index()));
-            std::visit(Overloaded{
-                           [](std::monostate) {},
-                           [&](const LeaderNews& news) { write(out, news); },
-                           [&](const MemberNews& news) { write(out, news); },
-                           [&](const VoteNews& news) { write(out, news.quiet); },
-                       },
-                       m.news);
-            consensus::encode(m.message, payloads);
-          },
-          [&](const Ping& m) {
-            out.varint(m.term.value);
-            out.flag(m.answer);
-            write(out, m.news);
-          },
-          [&](const Pong& m) {
-            out.varint(m.term.value);
-            write(out, m.news);
-          },
-          [&](const RecordForward& m) { payloads.push_back(m.record); },
-          [&](const FenceRequest& m) {
-            out.varint(m.nonce.value);
-            out.flag(m.quorum);
-          },
-          [&](const FenceAnswer& m) {
-            out.varint(m.nonce.value);
-            out.varint(m.index.value);
-          },
-          [&](const StateRequest& m) {
-            out.varint(m.transfer.value);
-            out.varint(m.from);
-            out.varint(m.at_least.value);
-            out.flag(m.again);
-          },
-          [&](const StatePiece& m) {
-            out.varint(m.transfer.value);
-            out.varint(m.number);
-            if (m.number == 0) {
-              out.varint(m.origin.index.value);
-              out.varint(m.origin.term.value);
-              out.varint(m.origin.applied.value);
-              out.varint(m.origin.configuration_index.value);
-              write(out, m.origin.configuration);
-            }
-            payloads.push_back(m.bytes);
-          },
-          [&](const StateRefusal& m) {
-            out.varint(m.transfer.value);
-            out.bytes(m.reason);
-          },
-          [&](const CopiesRequest& m) { out.varint(m.index.value); },
-          [&](const CopiesAnswer& m) {
-            out.varint(m.index.value);
-            out.varint(m.count);
-          },
-          [&](const Relay& m) { payloads.insert(payloads.end(), m.frame.begin(), m.frame.end()); },
-          [&](const TransferReport& m) {
-            out.varint(m.transfer.value);
-            out.u64(m.receiver.value);
-            out.varint(m.index.value);
-            out.varint(m.done);
-            out.varint(m.room);
-            out.varint(m.on_way);
-          },
-          [&](const Pace& m) {
-            out.varint(m.term.value);
-            out.varint(m.records);
-            out.varint(m.keep.value);
-          },
-          [&](const StateComing& m) { out.varint(m.transfer.value); },
-          [&](const ClusterTime& m) {
-            out.varint(m.term.value);
-            out.i64(static_cast<int64_t>(m.time));
-          },
-          [&](const OwnOrder& m) { out.varint(m.term.value); },
-          [&](const StableOnceTold& m) {
-            out.varint(m.term.value);
-            out.varint(m.stable.value);
-          },
-          [&](const Subscribers& m) { write(out, m.news); },
-          [&](const SubscribersQuestion& m) { out.varint(m.after); },
-          [&](const auto& membership) { write(out, membership); },
-      },
-      message);
+void write_body(PieceWriter& frame, const PeerMessage& message) {
+  Writer out = frame.end();
+  std::visit(Overloaded{
+                 [&](const RaftMessage& m) {
+                   out.u8(static_cast<uint8_t>(m.news.index()));
+                   std::visit(Overloaded{
+                                  [](std::monostate) {},
+                                  [&](const LeaderNews& news) { write(out, news); },
+                                  [&](const MemberNews& news) { write(out, news); },
+                                  [&](const VoteNews& news) { write(out, news.quiet); },
+                              },
+                              m.news);
+                   consensus::encode(m.message, frame);
+                 },
+                 [&](const Ping& m) {
+                   out.varint(m.term.value);
+                   out.flag(m.answer);
+                   write(out, m.news);
+                 },
+                 [&](const Pong& m) {
+                   out.varint(m.term.value);
+                   write(out, m.news);
+                 },
+                 [&](const RecordForward& m) { frame.add(m.record); },
+                 [&](const FenceRequest& m) {
+                   out.varint(m.nonce.value);
+                   out.flag(m.quorum);
+                 },
+                 [&](const FenceAnswer& m) {
+                   out.varint(m.nonce.value);
+                   out.varint(m.index.value);
+                 },
+                 [&](const StateRequest& m) {
+                   out.varint(m.transfer.value);
+                   out.varint(m.from);
+                   out.varint(m.at_least.value);
+                   out.flag(m.again);
+                 },
+                 [&](const StatePiece& m) {
+                   out.varint(m.transfer.value);
+                   out.varint(m.number);
+                   if (m.number == 0) {
+                     out.varint(m.origin.index.value);
+                     out.varint(m.origin.term.value);
+                     out.varint(m.origin.applied.value);
+                     out.varint(m.origin.configuration_index.value);
+                     write(out, m.origin.configuration);
+                   }
+                   frame.add(m.bytes);
+                 },
+                 [&](const StateRefusal& m) {
+                   out.varint(m.transfer.value);
+                   out.bytes(m.reason);
+                 },
+                 [&](const CopiesRequest& m) { out.varint(m.index.value); },
+                 [&](const CopiesAnswer& m) {
+                   out.varint(m.index.value);
+                   out.varint(m.count);
+                 },
+                 [&](const Relay& m) {
+                   for (const SharedBytes& piece : m.frame) frame.add(piece);
+                 },
+                 [&](const TransferReport& m) {
+                   out.varint(m.transfer.value);
+                   out.u64(m.receiver.value);
+                   out.varint(m.index.value);
+                   out.varint(m.done);
+                   out.varint(m.room);
+                   out.varint(m.on_way);
+                 },
+                 [&](const Pace& m) {
+                   out.varint(m.term.value);
+                   out.varint(m.records);
+                   out.varint(m.keep.value);
+                 },
+                 [&](const StateComing& m) { out.varint(m.transfer.value); },
+                 [&](const ClusterTime& m) {
+                   out.varint(m.term.value);
+                   out.i64(static_cast<int64_t>(m.time));
+                 },
+                 [&](const OwnOrder& m) { out.varint(m.term.value); },
+                 [&](const StableOnceTold& m) {
+                   out.varint(m.term.value);
+                   out.varint(m.stable.value);
+                 },
+                 [&](const Subscribers& m) { write(out, m.news); },
+                 [&](const SubscribersQuestion& m) { out.varint(m.after); },
+                 [&](const auto& membership) { write(out, membership); },
+             },
+             message);
 }
 
 // What is left of `bytes`, sharing its block.
@@ -319,20 +320,15 @@ size_t bytes_of(const Pieces& frame) {
 }
 
 Pieces encode_frame(const Heading& heading, const PeerMessage& message) {
-  std::string head;
-  head.reserve(96);
-  Writer out(head);
+  PieceWriter frame;
+  Writer out = frame.end();
   out.u8(kWireVersion);
   write(out, heading.cluster);
   out.u64(heading.source.value);
   out.u64(heading.destination.value);
   out.u8(static_cast<uint8_t>(message.index() + 1));
-  Pieces frame;
-  frame.reserve(4);  // the head, the engine's, a record, what follows that
-  frame.emplace_back();
-  write_body(out, frame, message);
-  frame.front() = SharedBytes(std::move(head));
-  return frame;
+  write_body(frame, message);
+  return std::move(frame).finish();
 }
 
 std::optional<Frame> decode_frame(const SharedBytes& bytes) {
