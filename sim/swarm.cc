@@ -194,6 +194,12 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
   for (size_t i = 0; swarm.orphans && i < swarm.places(); ++i) {
     swarm.limits[i].log_entries = orphans.between(10, 40);
   }
+  Random forgetting = world.stream("forgetting");
+  for (node::CoreLimits& limits : swarm.limits) {
+    if (!forgetting.one_in(3)) continue;
+    limits.log_forgotten_entries = std::max<size_t>(limits.log_entries / 6, 1);
+    limits.log_forgotten_bytes = limits.log_bytes / 9;
+  }
   Random levels = world.stream("levels");
   if (levels.one_in(3)) {
     for (size_t i = 0; i < swarm.places(); ++i) {
@@ -244,10 +250,12 @@ std::string describe(const Swarm& swarm) {
     text << "\n  mailbox " << limits.mailbox_calls << "/" << limits.mailbox_bytes
          << ", record bytes " << limits.record_bytes << ", in flight " << limits.records_in_flight
          << "/" << limits.bytes_in_flight << "/" << limits.transactions_in_flight << ", log "
-         << limits.log_entries << "/" << limits.log_bytes << ", piece " << limits.state_piece_bytes
-         << ", message entries " << limits.message_entries << ", window "
-         << limits.replication_bytes << ", for transfers " << limits.transfer_log_entries << "/"
-         << limits.transfer_log_bytes << ", kept " << limits.kept_bytes;
+         << limits.log_entries << "/" << limits.log_bytes << " less "
+         << limits.log_forgotten_entries << "/" << limits.log_forgotten_bytes << ", piece "
+         << limits.state_piece_bytes << ", message entries " << limits.message_entries
+         << ", window " << limits.replication_bytes << ", for transfers "
+         << limits.transfer_log_entries << "/" << limits.transfer_log_bytes << ", kept "
+         << limits.kept_bytes;
   }
   return text.str();
 }

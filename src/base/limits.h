@@ -53,8 +53,12 @@ inline constexpr size_t kLimboBatchBytes = size_t{1} << 20;
 inline constexpr size_t kMemoryBytesMin = size_t{1} << 20;
 
 // Log: kept for followers that lag; past this they fetch the state.
-inline constexpr size_t kLogEntriesMax = 1'000'000;
-inline constexpr size_t kLogBytesMax = size_t{256} << 20;
+inline constexpr size_t kLogEntriesMax = 600'000;
+inline constexpr size_t kLogBytesMax = size_t{144} << 20;
+// So much of a full log is forgotten at once, half of it at most: little enough for what comes next
+// to take its memory before the allocator gives that back to the system.
+inline constexpr size_t kLogForgottenEntries = 100'000;
+inline constexpr size_t kLogForgottenBytes = size_t{16} << 20;
 // What members keep beyond that for those to whom a state is on its way. As the log nears it,
 // writers are slowed to what the slowest of them takes in.
 inline constexpr size_t kTransferLogEntriesMax = 2'000'000;

@@ -99,7 +99,7 @@ TEST_F(MemoryRoomTest, IsUnlimitedWhereNothingIsKnown) {
 
 TEST(DataRoom, LeavesRoomForTheLogAndAStateBesideTheData) {
   EXPECT_GE(data_room(24 * kGiB), 4 * kGiB);
-  EXPECT_EQ(data_room(8 * kGiB), (8192 - 768 - 512 - 64) / 2 * kMiB);
+  EXPECT_EQ(data_room(8 * kGiB), (8192 - 656 - 512 - 64) / 2 * kMiB);
   EXPECT_EQ(data_room(512 * kMiB), 128 * kMiB);
 }
 

@@ -40,6 +40,7 @@ ram_test(NAME node_core_survivors_test
   SOURCES core_newcomers_test.cc core_receivers_test.cc core_survivors_test.cc
   DEPENDS node)
 ram_test(NAME node_core_hostile_test SOURCES core_hostile_test.cc core_records_test.cc DEPENDS node)
+ram_test(NAME node_core_upkeep_test SOURCES core_upkeep_test.cc DEPENDS node)
 ram_test(NAME node_read_gate_test SOURCES reads/read_gate_test.cc DEPENDS node)
 ram_test(NAME node_event_watch_test SOURCES report/event_watch_test.cc DEPENDS node)
 ram_test(NAME node_errands_test SOURCES membership/errands_test.cc DEPENDS node)

@@ -153,6 +153,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void apply_up_to(LogIndex visible);
   void turn_fences(Instant now);
   void compact(Instant now);
+  void give_back();
 
   // ---- with each heartbeat (core_lead.cc) ----
   void heartbeat(Instant now);
@@ -359,6 +360,7 @@ class NodeCore::Inside final : public consensus::Transport,
   Departure departure_;
 
   std::optional<Recovery> recovery_;  // under way
+  std::set<NodeId> recovery_askers_;  // Recovery::Self::asked_by
   OtherClusters others_;
 
   // This pass.

@@ -15,6 +15,7 @@ void NodeCore::Inside::heartbeat(Instant now) {
   seek_word(now);
   keep_fetching(now);
   if (!replica_) return;
+  slot_.current().seal_if_idle();
   owned_.beat();
   look_at_members(now);
   memory_.look(replica_->latest(), state_bytes(), log_);
@@ -31,6 +32,7 @@ void NodeCore::Inside::heartbeat(Instant now) {
   }
   copies_.ask(context(now));
   if (recovery_) ask_survivors();
+  if (!no_quorum(now)) recovery_askers_.clear();
   others_.beat(replica_->latest(), peers_,
                [&](const Peer& node, ClusterId ancestor) { tell_refounded(now, node, ancestor); });
   ask_errands(now);

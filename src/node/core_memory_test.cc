@@ -39,6 +39,20 @@ class Memory : public ::testing::Test {
   Village village{3};
 };
 
+TEST_F(Memory, WhatWasOverwrittenTakesNoRoomFromTheNextWrite) {
+  begin(kMiB);
+  const size_t leader = village.leader();
+  Status refused;
+  ASSERT_LT(fill(leader, 100, refused), 100U);
+  ASSERT_TRUE(write(leader, Transaction().erase("k0").erase("k1")).ok());
+  village.run(1s);
+  for (int i = 0; i < 50; ++i) {
+    const auto ended = village.write(leader, Transaction().put("k2", value).bytes());
+    while (!*ended) village.run(1ms);
+    ASSERT_TRUE((*ended)->ok()) << i;
+  }
+}
+
 TEST_F(Memory, TheLeastThatAMemberAllowsIsForAll) {
   begin(4 * kMiB);
   for (size_t at = 0; at < 2; ++at) {

@@ -18,9 +18,15 @@ namespace {
 // Blocks and entries that a pass frees, beside those that writes free.
 constexpr size_t kFreedPerTurn = 64;
 constexpr size_t kReplyChunksFreedPerTurn = 2;  // of as many replies each
-// What little is left of the store's is left to the passes that come anyway, with each heartbeat at
-// least: to go on at once would double the passes of a write that comes alone.
+// What little is left of the store's is left to the passes that come anyway, and is sealed with a
+// heartbeat: to go on at once would double the passes of a write that comes alone, and add a
+// barrier of all cores to each.
 constexpr size_t kLeftForLater = size_t{128} << 10;
+
+// Of a log that is `full`: half at least.
+size_t kept_of(size_t full, size_t forgotten) {
+  return full > 2 * forgotten ? full - forgotten : full / 2;
+}
 
 }  // namespace
 
@@ -69,13 +75,21 @@ void NodeCore::Inside::turn(Instant now) {
     finish_fetching(now);
     again_ = true;
   }
-  // What was let go of is freed in small pieces, so that nothing waits for it.
+  give_back();
+}
+
+// What was let go of is freed in small pieces, so that nothing waits for it.
+void NodeCore::Inside::give_back() {
   if (replica_) again_ |= replica_->give_back(kFreedPerTurn);
   if (machine_) again_ |= machine_->give_back(kReplyChunksFreedPerTurn);
   again_ |= remains_.give_back(kFreedPerTurn);
   again_ |= listeners_.give_back(kFreedPerTurn);
-  const size_t needed = slot_.current().memory_bytes() - slot_.current().limbo_bytes();
-  again_ |= slot_.tick(kFreedPerTurn) && slot_.memory_bytes() - needed > kLeftForLater;
+  const auto much_is_left = [&, needed = state_bytes()] {
+    return slot_.memory_bytes() > needed + kLeftForLater;
+  };
+  const bool is_urgent = much_is_left() || !memory_.has_room(slot_.current(), kLeftForLater);
+  const auto seals = is_urgent ? store::Seals::kIfIdle : store::Seals::kNothing;
+  again_ |= slot_.tick(kFreedPerTurn, seals) && much_is_left();
 }
 
 void NodeCore::Inside::follow_leadership(Instant now) {
@@ -287,8 +301,9 @@ void NodeCore::Inside::compact(Instant now) {
   const consensus::EntryLog& log = replica_->log();
   const CoreLimits& limits = options_.limits;
   if (log.size() <= limits.log_entries && log.bytes() <= limits.log_bytes) return;
-  // Keep the newer half: a follower that lags a little needs no state.
-  LogIndex start = log.start_of_newest(limits.log_entries / 2, limits.log_bytes / 2);
+  // Keep the newer part: a follower that lags a little needs no state.
+  LogIndex start = log.start_of_newest(kept_of(limits.log_entries, limits.log_forgotten_entries),
+                                       kept_of(limits.log_bytes, limits.log_forgotten_bytes));
   // And what those need to whom a state is on its way. Seldom rather than a little each time.
   if (!options_.mistakes.forgets_transfers) {
     start = std::max(
@@ -296,7 +311,9 @@ void NodeCore::Inside::compact(Instant now) {
         log.start_of_newest(limits.log_entries + limits.transfer_log_entries,
                             limits.log_bytes + limits.transfer_log_bytes));
   }
-  if (start < log.offset() + log.size() / 16) return;
+  if (start <= log.offset()) return;
+  const size_t gone_bytes = log.bytes() - log.bytes_after(start);
+  if (start - log.offset() < log.size() / 16 && gone_bytes < log.bytes() / 16) return;
   const size_t keep = log.last() - start;
   const LogIndex base = std::min(applied_, replica_->commit());
   const uint64_t above = log.last() - base;

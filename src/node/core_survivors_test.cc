@@ -165,6 +165,35 @@ TEST(CoreSurvivors, WhoIsToBeRemovedIsNotTheOneToGoOn) {
   EXPECT_NE(refused.find("was about to be removed"), std::string::npos) << refused;
 }
 
+// Who has more may not be a member; who has less knows only the one that lived there before.
+TEST(CoreSurvivors, OfTwoThatNameEachOtherTheOneWithMoreGoesOn) {
+  Hamlet hamlet(5);
+  ASSERT_TRUE(hamlet.until([&] { return hamlet.all_ok(); }));
+  const size_t leader = hamlet.leader(), behind = hamlet.followers()[0];
+  const size_t again = hamlet.followers()[1];
+  hamlet.passes = [&](size_t from, size_t to, PeerMessage&) {
+    return from != behind && to != behind;
+  };
+  ASSERT_TRUE(hamlet.write_and_wait(leader, "last", "v"));
+  hamlet.start_again(again);
+  const auto has_its_entry = [&] {
+    return hamlet.core(again).replica() != nullptr &&
+           hamlet.replica(again).latest().find(hamlet.id(again)) != nullptr;
+  };
+  ASSERT_TRUE(hamlet.until(has_its_entry));
+  for (size_t at = 0; at < 5; ++at) {
+    if (at != behind && at != again) hamlet.kill(at);
+  }
+  hamlet.passes = [&](size_t from, size_t, PeerMessage&) { return hamlet.lives(from); };
+  hamlet.run(5s);
+  EXPECT_EQ(hamlet.recover(again),
+            "n" + std::to_string(behind) + " was a member before this node was; recover there");
+  EXPECT_TRUE(
+      hamlet.recover(behind).starts_with("the node at " + Hamlet::address(again) + " has more"));
+  EXPECT_EQ(hamlet.recover(again).substr(0, 9), "recovered");
+  EXPECT_TRUE(hamlet.until([&] { return hamlet.all_ok() && hamlet.value(behind, "last") == "v"; }));
+}
+
 // It has the state and asks to be added, to a cluster that is no more.
 TEST(CoreSurvivors, WhoWasNotYetLetInJoinsWhatWasRecovered) {
   Hamlet hamlet(3);

@@ -57,6 +57,8 @@ struct CoreLimits {
   size_t transactions_in_flight = kTransactionsInFlightMax;
   size_t log_entries = kLogEntriesMax;
   size_t log_bytes = kLogBytesMax;
+  size_t log_forgotten_entries = kLogForgottenEntries;
+  size_t log_forgotten_bytes = kLogForgottenBytes;
   size_t transfer_log_entries = kTransferLogEntriesMax;
   size_t transfer_log_bytes = kTransferLogBytesMax;
   size_t state_piece_bytes = kStatePieceBytes;

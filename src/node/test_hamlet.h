@@ -52,6 +52,10 @@ class Hamlet {
     return houses_.size() - 1;
   }
   void kill(size_t at) { houses_[at]->core.reset(); }
+  void start_again(size_t at) {
+    kill(at);
+    live(at);
+  }
   static std::string address(size_t at) { return "n" + std::to_string(at) + ":1"; }
 
   void run(Duration time) {

@@ -206,8 +206,8 @@ constexpr OptionRow kRows[] = {
      }},
     {"max-memory", kLimits, SizeField{&NodeOptions::memory_bytes_max}, "",
      "Writes that would need more are refused (OOM). Of data;\n"
-     "the log of recent writes comes on top: up to 256MiB, and\n"
-     "768MiB while a node receives the state. All nodes hold the\n"
+     "the log of recent writes comes on top: up to 144MiB, and\n"
+     "656MiB while a node receives the state. All nodes hold the\n"
      "same: the least of them counts. By default less where there\n"
      "is not so much memory",
      "at least 1MiB"},

@@ -201,10 +201,13 @@ bool Store::finish_roots(size_t& budget) {
   return !finished_.empty();
 }
 
-bool Store::tick(size_t budget) {
-  // A batch that is not full is sealed only when nothing comes that would fill it; and one at a
-  // time, so that an idle loop does not ask for barriers in vain.
+void Store::seal_if_idle() {
+  // One batch at a time, so that an idle loop does not ask for barriers in vain.
   if (idle_ && !writing_ && !limbo_.anything_sealed()) limbo_.seal();
+}
+
+bool Store::tick(size_t budget, Seals seals) {
+  if (seals == Seals::kIfIdle) seal_if_idle();
   idle_ = true;
   const bool views = let_go_of_views(budget);
   const bool ready = reclaim_some(budget, /*poll=*/true);

@@ -37,6 +37,8 @@
 
 namespace ram::store {
 
+enum class Seals : uint8_t { kIfIdle, kNothing };
+
 class Store {
  public:
   // The order of a table's keys for scans follows from `hash_seed`, and how well they are spread:
@@ -126,7 +128,10 @@ class Store {
   // Bounded upkeep; call it between writes, also when idle. `budget` counts blocks freed and
   // buckets looked at, some 100 ns each. True: more to do at once. (While limbo_bytes() is not 0
   // there may be more to do once readers are gone.)
-  bool tick(size_t budget);
+  bool tick(size_t budget, Seals seals = Seals::kIfIdle);
+  // What waits in limbo, and is less than writes seal by themselves, can be freed from now on;
+  // unless something was published since the last tick. Cost: a barrier of all cores.
+  void seal_if_idle();
 
   // O(entries).
   void check_invariants() const;

@@ -20,8 +20,8 @@ void StoreSlot::discard(std::unique_ptr<Store> store) {
   given_up_.push_back({std::move(store), 0});
 }
 
-bool StoreSlot::tick(size_t budget) {
-  bool more = current().tick(budget);
+bool StoreSlot::tick(size_t budget, Seals seals) {
+  bool more = current().tick(budget, seals);
   std::erase_if(given_up_, [&](GivenUp& given_up) {
     if (!given_up.store->views_.empty() || epochs.passed() < given_up.epoch) return false;
     size_t rest = budget;

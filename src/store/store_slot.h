@@ -33,7 +33,7 @@ class StoreSlot {
   void discard(std::unique_ptr<Store> store);
 
   // Upkeep of the current store and of those given up; as Store::tick().
-  bool tick(size_t budget);
+  bool tick(size_t budget, Seals seals = Seals::kIfIdle);
 
   // Of the current store and of those given up.
   size_t memory_bytes() const;

@@ -14,7 +14,7 @@ from probes import FirstAnswer, Figures, is_answered, milliseconds
 
 ROUNDS = int(os.environ.get("RAM_BIG_STATE_ROUNDS", "1"))
 FLAGS = ("--failover-after", "500ms", "--request-timeout", "5s")
-# The log keeps 256 MiB at most.
+# The log keeps 144 MiB at most.
 KEYS, VALUE_BYTES = 30000, 10000
 PIPELINE = 100
 

@@ -101,8 +101,8 @@ class Memory(unittest.TestCase):
             full = resident(node)
             self.assertGreater(full, 600 * MIB)
             node.ask("FLUSHALL")
-            # What stays is the log, of 256 MiB.
-            nodes.wait_until(lambda: resident(node) < 400 * MIB, "the rest is given back")
+            # What stays is the log, of 144 MiB.
+            nodes.wait_until(lambda: resident(node) < 288 * MIB, "the rest is given back")
 
 
 if __name__ == "__main__":

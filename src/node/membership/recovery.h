@@ -10,6 +10,7 @@
 
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,7 +35,8 @@ class Recovery {
     // Of its log from the entry on by which it is a member, if that may not be committed: where
     // each term begins.
     std::map<Term, LogIndex> since{};
-    bool was_receiving = false;  // a newer state, which did not come
+    bool was_receiving = false;   // a newer state, which did not come
+    std::set<NodeId> asked_by{};  // in recoveries of their own, since the majority went
   };
 
   // Asks until `until`; then verdict() has what follows.
@@ -43,7 +45,7 @@ class Recovery {
   Nonce nonce() const { return nonce_; }
   bool others_are_dead() const { return others_are_dead_; }
   Instant until() const { return until_; }
-  void on_answer(NodeId from, const RecoveryAnswer& answer);
+  void on_answer(NodeId from, const RecoveryAnswer& answer, const std::string& address = {});
 
   // OK: go on alone. Else why not, in one line.
   Status verdict() const;
@@ -61,6 +63,7 @@ class Recovery {
   const Instant until_;
   const Done done_;
   std::map<NodeId, RecoveryAnswer> answers_;
+  std::map<NodeId, std::string> addresses_;  // of those, as far as they are known
 };
 
 }  // namespace ram::node
