@@ -34,6 +34,10 @@ CLEAN = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.
 CXX = (".h", ".cc")
 FLAKE8 = ["flake8", "--max-line-length=100"]
 MYPY = ["mypy", "--scripts-are-modules", "--strict", "--no-error-summary"]
+# To follow each expectation of a test into GoogleTest takes the analyser four times as long as all
+# the rest; and tests are run under sanitizers anyway.
+SHALLOW = [f"--extra-arg={word}"
+           for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow")]
 
 # A file of which this much stood in one piece or another of the old tree was moved or split off.
 OLD_SHARE = 0.5
@@ -47,7 +51,8 @@ def is_python(path: str, text: str) -> bool:
 
 def is_test(path: str) -> bool:
     name = path.rsplit("/", 1)[-1]
-    return path.startswith("tests/") or name.startswith("test_") or name.endswith("_test.py")
+    return (path.startswith("tests/") or name.startswith("test_")
+            or name.endswith(("_test.py", "_test.cc")))
 
 
 # ---- what is new ----
@@ -171,6 +176,8 @@ def tidy(path: str, new: set[str], root: str, scratch: str, clean: str,
     own_header = re.sub(r"\.cc$", ".h", path)
     headers = f"(^|/){re.escape(own_header)}$" if own_header in new - {path} else "^$"
     command = ["clang-tidy", "--quiet", f"--header-filter={headers}", "-p", scratch, path]
+    if is_test(path):
+        command += SHALLOW
     mark = None
     if preprocess:
         seen = subprocess.run(preprocess, cwd=root, stdout=subprocess.PIPE,
