@@ -22,7 +22,7 @@ from system import READ, WRITE, Figures, Load, Meter, System, told
 # ---- what speaks Redis' protocol ----
 
 class RedisProtocol(System):
-    ports: Sequence[int]
+    ports: Sequence[int]  # the leader's is the last
     options: tuple[str, ...] = ()
 
     def can(self, load: Load) -> bool:
@@ -34,7 +34,8 @@ class RedisProtocol(System):
 
     def ask(self, load: Load, seconds: int, records: int) -> Figures:
         meter = Meter(self)
-        found = servers.ask(self.ports, *load.asks, "--no-fill", "--records", str(records),
+        ports = self.ports[::-1] if load.at_leader else self.ports
+        found = servers.ask(ports, *load.asks, "--no-fill", "--records", str(records),
                             "--duration", f"{seconds}s", "--connections", str(load.connections),
                             "--pipeline", str(load.pipeline), *self.options)
         return meter.figures(found["answers"] - found["errors"], found["seconds"])
@@ -52,6 +53,31 @@ class Ram(RedisProtocol):
         cluster = servers.followers_first(all_nodes.cluster(3, program=binary))
         self.ports = [node.client_port for node in cluster]
         self.processes = servers.processes_of(cluster)
+
+
+class Hollow(RedisProtocol):
+    """Three that send what ram's nodes send, and do nothing else: hollow.cc."""
+
+    PROGRAM = pathlib.Path(servers.RAM).parent / "bench" / "bench_hollow"
+    title = "three hollow nodes"
+    holds_data = False
+
+    def __init__(self, directory: pathlib.Path) -> None:
+        super().__init__()
+        *self.ports, for_followers = nodes.free_ports(4)
+        for place in (2, 1, 0):
+            log = directory / f"hollow-{place}.log"
+            self._start(str(self.PROGRAM), str(place), str(self.ports[place]), str(for_followers),
+                        environment={"PATH": os.environ["PATH"]}, log=log)
+            nodes.wait_until(lambda log=log: b"listening" in log.read_bytes(), "it listens")
+
+    def can(self, load: Load) -> bool:
+        return load.asks[0] != "--command"
+
+    def fill(self, records: int, value_bytes: int) -> None:
+        for port in self.ports:
+            servers.ask([port], "set", "--value-bytes", str(value_bytes), "--requests", "1",
+                        "--no-fill")
 
 
 class Redis(RedisProtocol):
@@ -87,6 +113,7 @@ class Etcd(System):
     again: one key for each member."""
 
     CALLS = {READ: "Range", WRITE: "Put"}
+    holds_data = False  # a million would take it minutes
 
     def __init__(self, programs: debian.Programs, directory: pathlib.Path) -> None:
         super().__init__()
@@ -119,6 +146,8 @@ class Etcd(System):
 
     def ask(self, load: Load, seconds: int, records: int) -> Figures:
         clients = [load.connections // 3 + (number < load.connections % 3) for number in range(3)]
+        if load.at_leader:
+            clients.reverse()
         meter, before = Meter(self), self._answered(load)
         running = [self._call(number, url, load, 100, "-c", str(clients[number]),
                               "-m", str(load.pipeline), "-D", str(seconds))
@@ -227,7 +256,11 @@ def start(wanted: Sequence[str], binaries: Sequence[str], all_nodes: Any,
     if "ram" in wanted:
         for binary in binaries:
             yield Ram(binary, all_nodes, is_one_of_some=len(binaries) > 1)
-    if set(wanted) == {"ram"}:
+    if "hollow" in wanted and Hollow.PROGRAM.exists():
+        yield Hollow(directory)
+    elif "hollow" in wanted:
+        print(f"no hollow nodes: ./test --only build makes {Hollow.PROGRAM}", file=sys.stderr)
+    if set(wanted) <= {"ram", "hollow"}:
         return
     programs = debian.Programs(folder)
     if "replicas" in wanted:

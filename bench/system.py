@@ -19,6 +19,7 @@ class Load:
     asks: tuple[str, ...]  # of `ram bench`: a workload, or a command
     connections: int = 50
     pipeline: int = 1
+    at_leader: bool = False  # is the first connection, and not at a follower
 
 
 Figures = tuple[float, float]  # answers a second; microseconds of all servers for each
@@ -28,6 +29,7 @@ class System:
     """A column of the table."""
 
     title = ""
+    holds_data = True  # all that it is filled with
     processes: list[servers.Process]
 
     def __init__(self) -> None:

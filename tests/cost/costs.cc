@@ -2,7 +2,7 @@
 // machine as on an idle one. test_costs.py runs this and compares with budgets.txt.
 //
 // Each path runs some thousand times after it has warmed up; then callgrind is asked for what it
-// counted, under the path's name and how often it ran.
+// counted, under the path's name and how often it ran. `ram-costs N`: among N keys, not 4096.
 #include <valgrind/callgrind.h>
 
 #include <algorithm>
@@ -27,6 +27,7 @@
 #include "machine/machine.h"
 #include "machine/record.h"
 #include "node/node_core.h"
+#include "node/peer/peer_message.h"
 #include "node/reads/read_gate.h"
 #include "node/reads/read_path.h"
 #include "resp/parser.h"
@@ -40,23 +41,29 @@ namespace {
 using namespace ram;                   // NOLINT(google-build-using-namespace)
 using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
 
-constexpr uint64_t kKeys = 4'096;
+uint64_t keys = 4'096;
 constexpr size_t kValueBytes = 100;
 
-std::string key_of(uint64_t number) {
-  char key[17];
+// Until the next call.
+std::string_view key_of(uint64_t number) {
+  static char key[17];
   std::snprintf(key, sizeof key, "%016llx",
-                static_cast<unsigned long long>(mix64(number % kKeys) | 1));
+                static_cast<unsigned long long>(mix64(number % keys) | 1));
   return key;
 }
 
+// Goes on from path to path: none finds the keys of another in the cache.
+uint64_t next_round = 0;
+
 template <class Run>
 void count(const char* path, uint64_t times, uint64_t each, Run run) {
-  for (uint64_t i = 0; i < times; ++i) run(i);
+  CALLGRIND_START_INSTRUMENTATION;
+  for (uint64_t i = 0; i < times; ++i) run(next_round++);
   CALLGRIND_DUMP_STATS_AT("what came before");  // each dump begins anew
-  for (uint64_t i = 0; i < times; ++i) run(i);
+  for (uint64_t i = 0; i < times; ++i) run(next_round++);
   const std::string name = std::string(path) + " " + std::to_string(times * each);
   CALLGRIND_DUMP_STATS_AT(name.c_str());
+  CALLGRIND_STOP_INSTRUMENTATION;
 }
 
 // What only this program does.
@@ -69,13 +76,13 @@ void uncounted(Run run) {
 
 Parcel transaction_of(uint64_t number) {
   static const std::string value(kValueBytes, 'v');
-  static std::string key;
-  uncounted([number] { key = key_of(number); });
+  std::string_view key;
+  uncounted([&] { key = key_of(number); });
   return *BatchAccess::take(std::move(Batch().put("0", key, value)));
 }
 
 void parse() {
-  std::string request = "*3\r\n$3\r\nSET\r\n$16\r\n" + key_of(1) + "\r\n$100\r\n" +
+  std::string request = "*3\r\n$3\r\nSET\r\n$16\r\n" + std::string(key_of(1)) + "\r\n$100\r\n" +
                         std::string(kValueBytes, 'v') + "\r\n";
   resp::Parser parser;
   count("parse a SET", 2'000, 1, [&](uint64_t) {
@@ -85,7 +92,7 @@ void parse() {
 }
 
 void encode() {
-  const std::string key = key_of(1);
+  const std::string key(key_of(1));
   const std::string value(kValueBytes, 'v');
   count("encode a SET", 2'000, 1, [&](uint64_t) {
     const Result<Parcel> taken = BatchAccess::take(std::move(Batch().put("0", key, value)));
@@ -97,8 +104,9 @@ void apply() {
   constexpr uint64_t kRecords = 600;
   constexpr uint64_t kEach = 16;
   constexpr NodeId kOrigin{7};
+  const uint64_t filling = keys / kEach + 1;
   std::vector<SharedBytes> records;
-  for (uint64_t i = 0; i < 2 * kRecords; ++i) {
+  for (uint64_t i = 0; i < filling + 2 * kRecords; ++i) {
     const Sequence first(i * kEach + 1);
     machine::RecordWriter record(kOrigin, first, first.previous());
     for (uint64_t k = 0; k < kEach; ++k) record.add(transaction_of(i * kEach + k));
@@ -107,11 +115,13 @@ void apply() {
   store::Store store(1);
   machine::Machine machine(store, {.cluster = {1, 2}});
   auto next = records.begin();
-  count("apply a SET", kRecords, kEach, [&](uint64_t) {
+  const auto apply_next = [&](uint64_t) {
     const LogIndex index = machine.applied().next();
     RAM_CHECK(machine.apply(index, (next++)->view(), nullptr, kOrigin));
     store.tick(2 * kEach);
-  });
+  };
+  for (uint64_t i = 0; i < filling; ++i) apply_next(i);
+  count("apply a SET", kRecords, kEach, apply_next);
 }
 
 // Nodes of one cluster whose letters arrive at once.
@@ -178,10 +188,13 @@ class Village {
         : village(in), at(number), address("n" + std::to_string(number) + ":1") {}
     void send(const std::string& to, Lane, node::Pieces frame) override {
       uncounted([&] {
-        std::string bytes;
-        for (const SharedBytes& piece : frame) bytes += piece.view();
+        // One block, as where frames are read.
+        auto block = std::make_shared_for_overwrite<char[]>(node::bytes_of(frame));
+        char* end = block.get();
+        for (const SharedBytes& piece : frame) end = std::ranges::copy(piece.view(), end).out;
+        const std::string_view bytes(block.get(), end);
         const auto house = std::ranges::find(village.houses_, to, &House::address);
-        village.letters_.push_back({at, house->get(), SharedBytes(std::move(bytes))});
+        village.letters_.push_back({at, house->get(), SharedBytes(std::move(block), bytes)});
       });
     }
     void forget(const std::string&) override {}
@@ -244,7 +257,7 @@ class Village {
 
 void whole_way() {
   Village village(3);
-  for (uint64_t key = 0; key < kKeys; key += 64) village.set(village.leader(), key, 64);
+  for (uint64_t key = 0; key < keys; key += 64) village.set(village.leader(), key, 64);
   const auto sets = [&](const char* path, size_t at, uint64_t together) {
     count(path, 1'024 / together, together,
           [&](uint64_t i) { village.set(at, i * together, together); });
@@ -253,8 +266,9 @@ void whole_way() {
   sets("SET at a follower, three nodes", village.follower(), 1);
   sets("SET at the leader, 64 at once, three nodes", village.leader(), 64);
   sets("SET at a follower, 64 at once, three nodes", village.follower(), 64);
-  const std::string key = key_of(1);
-  count("look up under a lease", 2'000, 1, [&](uint64_t) {
+  std::string_view key;
+  count("look up under a lease", 2'000, 1, [&](uint64_t i) {
+    uncounted([&] { key = key_of(i); });
     const std::string found = village.get(village.follower(), key);
     RAM_CHECK(found.size() == kValueBytes);
   });
@@ -262,7 +276,8 @@ void whole_way() {
 
 }  // namespace
 
-int main() {
+int main(int given, char** arguments) {
+  if (given > 1) keys = std::stoull(arguments[1]);
   parse();
   encode();
   apply();
