@@ -130,6 +130,8 @@ TEST(Eviction, NamesTheKeysThatEndNextOnceEachAndNoMoreThanItNeeds) {
     each = store.put(table, store.key(name(i)), "v", Revision(1), 0, end).bytes();
   }
   store.publish(Revision(1), LogIndex(1));
+  while (store.tick(1'000)) {
+  }
   for (const size_t needed : {1U, 4U, 5U, 100U, 999U, 5'000U}) {
     MemoryBudget budget(store.memory_bytes(), WhenFull::kExpireFirst);
     ASSERT_TRUE(budget.admits(store, put("k", "v")));

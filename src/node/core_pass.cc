@@ -87,8 +87,7 @@ void NodeCore::Inside::give_back() {
   const auto much_is_left = [&, needed = state_bytes()] {
     return slot_.memory_bytes() > needed + kLeftForLater;
   };
-  const bool is_urgent = much_is_left() || !memory_.has_room(slot_.current(), kLeftForLater);
-  const auto seals = is_urgent ? store::Seals::kIfIdle : store::Seals::kNothing;
+  const auto seals = much_is_left() ? store::Seals::kIfIdle : store::Seals::kNothing;
   again_ |= slot_.tick(kFreedPerTurn, seals) && much_is_left();
 }
 

@@ -46,8 +46,7 @@ void NodeCore::Inside::recover(Instant now, bool others_are_dead, Recovery::Done
                       .members = replica_->latest(),
                       .complete_until = {},
                       .since = is_member() ? std::map<Term, LogIndex>() : terms_since_change(),
-                      .was_receiving = replica_->installing(),
-                      .asked_by = recovery_askers_};
+                      .was_receiving = replica_->installing()};
   if (const WallMs complete = complete_until(now); complete != WallMs(0)) {
     self.complete_until = text_of(complete);
   }
@@ -152,7 +151,6 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   RecoveryAnswer answer{question.nonce};
   if (heading.cluster == cluster_) {
     answer.quorum = !no_quorum(now);
-    if (!answer.quorum && recovery_askers_.size() < kMembersMax) recovery_askers_.insert(from.id);
     answer.recovering = recovery_ && recovery_->others_are_dead();
     const Known known = what_is_known();
     answer.last_term = known.last_term;
@@ -172,7 +170,7 @@ void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& head
   RecoveryAnswer heard = answer;
   if (options_.mistakes.recovers_worse) heard.last_term = Term();
   if (options_.mistakes.recovers_twice) heard.recovered = heard.recovering = false;
-  recovery_->on_answer(from.id, heard, from.address);
+  recovery_->on_answer(from.id, heard);
 }
 
 // What comes from another cluster is dropped, and people are told; who says Refounded is told of

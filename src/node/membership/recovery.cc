@@ -18,19 +18,16 @@ Recovery::Recovery(Nonce nonce, Self self, bool others_are_dead, Instant until, 
       until_(until),
       done_(std::move(done)) {}
 
-void Recovery::on_answer(NodeId from, const RecoveryAnswer& answer, const std::string& address) {
+void Recovery::on_answer(NodeId from, const RecoveryAnswer& answer) {
   if (answer.nonce != nonce_ || from == self_.id) return;
-  if (answers_.size() >= 2 * kMembersMax && !answers_.contains(from)) return;
-  answers_[from] = answer;
-  if (!address.empty()) addresses_[from] = address;
+  if (answers_.size() < 2 * kMembersMax || answers_.contains(from)) answers_[from] = answer;
 }
 
 std::string Recovery::name_of(NodeId id) const {
   const Server* server = self_.members.find(id);
   const auto description =
       server == nullptr ? std::nullopt : decode_description(server->description);
-  if (description) return description->name;
-  return addresses_.contains(id) ? "the node at " + addresses_.at(id) : "a member";
+  return description ? description->name : "a member";
 }
 
 std::string Recovery::missing() const {
@@ -65,9 +62,8 @@ Status Recovery::verdict() const {
                              " entries, this node " + std::to_string(self_.last.value) +
                              "); recover there");
     }
-    // Who does not know this node might go on as well, unless it asks whoever lives here. Who has
-    // an entry of the same index and term has all before it, too.
-    if (self_.asked_by.contains(id)) continue;
+    // Who does not know this node does not ask it, and might go on as well. Who has an entry of the
+    // same index and term has all before it, too.
     const auto shared = self_.since.find(answer.last_term);
     if (!self_.since.empty() && (shared == self_.since.end() || answer.last < shared->second)) {
       return Status::invalid(name + " was a member before this node was; recover there");

@@ -10,7 +10,6 @@
 
 #include <functional>
 #include <map>
-#include <set>
 #include <string>
 #include <vector>
 
@@ -35,8 +34,7 @@ class Recovery {
     // Of its log from the entry on by which it is a member, if that may not be committed: where
     // each term begins.
     std::map<Term, LogIndex> since{};
-    bool was_receiving = false;   // a newer state, which did not come
-    std::set<NodeId> asked_by{};  // in recoveries of their own, since the majority went
+    bool was_receiving = false;  // a newer state, which did not come
   };
 
   // Asks until `until`; then verdict() has what follows.
@@ -45,7 +43,7 @@ class Recovery {
   Nonce nonce() const { return nonce_; }
   bool others_are_dead() const { return others_are_dead_; }
   Instant until() const { return until_; }
-  void on_answer(NodeId from, const RecoveryAnswer& answer, const std::string& address = {});
+  void on_answer(NodeId from, const RecoveryAnswer& answer);
 
   // OK: go on alone. Else why not, in one line.
   Status verdict() const;
@@ -63,7 +61,6 @@ class Recovery {
   const Instant until_;
   const Done done_;
   std::map<NodeId, RecoveryAnswer> answers_;
-  std::map<NodeId, std::string> addresses_;  // of those, as far as they are known
 };
 
 }  // namespace ram::node

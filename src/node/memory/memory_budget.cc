@@ -72,16 +72,13 @@ void MemoryBudget::warn(size_t bytes, Log& log) {
               "something, or start all nodes with a higher --max-memory");
 }
 
-bool MemoryBudget::has_room(const store::Store& store, size_t bytes) const {
-  const size_t can_go = when_full_ == WhenFull::kExpireFirst ? store.ending_bytes() : 0;
-  const size_t wanted = store.memory_bytes() + bytes;
-  return wanted - std::min(wanted, can_go) <= limit_.bytes;
-}
-
 bool MemoryBudget::admits(const store::Store& store, std::string_view transaction) {
-  const size_t wanted = store.memory_bytes() + transaction.size();
+  // Old versions wait until there is a batch of them: so much is as good as free.
+  const size_t taken = store.memory_bytes() - std::min(store.limbo_bytes(), kLimboBatchBytes);
+  const size_t wanted = taken + transaction.size();
   if (wanted <= limit_.bytes || !value::may_grow(transaction)) return true;
-  if (!has_room(store, transaction.size())) return false;
+  if (when_full_ != WhenFull::kExpireFirst) return false;
+  if (wanted > limit_.bytes + store.ending_bytes()) return false;
   if (need_ == Need::kNone) need_ = Need::kRoom;
   return true;
 }

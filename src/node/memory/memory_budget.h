@@ -31,8 +31,6 @@ class MemoryBudget {
   void look(const consensus::Configuration& members, size_t bytes, Log& log);
   const MemoryLimit& limit() const { return limit_; }
 
-  // Whether so many bytes more are within the limit. In a cache also where keys have to go first.
-  bool has_room(const store::Store& store, size_t bytes) const;
   // Whether `transaction` may be taken in. In a cache also where others' keys have to go first.
   bool admits(const store::Store& store, std::string_view transaction);
 

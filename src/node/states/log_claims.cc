@@ -127,7 +127,7 @@ bool LogClaims::is_over(Instant now, const Claim& claim, const Replica& replica)
   // Who goes on from an entry that is not known here gets another token. But while a source keeps
   // old versions for it, what they take matters.
   if (!replica.term_at(claim.index)) return !claim.confirmed || claim.done == kAll;
-  // What it still needs is kept in any case, also after what writers held back for it.
+  // Within half of the log: that is kept in any case, also after what writers held back for it.
   const CoreLimits& limits = rules_.limits;
   return claim.passed_entries > 0 &&
          claim.index >= replica.log().start_of_newest(limits.log_entries / 2, limits.log_bytes / 2);
