@@ -194,7 +194,7 @@ Verb add_bench(CLI::App& ram) {
       "Examples:\n"
       "  ram bench get\n"
       "  ram bench ycsb-a 127.0.0.1:6371 127.0.0.1:6372 127.0.0.1:6373 --rate 20000\n"
-      "  ram bench --command 'INCR {key}' --pipeline 16");
+      "  ram bench --command 'INCR {key}:n' --pipeline 16");
   return {app, [flags] { return run_bench_verb(*flags); }};
 }
 

@@ -43,6 +43,13 @@ class Bench(unittest.TestCase):
         self.assertEqual(self.node.ask("EXISTS", "bench:0000001000"), 1)
         self.assertTrue(100 < found["latencies"]["insert"]["count"] < 300)
 
+    def test_reads_that_find_nothing_are_counted(self):
+        get = ("get", self.addresses[0], "--records", "50", "--requests", "200")
+        self.node.ask("FLUSHALL")
+        self.assertEqual(self.bench(*get, "--no-fill")["misses"], 200)
+        self.assertIn("200 reads found no record", nodes.run("bench", *get, "--no-fill")[1])
+        self.assertEqual(self.bench(*get)["misses"], 0)
+
     def test_ranges_are_read(self):
         found = self.bench("ycsb-e", *self.addresses, "--requests", "1000", "--records", "500")
         self.assertEqual(found["errors"], 0)

@@ -94,6 +94,7 @@ std::string bench_table(const BenchPlan& plan, const BenchResult& result) {
     out +=
         "\n" + grouped(tally.errors) + " errors, the first: " + printable(tally.first_error) + "\n";
   }
+  if (tally.misses > 0) out += "\n" + grouped(tally.misses) + " reads found no record\n";
   if (result.cpu) {
     out += "\nservers: " + fixed(cpu_seconds(result), 2) + " s of processor time for a million, " +
            format_size(*result.resident_bytes) + " resident\n";
@@ -109,7 +110,8 @@ std::string bench_json(const BenchPlan& plan, const BenchResult& result) {
                     ",\"seconds\":" + fixed(std::chrono::duration<double>(result.took).count(), 3) +
                     ",\"answers\":" + std::to_string(tally.answers()) +
                     ",\"per_second\":" + fixed(rate_of(result), 1) +
-                    ",\"errors\":" + std::to_string(tally.errors);
+                    ",\"errors\":" + std::to_string(tally.errors) +
+                    ",\"misses\":" + std::to_string(tally.misses);
   if (plan.rate > 0) out += ",\"asked_per_second\":" + fixed(plan.rate, 1);
   if (tally.errors > 0) out += ",\"first_error\":" + json_string(tally.first_error);
   if (result.cpu) {

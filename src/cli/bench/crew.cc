@@ -31,6 +31,7 @@ constexpr nanoseconds kOvertime = 1s;
 void Tally::add(const Tally& other) {
   for (size_t act = 0; act < kActs; ++act) latencies[act].add(other.latencies[act]);
   errors += other.errors;
+  misses += other.misses;
   if (first_error.empty()) first_error = other.first_error;
   last_answer = std::max(last_answer, other.last_answer);
 }
@@ -225,6 +226,7 @@ void Crew::done(Client& client, const Flight& flight, BenchTime now) {
     if (tally_.first_error.empty()) tally_.first_error = client.reader.error();
   } else {
     tally_.latencies[static_cast<size_t>(flight.act)].add(now - flight.due);
+    if (flight.act == Act::kRead && client.reader.is_nothing()) ++tally_.misses;
   }
 }
 

@@ -53,6 +53,7 @@ struct Load {
 struct Tally {
   std::array<Histogram, kActs> latencies;  // by Act; not of errors
   uint64_t errors = 0;
+  uint64_t misses = 0;  // reads that found no value
   std::string first_error;
   BenchTime last_answer;
 

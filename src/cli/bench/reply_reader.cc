@@ -45,7 +45,10 @@ bool ReplyReader::read_head() {
   const char kind = line_.front();
   const std::string_view text = std::string_view(line_).substr(1, line_.size() - 2);
   // EXEC answers with those of its commands.
-  if (std::exchange(is_first_, false) && kind == '-') error_ = text;
+  if (std::exchange(is_first_, false)) {
+    if (kind == '-') error_ = text;
+    is_nothing_ = kind == '$' && text == "-1";
+  }
   if (kind == '+' || kind == '-' || kind == ':') {
     --parts_;
     return true;

@@ -17,6 +17,8 @@ class ReplyReader {
   Next next(std::string_view& input);
   // Of the reply that ended: its first line, if that is an error; else empty.
   const std::string& error() const { return error_; }
+  // Of the same: it says that there is no such value.
+  bool is_nothing() const { return is_nothing_; }
 
  private:
   bool read_head();
@@ -26,6 +28,7 @@ class ReplyReader {
   uint64_t skip_ = 0;     // bytes of the one at hand, if it is a text
   std::string line_;      // a head that is not whole yet
   std::string error_;
+  bool is_nothing_ = false;
 };
 
 }  // namespace ram::cli

@@ -52,7 +52,7 @@ const std::vector<Workload>& workloads() {
        Popularity::kLatest,
        kYcsbRecordBytes},
       {"ycsb-e",
-       "short ranges, 5 % new ones: conversations",
+       "short ranges, by MGET, 5 % new ones: conversations",
        {0, 0, 5, 0, 0, 95},
        Popularity::kZipfian,
        kYcsbRecordBytes},
