@@ -13,7 +13,7 @@ std::string describe_frame(const SharedBytes& frame);
 bool is_of_level_zero(const SharedBytes& frame);
 
 // What sort of message is in it: a number below kFrameKinds.
-inline constexpr size_t kFrameKinds = 37;
+inline constexpr size_t kFrameKinds = 38;
 size_t frame_kind(const SharedBytes& frame);
 
 }  // namespace ram::sim

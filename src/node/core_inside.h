@@ -226,6 +226,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void on_message(Instant now, const Peer& from, const Heading& heading, Relay&& relay);
   void on_message(Instant now, const Peer& from, const Heading& heading, const RecoveryQuestion& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const RecoveryAnswer& m);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const Deferral& deferral);
   void on_message(Instant now, const Peer& from, const Heading& heading, const Refounded& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const ClusterTime& told);
   void on_message(Instant now, const Peer& from, const Heading& heading, const OwnOrder& told);
@@ -360,7 +361,7 @@ class NodeCore::Inside final : public consensus::Transport,
   Departure departure_;
 
   std::optional<Recovery> recovery_;  // under way
-  std::set<NodeId> recovery_askers_;  // Recovery::Self::asked_by
+  Recovery::Deferrals deferrals_;     // come before the recovery that they allow
   OtherClusters others_;
 
   // This pass.

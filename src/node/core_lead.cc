@@ -32,7 +32,6 @@ void NodeCore::Inside::heartbeat(Instant now) {
   }
   copies_.ask(context(now));
   if (recovery_) ask_survivors();
-  if (!no_quorum(now)) recovery_askers_.clear();
   others_.beat(replica_->latest(), peers_,
                [&](const Peer& node, ClusterId ancestor) { tell_refounded(now, node, ancestor); });
   ask_errands(now);

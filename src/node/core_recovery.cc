@@ -17,16 +17,16 @@ void NodeCore::Inside::recover(Instant now, bool others_are_dead, Recovery::Done
   if (!replica_ || (!is_member() && replica_->latest().find(options_.id) == nullptr)) {
     done(Status::invalid(
         replica_ ? "this node has a copy of the state, but was no member yet when the majority "
-                   "went: recover on one that was; if none is left, the data is lost: stop all "
-                   "nodes, and start them anew"
+                   "went: recover on one that was, and stop this node first if that one names it; "
+                   "if none is left, the data is lost: stop all nodes, and start them anew"
                  : "this node is not part of a cluster; there is nothing to recover"));
     return;
   }
   if (replica_->latest().find(options_.id) == nullptr) {
-    done(
-        Status::invalid("this node was about to be removed when the majority went: recover on one "
-                        "that was not; if none is left, the data is lost: stop all nodes, and "
-                        "start them anew"));
+    done(Status::invalid(
+        "this node was about to be removed when the majority went: recover on one "
+        "that was not, and stop this node first if that one names it; if none is left, "
+        "the data is lost: stop all nodes, and start them anew"));
     return;
   }
   if (!no_quorum(now)) {
@@ -92,7 +92,11 @@ void NodeCore::Inside::turn_recovery(Instant now) {
   }
   if (now < recovery_->until()) return;
   const Recovery recovery = *std::exchange(recovery_, std::nullopt);
-  if (const Status verdict = recovery.verdict(); !verdict.ok()) {
+  if (const Status verdict = recovery.verdict(deferrals_); !verdict.ok()) {
+    if (const NodeId better = recovery.better()) {
+      peers_.post(recovery.address_of(better), better,
+                  Deferral{recovery.self().last_term, recovery.self().last});
+    }
     recovery.done()(verdict);
     return;
   }
@@ -170,7 +174,14 @@ void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& head
   RecoveryAnswer heard = answer;
   if (options_.mistakes.recovers_worse) heard.last_term = Term();
   if (options_.mistakes.recovers_twice) heard.recovered = heard.recovering = false;
-  recovery_->on_answer(from.id, heard);
+  recovery_->on_answer(from.id, heard, from.address);
+}
+
+void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& heading,
+                                  const Deferral& deferral) {
+  if (!among_members(from, heading)) return;
+  if (deferrals_.size() >= kMembersMax) deferrals_.clear();  // they say it again when asked again
+  deferrals_[from.id] = deferral;
 }
 
 // What comes from another cluster is dropped, and people are told; who says Refounded is told of

@@ -18,16 +18,21 @@ Recovery::Recovery(Nonce nonce, Self self, bool others_are_dead, Instant until, 
       until_(until),
       done_(std::move(done)) {}
 
-void Recovery::on_answer(NodeId from, const RecoveryAnswer& answer) {
+void Recovery::on_answer(NodeId from, const RecoveryAnswer& answer, const std::string& address) {
   if (answer.nonce != nonce_ || from == self_.id) return;
-  if (answers_.size() < 2 * kMembersMax || answers_.contains(from)) answers_[from] = answer;
+  if (answers_.size() >= 2 * kMembersMax && !answers_.contains(from)) return;
+  answers_[from] = answer;
+  addresses_[from] = address;
 }
 
 std::string Recovery::name_of(NodeId id) const {
   const Server* server = self_.members.find(id);
   const auto description =
       server == nullptr ? std::nullopt : decode_description(server->description);
-  return description ? description->name : "a member";
+  if (description) return description->name;
+  const auto known = addresses_.find(id);
+  return known == addresses_.end() || known->second.empty() ? "a member"
+                                                            : "the node at " + known->second;
 }
 
 std::string Recovery::missing() const {
@@ -39,7 +44,19 @@ std::string Recovery::missing() const {
   return names;
 }
 
-Status Recovery::verdict() const {
+NodeId Recovery::better() const {
+  NodeId best;
+  auto most = std::pair(self_.last_term, self_.last);
+  for (const auto& [id, answer] : answers_) {
+    if (answer.recovered || answer.quorum) return {};
+    if (std::pair(answer.last_term, answer.last) <= most) continue;
+    most = {answer.last_term, answer.last};
+    best = id;
+  }
+  return best;
+}
+
+Status Recovery::verdict(const Deferrals& deferrals) const {
   size_t voters = 0;
   for (const Server& server : self_.members.servers) {
     const bool there = server.id == self_.id || answers_.contains(server.id);
@@ -51,19 +68,26 @@ Status Recovery::verdict() const {
       return Status::invalid(name + " was recovered already; this node joins it by itself");
     }
     if (answer.quorum) return Status::invalid(name + " has a leader: the cluster is not lost");
+  }
+  if (const NodeId best = better()) {
+    return Status::invalid(name_of(best) + " has more of the log (" +
+                           std::to_string(answers_.at(best).last.value) + " entries, this node " +
+                           std::to_string(self_.last.value) + "); recover there");
+  }
+  for (const auto& [id, answer] : answers_) {
+    const std::string name = name_of(id);
     const auto theirs = std::tie(answer.last_term, answer.last);
     const auto ours = std::tie(self_.last_term, self_.last);
     if (theirs == ours && answer.recovering && id < self_.id) {
       return Status::invalid(name +
                              " has as much, and is being recovered; this node joins it then");
     }
-    if (theirs > ours) {
-      return Status::invalid(name + " has more of the log (" + std::to_string(answer.last.value) +
-                             " entries, this node " + std::to_string(self_.last.value) +
-                             "); recover there");
-    }
-    // Who does not know this node does not ask it, and might go on as well. Who has an entry of the
-    // same index and term has all before it, too.
+    // Who does not know this node might go on as well, or leave it to another: unless it has said
+    // otherwise, and has the same log still.
+    const auto said = deferrals.find(id);
+    if (said != deferrals.end() && said->second == Deferral{answer.last_term, answer.last})
+      continue;
+    // Who has an entry of the same index and term has all before it, too.
     const auto shared = self_.since.find(answer.last_term);
     if (!self_.since.empty() && (shared == self_.since.end() || answer.last < shared->second)) {
       return Status::invalid(name + " was a member before this node was; recover there");

@@ -37,16 +37,25 @@ class Recovery {
     bool was_receiving = false;  // a newer state, which did not come
   };
 
+  // Who has left it to this node to go on, and what it had then.
+  using Deferrals = std::map<NodeId, Deferral>;
+
   // Asks until `until`; then verdict() has what follows.
   Recovery(Nonce nonce, Self self, bool others_are_dead, Instant until, Done done);
 
   Nonce nonce() const { return nonce_; }
   bool others_are_dead() const { return others_are_dead_; }
   Instant until() const { return until_; }
-  void on_answer(NodeId from, const RecoveryAnswer& answer);
+  // `address`: where it lives; empty: not known.
+  void on_answer(NodeId from, const RecoveryAnswer& answer, const std::string& address = {});
 
   // OK: go on alone. Else why not, in one line.
-  Status verdict() const;
+  Status verdict(const Deferrals& deferrals = {}) const;
+  // Whom the verdict names as the one to go on: who has the most, and more than this node. None:
+  // nobody has, or the cluster has a leader or an heir.
+  NodeId better() const;
+  // Requires: it has answered.
+  const std::string& address_of(NodeId id) const { return addresses_.at(id); }
   // Who did not answer, "n2, n3".
   std::string missing() const;
   const Self& self() const { return self_; }
@@ -61,6 +70,7 @@ class Recovery {
   const Instant until_;
   const Done done_;
   std::map<NodeId, RecoveryAnswer> answers_;
+  std::map<NodeId, std::string> addresses_;  // of those
 };
 
 }  // namespace ram::node

@@ -98,6 +98,29 @@ TEST(Recovery, WhoMayNotBeAMemberYetGoesOnIfTheOthersKnowIt) {
   }
 }
 
+TEST(Recovery, WhoMayNotBeAMemberYetGoesOnIfTheOthersLeaveItToItWithTheLogThatTheyHave) {
+  Recovery newcomer = recovery(true, "", {{Term(3), LogIndex(10)}});
+  newcomer.on_answer(NodeId(2), has(Term(2), LogIndex(7)));
+  const Deferral of_today{Term(2), LogIndex(7)};
+  EXPECT_TRUE(newcomer.verdict({{NodeId(2), of_today}}).ok());
+  EXPECT_FALSE(newcomer.verdict({{NodeId(2), {Term(2), LogIndex(6)}}}).ok());
+  EXPECT_FALSE(newcomer.verdict({{NodeId(3), of_today}}).ok());
+  newcomer.on_answer(NodeId(3), has(Term(4), LogIndex(1)));
+  EXPECT_THAT(newcomer.verdict({{NodeId(2), of_today}}).message(), HasSubstr("n3 has more"));
+}
+
+TEST(Recovery, ItIsLeftToTheOneWithTheMostAndToNobodyWhereTheClusterLives) {
+  Recovery asked = recovery(true);
+  EXPECT_FALSE(asked.better());
+  asked.on_answer(NodeId(2), has(Term(3), LogIndex(20)));
+  asked.on_answer(NodeId(98), has(Term(4), LogIndex(12)), "far:1");
+  asked.on_answer(NodeId(99), has(Term(4), LogIndex(11)));
+  EXPECT_EQ(asked.better(), NodeId(98));
+  EXPECT_THAT(asked.verdict().message(), HasSubstr("the node at far:1 has more"));
+  asked.on_answer(NodeId(100), {.nonce = Nonce(7), .recovered = true});
+  EXPECT_FALSE(asked.better());
+}
+
 TEST(Recovery, WhoeverLivesWhereAMemberDidMaySayThatTheClusterLives) {
   Recovery asked = recovery(true);
   for (uint64_t id = 96; id < 99; ++id) asked.on_answer(NodeId(id), has(Term(3), LogIndex(10)));

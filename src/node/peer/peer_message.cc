@@ -185,6 +185,10 @@ void write_body(PieceWriter& frame, const PeerMessage& message) {
                  },
                  [&](const Subscribers& m) { write(out, m.news); },
                  [&](const SubscribersQuestion& m) { out.varint(m.after); },
+                 [&](const Deferral& m) {
+                   out.varint(m.last_term.value);
+                   out.varint(m.last.value);
+                 },
                  [&](const auto& membership) { write(out, membership); },
              },
              message);
@@ -291,6 +295,8 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
       return read_subscribers(in);
     case 31:
       return SubscribersQuestion{in.varint()};
+    case 32:
+      return Deferral{Term(in.varint()), LogIndex(in.varint())};
     default:
       return read_membership(kind, in);
   }

@@ -323,13 +323,21 @@ struct SubscribersQuestion {
   uint64_t after = 0;
 };
 
+// 32 Of all whom this survivor asked, the receiver has the most, and more than this: it is for the
+//    receiver to go on alone. body := last_term last
+struct Deferral {
+  Term last_term;
+  LogIndex last;
+  bool operator==(const Deferral&) const = default;
+};
+
 using PeerMessage =
     std::variant<RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing,
                  FoundingNote, JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal,
                  CopiesRequest, CopiesAnswer, MembershipQuery, Removed, ErrandRequest,
                  ErrandRefusal, Relay, RecoveryQuestion, RecoveryAnswer, Refounded, TransferReport,
                  Pace, StateComing, ClusterTime, OwnOrder, StableOnceTold, Subscribers,
-                 SubscribersQuestion>;
+                 SubscribersQuestion, Deferral>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

@@ -110,7 +110,8 @@ std::vector<PeerMessage> all_kinds() {
                                    {900,
                                     {{{ChannelKind::kPlain, "news"}, 2},
                                      {{ChannelKind::kSharded, "news"}, 3}}}}}},
-          SubscribersQuestion{300}};
+          SubscribersQuestion{300},
+          Deferral{Term(3), LogIndex(9)}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {
