@@ -1,5 +1,5 @@
-// Whether two names are the same, without a call for those of the usual lengths: a lookup is so
-// short that memcmp's way there and back is a fifth of it.
+// Whether two names are the same, without a call for those of the usual lengths: the shorter a
+// lookup, the sooner the processor begins with the next.
 //
 // Thread-safe.
 #pragma once
