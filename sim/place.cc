@@ -8,7 +8,7 @@ namespace {
 
 constexpr std::string_view kLevels[] = {"debug", "info", "warning", "error"};
 
-Duration random_up_to(Random& random, Duration most) {
+Duration random_delay(Random& random, Duration most) {
   return Duration(static_cast<int64_t>(random.below(static_cast<uint64_t>(most.count()) + 1)));
 }
 
@@ -101,7 +101,7 @@ void Place::live() {
 }
 
 void Place::resolve(WorldTime born) {
-  world_.after(random_up_to(resolver_, std::chrono::milliseconds(800)), [this, born, life = life_] {
+  world_.after(random_delay(resolver_, std::chrono::milliseconds(800)), [this, born, life = life_] {
     if (life != life_ || !lives() || core().cluster()) return;
     std::vector<std::string> doors = setup_.doors;
     if (world_.now() - born < std::chrono::seconds(2)) {
@@ -229,7 +229,7 @@ void Place::after_input() {
   }
   if (turn_waits_) return;
   turn_waits_ = true;
-  world_.after(random_up_to(random_, swarm_.pass_max), [this, life = life_] {
+  world_.after(random_delay(random_, swarm_.pass_max), [this, life = life_] {
     if (life != life_) return;
     execute_on_loop([this] {
       turn_waits_ = false;
@@ -246,7 +246,7 @@ void Place::turn() {
   if (core().spent() || core().left()) {
     world_.line(setup_.name, core().left() ? " has left" : " is spent");
     const bool left = core().left();
-    const Duration away = left ? random_up_to(random_, swarm_.outage_max) : Duration(0);
+    const Duration away = left ? random_delay(random_, swarm_.outage_max) : Duration(0);
     former_ = core().former();
     world_.after(Duration(0), [this, life = life_, left, away] {
       if (life != life_ || !lives()) return;
@@ -274,7 +274,7 @@ void Place::arm() {
   const bool due = deadline <= clock_.now();
   const WorldTime at =
       clock_.when(deadline) +
-      (due ? std::chrono::microseconds(1) : Duration(1) + random_up_to(random_, swarm_.timer_late));
+      (due ? std::chrono::microseconds(1) : Duration(1) + random_delay(random_, swarm_.timer_late));
   world_.at(at, [this, timer] {
     if (timer != timer_ || !lives()) return;
     armed_ = kNever;

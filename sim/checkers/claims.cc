@@ -12,7 +12,7 @@ namespace {
 // Clocks of different rates are compared in whole nanoseconds.
 constexpr Duration kRounding = std::chrono::microseconds(1);
 
-std::string text_of(LogIndex index) {
+std::string index_text(LogIndex index) {
   return std::to_string(index.value);
 }
 
@@ -65,8 +65,9 @@ void Claims::check_memory(WorldTime now, const Place& place) {
   if (claimed == nullptr || in_hand(core, claimed->index, claimed->term)) return;
   const bool leased = place.gate().lease_end() > place.clock().now();
   fail_(place.name() + (leased ? " has a lease" : " claims to have all of a time before") +
-        ", and has not the entry " + text_of(claimed->index) + ", which was visible: it applied " +
-        text_of(core.applied()) + ", and its log ends with " + text_of(core.replica()->last()));
+        ", and has not the entry " + index_text(claimed->index) +
+        ", which was visible: it applied " + index_text(core.applied()) +
+        ", and its log ends with " + index_text(core.replica()->last()));
 }
 
 Claims::Kept Claims::kept(WorldTime now, const Place& place) const {
@@ -99,8 +100,8 @@ void Claims::check_counted(const Place& leader) {
     const Term here = replica.term_at(match), there = counts.term_at(match);
     if (match <= replica.last() && (!here || !there || here == there)) continue;
     fail_(leader.name() + ", which leads, counts " + place->name() +
-          " as having the entries up to " + text_of(match) +
-          ", and it has not: its log ends with " + text_of(replica.last()));
+          " as having the entries up to " + index_text(match) +
+          ", and it has not: its log ends with " + index_text(replica.last()));
   }
 }
 

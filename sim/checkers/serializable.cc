@@ -24,9 +24,9 @@ std::string text_of(const ListTransaction& transaction) {
   return text;
 }
 
-class Check {
+class SerializabilityCheck {
  public:
-  explicit Check(const std::vector<ListTransaction>& history) : history_(history) {}
+  explicit SerializabilityCheck(const std::vector<ListTransaction>& history) : history_(history) {}
 
   std::string run() {
     find_orders();
@@ -183,7 +183,7 @@ class Check {
 }  // namespace
 
 std::string check_serializable(const std::vector<ListTransaction>& history) {
-  return Check(history).run();
+  return SerializabilityCheck(history).run();
 }
 
 }  // namespace ram::sim

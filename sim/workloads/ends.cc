@@ -16,7 +16,7 @@ using Ending = StoreOperation::Ending;
 
 namespace {
 
-constexpr Duration kGeneration = std::chrono::seconds(3);
+constexpr Duration kKeyGeneration = std::chrono::seconds(3);
 
 class Ends final : public Workload {
  public:
@@ -44,7 +44,7 @@ class Ends final : public Workload {
 
  private:
   KeyName draw_key(Random& random) {
-    const auto generation = scene_.world.now().time_since_epoch() / kGeneration;
+    const auto generation = scene_.world.now().time_since_epoch() / kKeyGeneration;
     KeyName key{"ends", "k" + std::to_string(random.below(3)) + "." + std::to_string(generation)};
     used_.insert(key);
     return key;

@@ -87,7 +87,7 @@ class Messages final : public Workload {
     const bool by_pattern = listeners_.size() % 2 == 0;
     Result<Subscription> made = place.audience().subscribe(
         {by_pattern ? ChannelKind::kPattern : ChannelKind::kPlain, by_pattern ? "n*" : kChannel},
-        [this, &one](const Result<Message>& message) { hear(one, message); });
+        [this, &one](const Result<ram::Message>& message) { hear(one, message); });
     if (!made.ok()) return;
     one.place = &place;
     one.cluster = place.core().cluster();
@@ -107,7 +107,7 @@ class Messages final : public Workload {
     }
   }
 
-  void hear(Listener& listener, const Result<Message>& message) {
+  void hear(Listener& listener, const Result<ram::Message>& message) {
     if (!message.ok()) {
       // Perhaps as its process goes. It heard all up to its last one.
       listener.is_open = false;

@@ -15,7 +15,7 @@ using Ending = StoreOperation::Ending;
 
 namespace {
 
-constexpr const char* kTable = "scans";
+constexpr const char* kScannedTable = "scans";
 constexpr size_t kStaying = 24;
 // That come and go, so many at once: the table has between a few buckets and some dozens.
 constexpr size_t kPassing = 160;
@@ -28,7 +28,8 @@ constexpr size_t kCallsMax = 4 * (kStaying + kPassing);
 class Scans final : public Workload {
  public:
   explicit Scans(const Scene& scene) : Workload(scene) {
-    for (size_t i = 0; i < kStaying; ++i) keys_.push_back({kTable, "stays" + std::to_string(i)});
+    for (size_t i = 0; i < kStaying; ++i)
+      keys_.push_back({kScannedTable, "stays" + std::to_string(i)});
   }
 
   std::vector<KeyName> keys() const override { return keys_; }
@@ -67,7 +68,7 @@ class Scans final : public Workload {
     const size_t first = random.below(kPassing);
     for (size_t i = 0; i < kStirred; ++i) {
       const size_t number = (first + i) % kPassing;
-      transaction.edits.push_back({.kind = kind, .key = {kTable, std::to_string(number)}});
+      transaction.edits.push_back({.kind = kind, .key = {kScannedTable, std::to_string(number)}});
     }
     return transaction;
   }
@@ -92,7 +93,7 @@ class Scans final : public Workload {
     if (place.core().cluster() != scan.cluster) return false;
     const store::Reading reading(place.slot());
     scan.cursor = reading.scan(
-        *reading.table(kTable), scan.cursor, random.between(1, 8),
+        *reading.table(kScannedTable), scan.cursor, random.between(1, 8),
         [&](const store::Entry& entry) { scan.seen.insert(std::string(entry.key())); });
     if (++scan.calls > kCallsMax) fail("a scan does not end");
     if (scan.cursor != 0) return !scene_.world.failed();

@@ -22,10 +22,10 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-using Found = std::unique_ptr<addrinfo, decltype(&freeaddrinfo)>;
+using AddressList = std::unique_ptr<addrinfo, decltype(&freeaddrinfo)>;
 
 // The error of the system's resolver, and what it found.
-using Answer = std::pair<int, Found>;
+using Answer = std::pair<int, AddressList>;
 
 Answer ask(const std::string& host, const std::string& port, int flags) {
   // Not AI_ADDRCONFIG: ::1 would not be found on a machine whose other addresses are all IPv4, nor
@@ -34,10 +34,10 @@ Answer ask(const std::string& host, const std::string& port, int flags) {
       .ai_flags = flags | AI_NUMERICSERV, .ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
   addrinfo* first = nullptr;
   const int error = getaddrinfo(host.c_str(), port.c_str(), &hints, &first);
-  return {error, Found(first, freeaddrinfo)};
+  return {error, AddressList(first, freeaddrinfo)};
 }
 
-Result<Found> resolve(const std::string& address, steady_clock::time_point until) {
+Result<AddressList> resolve(const std::string& address, steady_clock::time_point until) {
   const HostPort parts = *split_host_port(address);
   const std::string host(parts.host);
   const std::string port(parts.port);
@@ -96,7 +96,7 @@ Result<int> dial(const std::string& address, steady_clock::time_point until) {
     return Status::invalid("'" + address +
                            "' has port 0, where nobody can be reached; write the port of --listen");
   }
-  const Result<Found> candidates = resolve(address, until);
+  const Result<AddressList> candidates = resolve(address, until);
   if (!candidates.ok()) return candidates.status();
   const int fd = connect_any(candidates->get(), until);
   if (fd >= 0) return fd;

@@ -26,7 +26,7 @@
 namespace ram::cli {
 namespace {
 
-constexpr std::chrono::seconds kPatience{30};
+constexpr std::chrono::seconds kDumpTimeout{30};
 
 struct DumpFlags {
   std::string address = "127.0.0.1:6379";
@@ -123,7 +123,7 @@ int run_dump(const DumpFlags& flags) {
   const Result<Credentials> credentials = flags.credentials.read();
   if (!credentials.ok()) return fail("dump", credentials.status());
   (void)std::signal(SIGPIPE, SIG_IGN);  // it is an error of write() then
-  Result<RespClient> node = RespClient::connect(flags.address, kPatience, *credentials);
+  Result<RespClient> node = RespClient::connect(flags.address, kDumpTimeout, *credentials);
   if (!node.ok()) return fail("dump", node.status());
   const Status done = dump(*node, flags);
   if (stop_wish() != 0) end_as_wished();

@@ -21,7 +21,7 @@ using resp::kFoundingKey;
 using resp::kFoundingTable;
 
 constexpr size_t kEditsAtOnce = 1'000;
-constexpr size_t kBytesAtOnce = size_t{1} << 20;
+constexpr size_t kFoundingBatchBytes = size_t{1} << 20;
 constexpr auto kSayEvery = 10s;
 constexpr auto kLookEvery = 50ms;
 // Nodes that are started together need some time to say what they have.
@@ -303,7 +303,7 @@ DumpFounding::Step DumpFounding::load(uint64_t revision) {
       if (!add(place.table(), words, edits).empty()) return changed();
       bytes += words[1].size() + words[2].size();
       keys += is_user(words) ? 0 : 1;
-      if (edits.edits() < kEditsAtOnce && bytes < kBytesAtOnce) continue;
+      if (edits.edits() < kEditsAtOnce && bytes < kFoundingBatchBytes) continue;
     } else if (whole) {
       edits.erase(kFoundingTable, kFoundingKey);
     } else {

@@ -37,8 +37,8 @@ namespace {
 using namespace std::chrono_literals;
 
 // Of one answer, and for a node or a majority that is away.
-constexpr std::chrono::milliseconds kAnswerPatience = 1min;
-constexpr std::chrono::milliseconds kPatience = 30s;
+constexpr std::chrono::milliseconds kLoadReplyTimeout = 1min;
+constexpr std::chrono::milliseconds kLoadConnectTimeout = 30s;
 
 struct LoadFlags {
   std::string source;
@@ -361,7 +361,7 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
 int load_redis(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   const Result<RedisUrl> url = parse_redis_url(flags.source);
   if (!url.ok()) return fail("load", url.status());
-  Result<RespClient> redis = connect_to_redis(*url, flags.source_password_file, kAnswerPatience);
+  Result<RespClient> redis = connect_to_redis(*url, flags.source_password_file, kLoadReplyTimeout);
   if (!redis.ok()) return fail("load", redis.status());
   const Result<std::string> name = name_of_redis(*redis, flags.source);
   if (!name.ok()) return fail("load", name.status());
@@ -390,10 +390,10 @@ int run_load(const LoadFlags& flags) {
   if (!credentials.ok()) return fail("load", credentials.status());
   hear_stop_wish();
   const auto connect = [&] {
-    return RespClient::connect(flags.address, kAnswerPatience, *credentials);
+    return RespClient::connect(flags.address, kLoadReplyTimeout, *credentials);
   };
   Progress progress("ram load");
-  LoadTarget target(connect, kPatience, [&progress](const std::string& why) {
+  LoadTarget target(connect, kLoadConnectTimeout, [&progress](const std::string& why) {
     progress.clear();
     note("load", why + "; trying again");
   });

@@ -8,6 +8,7 @@
 
 namespace ram::cli {
 namespace {
+namespace load_commands_test {
 
 using Next = CommandReader::Next;
 
@@ -89,5 +90,6 @@ TEST(LoadCommands, SaysWhereSomethingIsNoCommand) {
   EXPECT_EQ(read_all(reader_of(std::string(70'000, 'a'), 1000)).end, Next::kMalformed);
 }
 
+}  // namespace load_commands_test
 }  // namespace
 }  // namespace ram::cli

@@ -25,7 +25,7 @@ struct StatusFlags {
   CredentialFlags credentials;
 };
 
-constexpr seconds kPatience{5};
+constexpr seconds kStatusTimeout{5};
 // The leader is not what was asked for: programs (a probe, whose own time is short) hear of it if
 // it is quick, and people, who can see that they wait, if it is there at all.
 constexpr milliseconds kLeaderPatienceOfPrograms{250};
@@ -63,7 +63,7 @@ Status ask_leader(const std::string& typed, const StatusReport::Leader& leader,
 int run_status(const StatusFlags& flags) {
   const Result<Credentials> credentials = flags.credentials.read();
   if (!credentials.ok()) return fail("status", credentials.status());
-  Result<RespClient> client = RespClient::connect(flags.address, kPatience, *credentials);
+  Result<RespClient> client = RespClient::connect(flags.address, kStatusTimeout, *credentials);
   if (!client.ok()) return fail("status", client.status());
   const Result<RespValue> status = client->call({"RAM.STATUS"});
   if (!status.ok()) return fail("status", status.status());

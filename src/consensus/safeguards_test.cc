@@ -13,6 +13,7 @@
 
 namespace ram::consensus {
 namespace {
+namespace safeguards_test {
 
 using namespace std::chrono_literals;
 
@@ -641,5 +642,6 @@ TEST(Safeguards, F15DropsNonsense) {
   EXPECT_TRUE(c[1]->is_leader());
 }
 
+}  // namespace safeguards_test
 }  // namespace
 }  // namespace ram::consensus

@@ -6,6 +6,7 @@
 
 namespace ram::lease {
 namespace {
+namespace clock_watch_test {
 
 using namespace std::chrono_literals;
 using Kind = ClockFinding::Kind;
@@ -209,5 +210,6 @@ TEST(ClockWatch, AFaultIsFoundAfterReadingsThatCannotBeCompared) {
   EXPECT_EQ(machine.beat().kind, Kind::kSuspend);
 }
 
+}  // namespace clock_watch_test
 }  // namespace
 }  // namespace ram::lease

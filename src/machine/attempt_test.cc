@@ -17,6 +17,7 @@
 
 namespace ram::machine {
 namespace {
+namespace attempt_test {
 
 using testing::record_of;
 using testing::text_of;
@@ -451,5 +452,6 @@ TEST(Attempt, DoesWhatTheLogDoes) {
   }
 }
 
+}  // namespace attempt_test
 }  // namespace
 }  // namespace ram::machine

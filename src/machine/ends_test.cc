@@ -13,6 +13,7 @@
 
 namespace ram::machine {
 namespace {
+namespace ends_test {
 
 using testing::Node;
 using testing::record_of;
@@ -371,5 +372,6 @@ TEST(MachineLevel, WhatStandsInTheLogIsUnderstoodByAll) {
   EXPECT_EQ(node.machine().level(), Level{1});
 }
 
+}  // namespace ends_test
 }  // namespace
 }  // namespace ram::machine

@@ -17,6 +17,7 @@
 
 namespace ram::machine {
 namespace {
+namespace machine_model_test {
 
 constexpr auto kLastKind = static_cast<uint64_t>(std::rbegin(value::rows::kOperations)->kind);
 
@@ -349,5 +350,6 @@ TEST(MachineModel, MistakesAreCaught) {
   EXPECT_TRUE(is_caught({.expire_by_highest = true}));
 }
 
+}  // namespace machine_model_test
 }  // namespace
 }  // namespace ram::machine

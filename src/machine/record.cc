@@ -9,7 +9,7 @@ namespace ram::machine {
 
 namespace {
 
-constexpr uint8_t kVersionOfLevelZero = 1;
+constexpr uint8_t kRecordVersionOfLevelZero = 1;
 constexpr uint8_t kVersionOfLevelOne = 2;
 
 // The header of a record, its times and its count 0.
@@ -18,7 +18,7 @@ std::string header_of(RecordKind kind, NodeId origin, Sequence first, Sequence f
   std::string bytes;
   bytes.reserve(kRecordHeaderBytes + kRecordElapsedBytes);
   Writer writer(bytes);
-  writer.u8(level == kLevelZero ? kVersionOfLevelZero : kVersionOfLevelOne);
+  writer.u8(level == kLevelZero ? kRecordVersionOfLevelZero : kVersionOfLevelOne);
   writer.u8(static_cast<uint8_t>(kind));
   writer.u64(origin.value);
   writer.u64(first.value);
@@ -34,7 +34,7 @@ void stamp(char* record, size_t size, WallMs time, ElapsedMs elapsed) {
   RAM_CHECK(size >= kRecordHeaderBytes);
   const auto wall = static_cast<int64_t>(time);
   std::memcpy(record + kRecordTimeAt, &wall, sizeof wall);
-  if (*record == kVersionOfLevelZero) return;
+  if (*record == kRecordVersionOfLevelZero) return;
   RAM_CHECK(size >= kRecordHeaderBytes + kRecordElapsedBytes);
   std::memcpy(record + kRecordTimeAt + sizeof wall, &elapsed, sizeof elapsed);
 }
@@ -99,8 +99,8 @@ RecordReader::RecordReader(std::string_view record) : reader_(record) {
   header.time = static_cast<WallMs>(reader_.i64());
   if (header.level != kLevelZero) header.elapsed = static_cast<ElapsedMs>(reader_.i64());
   header.count = reader_.u32();
-  bool good = (version == kVersionOfLevelZero || version == kVersionOfLevelOne) && header.origin &&
-              record.size() <= kRecordBytesMax;
+  bool good = (version == kRecordVersionOfLevelZero || version == kVersionOfLevelOne) &&
+              header.origin && record.size() <= kRecordBytesMax;
   const bool is_bare = !header.first && !header.floor && header.count == 0;
   switch (header.kind) {
     case RecordKind::kTransactions:

@@ -16,6 +16,7 @@
 
 namespace ram::machine {
 namespace {
+namespace snapshot_codec_test {
 
 using testing::from_hex;
 using testing::Node;
@@ -438,5 +439,6 @@ TEST(StateCodec, TheStoreHasRoomForSoManyViews) {
   EXPECT_NE(node.machine().freeze(), nullptr);
 }
 
+}  // namespace snapshot_codec_test
 }  // namespace
 }  // namespace ram::machine

@@ -18,7 +18,7 @@ namespace {
 
 // A body up to this stays with its connection's unread bytes until it is whole; a longer one is
 // copied to its block at once, and its rest is read there if it is no shorter than this.
-constexpr size_t kGatherBytesMax = size_t{16} << 10;
+constexpr size_t kFrameGatherBytesMax = size_t{16} << 10;
 
 constexpr char kPreamble[kPreambleBytes] = {'R', 'A', 'M', 'P', kWireVersion, 0, 0, 0};
 constexpr size_t kMagicBytes = 4;
@@ -162,7 +162,7 @@ std::optional<Frame> FrameReader::next(std::string_view& unread) {
     const Head head(unread);
     if (!check(head)) return std::nullopt;
     const std::string_view rest = unread.substr(kFrameHeadBytes);
-    if (rest.size() < head.length && head.length <= kGatherBytesMax) return std::nullopt;
+    if (rest.size() < head.length && head.length <= kFrameGatherBytesMax) return std::nullopt;
 
     block_ = std::make_shared_for_overwrite<char[]>(head.length);
     prefer_large_pages(block_.get(), head.length);
@@ -183,7 +183,7 @@ std::optional<Frame> FrameReader::next(std::string_view& unread) {
 }
 
 std::span<char> FrameReader::space() {
-  if (block_ == nullptr || missing_ < kGatherBytesMax || !status_.ok()) return {};
+  if (block_ == nullptr || missing_ < kFrameGatherBytesMax || !status_.ok()) return {};
   return {block_.get() + (size_ - missing_), missing_};
 }
 

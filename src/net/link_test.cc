@@ -14,6 +14,7 @@
 
 namespace ram::net {
 namespace {
+namespace link_test {
 
 using namespace std::chrono_literals;
 
@@ -398,5 +399,6 @@ TEST_F(LinkTest, CarriesLargeFrames) {
               static_cast<double>(kFrames * body.size()) / seconds / 1e9);
 }
 
+}  // namespace link_test
 }  // namespace
 }  // namespace ram::net

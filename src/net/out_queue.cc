@@ -11,13 +11,13 @@ namespace {
 // Up to this a copy is cheaper than a piece of its own.
 constexpr size_t kCopyBytesMax = 1024;
 // A gathered piece grows no further: it must stay cheap to move when it does.
-constexpr size_t kGatherBytesMax = size_t{16} << 10;
+constexpr size_t kQueueGatherBytesMax = size_t{16} << 10;
 
 }  // namespace
 
 bool OutQueue::may_grow() const {
   return pieces_.size() > lent_ && !pieces_.back().own.empty() &&
-         pieces_.back().own.size() < kGatherBytesMax;
+         pieces_.back().own.size() < kQueueGatherBytesMax;
 }
 
 void OutQueue::append(std::string_view bytes) {

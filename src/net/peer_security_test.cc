@@ -17,6 +17,7 @@
 
 namespace ram::net {
 namespace {
+namespace peer_security_test {
 
 using namespace std::chrono_literals;
 
@@ -192,5 +193,6 @@ TEST_F(PeerSecurityTest, SaysWhatIsMissing) {
             "cluster-secret-file: /none cannot be read: No such file or directory");
 }
 
+}  // namespace peer_security_test
 }  // namespace
 }  // namespace ram::net

@@ -19,6 +19,7 @@
 
 namespace ram::net {
 namespace {
+namespace tampering_test {
 
 using namespace std::chrono_literals;
 
@@ -186,5 +187,6 @@ TEST_P(Tampering, LetsNobodyInAndCrashesNobody) {
 
 INSTANTIATE_TEST_SUITE_P(Seeds, Tampering, testing::Range<uint64_t>(1, 4));
 
+}  // namespace tampering_test
 }  // namespace
 }  // namespace ram::net

@@ -5,6 +5,7 @@
 
 namespace ram::node {
 namespace {
+namespace core_memory_test {
 
 using value::testing::Transaction;
 
@@ -194,5 +195,6 @@ TEST_F(Memory, WhatDoesNotEndIsNeverTakenForRoom) {
   EXPECT_EQ(village.read(1, "k" + std::to_string(there - 1)), value);
 }
 
+}  // namespace core_memory_test
 }  // namespace
 }  // namespace ram::node

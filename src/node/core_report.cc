@@ -12,7 +12,7 @@
 namespace ram::node {
 namespace {
 
-uint64_t milliseconds(Duration duration) {
+uint64_t whole_milliseconds(Duration duration) {
   return static_cast<uint64_t>(std::max<int64_t>(
       0, std::chrono::duration_cast<std::chrono::milliseconds>(duration).count()));
 }
@@ -45,7 +45,7 @@ WallMs NodeCore::Inside::complete_until(Instant now) const {
   const Instant complete = has_all_until(now);
   if (complete == lease::kNoLease) return WallMs(0);
   return WallMs(static_cast<int64_t>(clock_.wall()) -
-                static_cast<int64_t>(milliseconds(now - complete)));
+                static_cast<int64_t>(whole_milliseconds(now - complete)));
 }
 
 NodeStatus NodeCore::Inside::status(Instant now) const {
@@ -53,7 +53,7 @@ NodeStatus NodeCore::Inside::status(Instant now) const {
   status.name = options_.name;
   status.id = options_.id.value;
   status.version = kVersion;
-  status.uptime_ms = milliseconds(now - started_);
+  status.uptime_ms = whole_milliseconds(now - started_);
   status.memory_bytes = slot_.memory_bytes();
   status.memory_bytes_max = memory_.limit().bytes;
   status.memory_limited_by = memory_.limit().whose;
@@ -89,10 +89,10 @@ NodeStatus NodeCore::Inside::status(Instant now) const {
   status.stable = stable_.value;
   const Instant lease_end = leases_->lease_end();
   status.lease = now < lease_end;
-  if (status.lease) status.lease_ms = milliseconds(lease_end - now);
+  if (status.lease) status.lease_ms = whole_milliseconds(lease_end - now);
   status.complete_until_ms = static_cast<int64_t>(complete_until(now));
   if (freshness_.shown_until() != lease::kNoLease) {
-    status.age_ms = static_cast<int64_t>(milliseconds(now - freshness_.shown_until()));
+    status.age_ms = static_cast<int64_t>(whole_milliseconds(now - freshness_.shown_until()));
   }
   status.applied = applied_.value;
   status.revision = machine_->revision().value;
@@ -188,7 +188,7 @@ void NodeCore::Inside::report_delays(NodeStatus& status) const {
       status.delayed_by = description->name;
     }
   }
-  status.delayed_ms = milliseconds(delays);
+  status.delayed_ms = whole_milliseconds(delays);
   // Of a joiner it is the address that tells most.
   const NodeId slow = pacing_.slowed_by();
   if (slow && status.delayed_by.empty()) status.delayed_by = peers_.address_of(slow);
@@ -272,21 +272,21 @@ std::vector<Member> NodeCore::Inside::members(Instant now) const {
     member.voter = server.role == consensus::Role::kVoter;
     member.leader = server.id == leader() && !no_quorum(now);
     member.state = state_of(now, server);
-    member.since_ms = milliseconds(now - in_state_since(now, server.id, member.state));
+    member.since_ms = whole_milliseconds(now - in_state_since(now, server.id, member.state));
     member.own_order = machine_->level() == kLevelZero || has_own_order(server.id);
     if (server.id == options_.id) {
       member.lease_reason = why_no_lease(now);
       member.lease = now < leases_->lease_end();
-      if (member.lease) member.lease_ms = milliseconds(leases_->lease_end() - now);
+      if (member.lease) member.lease_ms = whole_milliseconds(leases_->lease_end() - now);
     }
     if (leads() && server.id != options_.id) {
       const lease::LeaderLease& leader = leases_->leader();
       member.lease_reason = why_no_lease(now, server.id);
       member.lease = leader.leased(now, server.id);
-      member.lease_ms = milliseconds(leader.leased_for(now, server.id));
-      member.readmit_ms = milliseconds(leader.readmitted_in(now, server.id));
-      member.delayed_ms = milliseconds(leader.delayed_by(server.id));
-      member.delaying_ms = milliseconds(leader.delaying(now, server.id));
+      member.lease_ms = whole_milliseconds(leader.leased_for(now, server.id));
+      member.readmit_ms = whole_milliseconds(leader.readmitted_in(now, server.id));
+      member.delayed_ms = whole_milliseconds(leader.delayed_by(server.id));
+      member.delaying_ms = whole_milliseconds(leader.delaying(now, server.id));
       const LogIndex match = replica_->match(server.id);
       member.lag = replica_->last() > match ? replica_->last() - match : 0;
     }
@@ -303,7 +303,7 @@ void NodeCore::Inside::add_candidates(Instant now, std::vector<Member>& members)
     Member& member = *described;
     member.state = MemberState::kJoining;
     member.lease_reason = NoLease::kJoining;
-    member.since_ms = milliseconds(now - candidate.since);
+    member.since_ms = whole_milliseconds(now - candidate.since);
     member.waiting_for = std::move(candidate.waiting_for);
     members.push_back(std::move(member));
   }

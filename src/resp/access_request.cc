@@ -31,7 +31,7 @@ bool has_word(Words words, size_t from, string_view name) {
                              [name](string_view word) { return is_word(word, name); });
 }
 
-enum class Channels : uint8_t { kNone, kFirst, kAll, kPatterns };
+enum class ChannelArguments : uint8_t { kNone, kFirst, kAll, kPatterns };
 
 // What is asked for each request, looked up once for each command.
 struct Facts {
@@ -50,9 +50,9 @@ struct Facts {
         touches_all(reads_all || command.name == "flushall" || command.name == "ram.tables" ||
                     command.name == "move") {
     const string_view name = command.name;
-    if (name == "publish" || name == "spublish") channels = Channels::kFirst;
-    if (name == "subscribe" || name == "ssubscribe") channels = Channels::kAll;
-    if (name == "psubscribe") channels = Channels::kPatterns;
+    if (name == "publish" || name == "spublish") channels = ChannelArguments::kFirst;
+    if (name == "subscribe" || name == "ssubscribe") channels = ChannelArguments::kAll;
+    if (name == "psubscribe") channels = ChannelArguments::kPatterns;
   }
 
   KeyUses uses;
@@ -65,7 +65,7 @@ struct Facts {
   bool touches_table;
   bool reads_all;
   bool touches_all;
-  Channels channels = Channels::kNone;
+  ChannelArguments channels = ChannelArguments::kNone;
 };
 
 size_t number_of(const Command& command) {
@@ -130,9 +130,10 @@ access::Verdict AccessRequest::check_one(const access::Rights& rights, const Com
     if (facts.is_script) std::ranges::for_each(keys_of_script(words), add);
   }
   request.keys = keys_;
-  if (facts.channels != Channels::kNone) {
-    request.channels = facts.channels == Channels::kFirst ? words.subspan(1, 1) : words.subspan(1);
-    request.channels_are_patterns = facts.channels == Channels::kPatterns;
+  if (facts.channels != ChannelArguments::kNone) {
+    request.channels =
+        facts.channels == ChannelArguments::kFirst ? words.subspan(1, 1) : words.subspan(1);
+    request.channels_are_patterns = facts.channels == ChannelArguments::kPatterns;
   }
   return rights.check(request);
 }

@@ -20,6 +20,7 @@
 
 namespace ram::resp {
 namespace {
+namespace acl_family {
 
 using access::Account;
 using access::kDefaultUser;
@@ -456,10 +457,11 @@ const Command kRows[] = {
         whoami, "0.2.0"),
 };
 
+}  // namespace acl_family
 }  // namespace
 
 std::span<const Command> acl_commands() {
-  return kRows;
+  return acl_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -15,6 +15,7 @@
 
 namespace ram::resp {
 namespace {
+namespace bitfield_family {
 
 // Holds every sum of two numbers that a field may have.
 using Wide = __int128;
@@ -189,10 +190,11 @@ const Command kRows[] = {
         bitfield_ro, "0.2.0"),
 };
 
+}  // namespace bitfield_family
 }  // namespace
 
 std::span<const Command> bitfield_commands() {
-  return kRows;
+  return bitfield_family::kRows;
 }
 
 }  // namespace ram::resp

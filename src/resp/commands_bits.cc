@@ -15,6 +15,7 @@
 
 namespace ram::resp {
 namespace {
+namespace bits_family {
 
 // ---- one bit ----
 
@@ -225,10 +226,11 @@ const Command kRows[] = {
         "integer: the bit before", setbit, "0.2.0"),
 };
 
+}  // namespace bits_family
 }  // namespace
 
 std::span<const Command> bit_commands() {
-  return kRows;
+  return bits_family::kRows;
 }
 
 }  // namespace ram::resp

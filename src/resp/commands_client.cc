@@ -14,6 +14,7 @@
 
 namespace ram::resp {
 namespace {
+namespace client_family {
 
 void client_id(LocalCall& call, Reply& reply) {
   reply.integer(call.connection.client().id);
@@ -78,6 +79,7 @@ void client_reply(LocalCall& call, Reply& reply) {
   if (*on) reply.ok();
 }
 
+}  // namespace client_family
 }  // namespace
 
 std::string client_line(const Connection& connection, Instant now) {
@@ -122,6 +124,7 @@ std::string client_line(const Connection& connection, Instant now) {
 }
 
 namespace {
+namespace client_family {
 
 void client_info(LocalCall& call, Reply& reply) {
   reply.text(client_line(call.connection, call.front.clock().now()) + "\n");
@@ -272,10 +275,11 @@ const Command kRows[] = {
         client_setname),
 };
 
+}  // namespace client_family
 }  // namespace
 
 std::span<const Command> client_commands() {
-  return kRows;
+  return client_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -9,6 +9,7 @@
 
 namespace ram::resp {
 namespace {
+namespace cluster_family {
 
 Callback<Status> answer_status(const Finish& finish) {
   return [finish](const Status& status) {
@@ -93,10 +94,11 @@ const Command kRows[] = {
         "OK, once it has moved", transfer),
 };
 
+}  // namespace cluster_family
 }  // namespace
 
 std::span<const Command> cluster_commands() {
-  return kRows;
+  return cluster_family::kRows;
 }
 
 }  // namespace ram::resp

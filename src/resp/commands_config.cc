@@ -23,6 +23,7 @@
 
 namespace ram::resp {
 namespace {
+namespace config_family {
 
 constexpr size_t kKeptBytesMax = 64;
 
@@ -291,10 +292,11 @@ const Command kRows[] = {
         "OK", config_set),
 };
 
+}  // namespace config_family
 }  // namespace
 
 std::span<const Command> config_commands() {
-  return kRows;
+  return config_family::kRows;
 }
 
 }  // namespace ram::resp

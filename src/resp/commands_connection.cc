@@ -18,6 +18,7 @@
 
 namespace ram::resp {
 namespace {
+namespace connection_family {
 
 // `listens`: the client is in a mode in which all that it gets is an array.
 void pong(const std::optional<std::string>& message, bool listens, Reply& reply) {
@@ -173,10 +174,11 @@ const Command kRows[] = {
         "Switches this connection to another table, by any name; the first is `0`.", "OK", select),
 };
 
+}  // namespace connection_family
 }  // namespace
 
 std::span<const Command> connection_commands() {
-  return kRows;
+  return connection_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -15,6 +15,7 @@
 
 namespace ram::resp {
 namespace {
+namespace dump_family {
 
 constexpr size_t kPieceBytes = size_t{512} << 10;
 
@@ -128,10 +129,11 @@ const Command kRows[] = {
         "that of the command", in, "0.2.0"),
 };
 
+}  // namespace dump_family
 }  // namespace
 
 std::span<const Command> dump_commands() {
-  return kRows;
+  return dump_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -12,6 +12,7 @@
 
 namespace ram::resp {
 namespace {
+namespace expiry_family {
 
 // ---- writes ----
 
@@ -164,10 +165,11 @@ const Command kRows[] = {
         say_seconds<left>, "0.2.0"),
 };
 
+}  // namespace expiry_family
 }  // namespace
 
 std::span<const Command> expiry_commands() {
-  return kRows;
+  return expiry_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -13,6 +13,7 @@
 
 namespace ram::resp {
 namespace {
+namespace float_family {
 
 // As many as Redis takes; the largest number has 4 933 digits.
 constexpr size_t kDigitsMax = size_t{5} << 10;
@@ -62,10 +63,11 @@ const Command kRows[] = {
         incrbyfloat, "0.2.0"),
 };
 
+}  // namespace float_family
 }  // namespace
 
 std::span<const Command> float_commands() {
-  return kRows;
+  return float_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -16,6 +16,7 @@
 
 namespace ram::resp {
 namespace {
+namespace introspection_family {
 
 size_t count_subcommands(const Command& command) {
   size_t count = 0;
@@ -227,10 +228,11 @@ const Command kRows[] = {
         command_list),
 };
 
+}  // namespace introspection_family
 }  // namespace
 
 std::span<const Command> introspection_commands() {
-  return kRows;
+  return introspection_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -16,6 +16,7 @@
 
 namespace ram::resp {
 namespace {
+namespace keys_family {
 
 constexpr size_t kScanCount = 10;
 
@@ -221,10 +222,11 @@ const Command kRows[] = {
         "The same as DEL.", "integer: how many existed", del),
 };
 
+}  // namespace keys_family
 }  // namespace
 
 std::span<const Command> key_commands() {
-  return kRows;
+  return keys_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -11,6 +11,7 @@
 
 namespace ram::resp {
 namespace {
+namespace latency_family {
 
 // ---- HISTOGRAM ----
 
@@ -92,10 +93,11 @@ const Command kRows[] = {
         "integer: 0", reset, "0.2.0"),
 };
 
+}  // namespace latency_family
 }  // namespace
 
 std::span<const Command> latency_commands() {
-  return kRows;
+  return latency_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -20,6 +20,7 @@
 
 namespace ram::resp {
 namespace {
+namespace lcs_family {
 
 using std::string_view;
 
@@ -184,10 +185,11 @@ const Command kRows[] = {
         "bulk; integer for LEN; map for IDX: matches len", lcs, "0.2.0"),
 };
 
+}  // namespace lcs_family
 }  // namespace
 
 std::span<const Command> lcs_commands() {
-  return kRows;
+  return lcs_family::kRows;
 }
 
 }  // namespace ram::resp

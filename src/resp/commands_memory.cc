@@ -17,6 +17,7 @@
 
 namespace ram::resp {
 namespace {
+namespace memory_family {
 
 // Beside the key and the value, about: the entry's own, its place in the index, and what rounding
 // costs.
@@ -100,10 +101,11 @@ const Command kRows[] = {
         usage, "0.2.0"),
 };
 
+}  // namespace memory_family
 }  // namespace
 
 std::span<const Command> memory_commands() {
-  return kRows;
+  return memory_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -13,6 +13,7 @@
 
 namespace ram::resp {
 namespace {
+namespace messages_family {
 
 template <Batch& (Batch::*publish)(std::string_view, std::string_view)>
 bool say(WriteCall& call, Reply& error) {
@@ -99,10 +100,11 @@ const Command kRows[] = {
         "integer: how many subscribers it reaches", say<&Batch::publish_sharded>, "0.2.0"),
 };
 
+}  // namespace messages_family
 }  // namespace
 
 std::span<const Command> message_commands() {
-  return kRows;
+  return messages_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -7,6 +7,7 @@
 
 namespace ram::resp {
 namespace {
+namespace object_family {
 
 // How Redis keeps a string that was set.
 std::string_view encoding_of(std::string_view value) {
@@ -63,10 +64,11 @@ const Command kRows[] = {
         refcount, "0.2.0"),
 };
 
+}  // namespace object_family
 }  // namespace
 
 std::span<const Command> object_commands() {
-  return kRows;
+  return object_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -20,6 +20,7 @@
 
 namespace ram::resp {
 namespace {
+namespace once_family {
 
 constexpr std::chrono::hours kKeptFor{1};
 constexpr size_t kKeptReplyMax = size_t{64} << 10;
@@ -106,10 +107,11 @@ const Command kRows[] = {
         "0.2.0"),
 };
 
+}  // namespace once_family
 }  // namespace
 
 std::span<const Command> once_commands() {
-  return kRows;
+  return once_family::kRows;
 }
 
 }  // namespace ram::resp

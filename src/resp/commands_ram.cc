@@ -21,6 +21,7 @@
 
 namespace ram::resp {
 namespace {
+namespace ram_family {
 
 void write_value(const Value& value, Reply& reply) {
   if (const auto* text = std::get_if<std::string>(&value)) reply.bulk(*text);
@@ -236,10 +237,11 @@ const Command kRows[] = {
         "array of maps: name size", tables),
 };
 
+}  // namespace ram_family
 }  // namespace
 
 std::span<const Command> ram_commands() {
-  return kRows;
+  return ram_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -11,6 +11,7 @@
 
 namespace ram::resp {
 namespace {
+namespace ranges_family {
 
 bool getrange(ReadCall& call, Reply& reply) {
   const std::optional<int64_t> first = parse_i64(call.words[2]);
@@ -59,10 +60,11 @@ const Command kRows[] = {
         "The same as GETRANGE.", "bulk; empty if there is none", getrange, "0.2.0"),
 };
 
+}  // namespace ranges_family
 }  // namespace
 
 std::span<const Command> range_commands() {
-  return kRows;
+  return ranges_family::kRows;
 }
 
 }  // namespace ram::resp

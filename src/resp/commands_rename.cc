@@ -10,6 +10,7 @@
 
 namespace ram::resp {
 namespace {
+namespace rename_family {
 
 constexpr std::string_view kSameKey = "ERR source and destination objects are the same";
 
@@ -120,10 +121,11 @@ const Command kRows[] = {
         "integer: 1 if it did, else 0; an error if there is no such key", renamenx, "0.2.0"),
 };
 
+}  // namespace rename_family
 }  // namespace
 
 std::span<const Command> rename_commands() {
-  return kRows;
+  return rename_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -12,6 +12,7 @@
 
 namespace ram::resp {
 namespace {
+namespace restore_family {
 
 bool dump(ReadCall& call, Reply& reply) {
   const std::optional<Found> found = call.get(call.words[1]);
@@ -118,10 +119,11 @@ const Command kRows[] = {
         "OK; `BUSYKEY` if there is such a key, and no REPLACE", restore, "0.2.0"),
 };
 
+}  // namespace restore_family
 }  // namespace
 
 std::span<const Command> restore_commands() {
-  return kRows;
+  return restore_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -12,6 +12,7 @@
 
 namespace ram::resp {
 namespace {
+namespace scripts_family {
 
 void kill(LocalCall& call, Reply& reply) {
   call.front.scripts().kill() ? reply.ok()
@@ -108,10 +109,11 @@ const Command kRows[] = {
         Scripted::kLoad, "0.2.0"),
 };
 
+}  // namespace scripts_family
 }  // namespace
 
 std::span<const Command> script_commands() {
-  return kRows;
+  return scripts_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -28,6 +28,7 @@
 
 namespace ram::resp {
 namespace {
+namespace sentinel_family {
 
 bool is_up(const Member& member) {
   return member.state == MemberState::kUp || member.state == MemberState::kCatchingUp;
@@ -233,6 +234,7 @@ const Command kRows[] = {
         "array of maps", replicas, "0.2.0"),
 };
 
+}  // namespace sentinel_family
 }  // namespace
 
 void ask_for_master(Node& node, std::function<void(const std::string& address)> tell) {
@@ -240,14 +242,14 @@ void ask_for_master(Node& node, std::function<void(const std::string& address)> 
     if (!status.ok()) return;
     node.members([tell, status = *status](const Result<std::vector<Member>>& members) {
       if (!members.ok()) return;
-      const WatchedCluster watched(status, *members, "");
+      const sentinel_family::WatchedCluster watched(status, *members, "");
       if (watched.master() != nullptr) tell(watched.master()->client);
     });
   });
 }
 
 std::span<const Command> sentinel_commands() {
-  return kRows;
+  return sentinel_family::kRows;
 }
 
 }  // namespace ram::resp

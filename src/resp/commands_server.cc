@@ -18,6 +18,7 @@
 
 namespace ram::resp {
 namespace {
+namespace server_family {
 
 // Those that `user` may know of.
 std::vector<TableInfo> tables_for(const std::shared_ptr<const access::User>& user,
@@ -137,10 +138,11 @@ const Command kRows[] = {
         "integer: how many do", wait),
 };
 
+}  // namespace server_family
 }  // namespace
 
 std::span<const Command> server_commands() {
-  return kRows;
+  return server_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -10,6 +10,7 @@
 
 namespace ram::resp {
 namespace {
+namespace set_family {
 
 // ---- answers ----
 
@@ -153,8 +154,8 @@ bool getex(WriteCall& call, Reply& error) {
     case EndFault::kNone:
       call.batch.expire(call.table, key, *end);
       break;
-    case EndFault::kNotAnInteger:
-      call.answer = answer_fault<EndFault::kNotAnInteger>;
+    case EndFault::kMalformed:
+      call.answer = answer_fault<EndFault::kMalformed>;
       break;
     case EndFault::kOutOfRange:
       call.answer = answer_fault<EndFault::kOutOfRange>;
@@ -187,10 +188,11 @@ const Command kRows[] = {
         "Sets a key, which ends after that time.", "OK", setex, "0.2.0"),
 };
 
+}  // namespace set_family
 }  // namespace
 
 std::span<const Command> set_commands() {
-  return kRows;
+  return set_family::kRows;
 }
 
 }  // namespace ram::resp

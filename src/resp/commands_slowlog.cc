@@ -10,6 +10,7 @@
 
 namespace ram::resp {
 namespace {
+namespace slowlog_family {
 
 void write(const SlowLog::Entry& entry, Reply& reply) {
   reply.array(6);
@@ -65,10 +66,11 @@ const Command kRows[] = {
     row("slowlog|reset", "", 2, kAlways, "O(1)", "Forgets them.", "OK", reset, "0.2.0"),
 };
 
+}  // namespace slowlog_family
 }  // namespace
 
 std::span<const Command> slowlog_commands() {
-  return kRows;
+  return slowlog_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -11,6 +11,7 @@
 
 namespace ram::resp {
 namespace {
+namespace strings_family {
 
 void value_or_null(const std::optional<Found>& found, Reply& reply) {
   found ? reply.bulk(found->value) : reply.null();
@@ -215,10 +216,11 @@ const Command kRows[] = {
         "The length of a value, in bytes; 0 if there is none.", "integer", strlen),
 };
 
+}  // namespace strings_family
 }  // namespace
 
 std::span<const Command> string_commands() {
-  return kRows;
+  return strings_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -11,6 +11,7 @@
 
 namespace ram::resp {
 namespace {
+namespace subscriptions_family {
 
 // Those that Redis counts together: the sharded ones, or the others.
 uint64_t count_of(const Topics& topics, ChannelKind kind) {
@@ -84,10 +85,11 @@ const Command kRows[] = {
         "0.2.0"),
 };
 
+}  // namespace subscriptions_family
 }  // namespace
 
 std::span<const Command> subscription_commands() {
-  return kRows;
+  return subscriptions_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -16,6 +16,7 @@
 
 namespace ram::resp {
 namespace {
+namespace tracking_family {
 
 // As Redis words it.
 std::string cannot_switch(std::string_view what) {
@@ -198,10 +199,11 @@ const Command kRows[] = {
         "map: `flags`, `redirect`, `prefixes`", trackinginfo, "0.2.0"),
 };
 
+}  // namespace tracking_family
 }  // namespace
 
 std::span<const Command> tracking_commands() {
-  return kRows;
+  return tracking_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -11,6 +11,7 @@
 
 namespace ram::resp {
 namespace {
+namespace transactions_family {
 
 Transaction& transaction_of(Client& client) {
   if (client.transaction == nullptr) client.transaction = std::make_unique<Transaction>();
@@ -82,10 +83,11 @@ const Command kRows[] = {
         "OK", watch),
 };
 
+}  // namespace transactions_family
 }  // namespace
 
 std::span<const Command> transaction_commands() {
-  return kRows;
+  return transactions_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -14,6 +14,7 @@
 
 namespace ram::resp {
 namespace {
+namespace watches_family {
 
 // False: there is something else among `options`.
 bool read_options(Words options, bool& is_prefix, std::optional<std::string_view>& after) {
@@ -91,10 +92,11 @@ const Command kRows[] = {
         "bulk: the place after which all changes are told", watch, "0.2.0"),
 };
 
+}  // namespace watches_family
 }  // namespace
 
 std::span<const Command> watch_commands() {
-  return kRows;
+  return watches_family::kRows;
 }
 
 }  // namespace ram::resp

@@ -19,7 +19,7 @@
 namespace ram::resp {
 namespace {
 
-constexpr size_t kTogetherMax = 64;
+constexpr size_t kPipelinedScriptsMax = 64;
 
 struct How {
   bool is_row = false;
@@ -74,7 +74,7 @@ bool Connection::is_next_script() {
 bool Connection::dispatch_script(const Command& command, Words words) {
   if (scripts_ != nullptr) {
     // What comes after a flush is remembered once that has taken effect.
-    return scripts_->commands.size() < kTogetherMax &&
+    return scripts_->commands.size() < kPipelinedScriptsMax &&
            scripts_->commands.back().command().name != "script|flush" &&
            scripts_->add(command, words);
   }

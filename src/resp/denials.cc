@@ -12,13 +12,13 @@ constexpr Duration kSame = std::chrono::minutes(1);
 // Of those listed last, so many may be the same again.
 constexpr size_t kLookedAt = 10;
 // What clients name is kept short.
-constexpr size_t kNameBytesMax = 128;
+constexpr size_t kLoggedNameBytesMax = 128;
 
 }  // namespace
 
 void Denials::add(Denied denied) {
-  denied.object.resize(std::min(denied.object.size(), kNameBytesMax));
-  denied.user.resize(std::min(denied.user.size(), kNameBytesMax));
+  denied.object.resize(std::min(denied.object.size(), kLoggedNameBytesMax));
+  denied.user.resize(std::min(denied.user.size(), kLoggedNameBytesMax));
   const auto end = all_.begin() + static_cast<std::ptrdiff_t>(std::min(all_.size(), kLookedAt));
   const auto same = std::find_if(all_.begin(), end, [&denied](const Denied& each) {
     return each.reason == denied.reason && each.context == denied.context &&

@@ -38,7 +38,7 @@ bool EndWords::take(Words options, size_t& i) {
 
 EndFault parse_end(const EndWords& words, WallMs now, std::optional<Until>& end) {
   const std::optional<int64_t> time = parse_i64(words.time);
-  if (!time) return EndFault::kNotAnInteger;
+  if (!time) return EndFault::kMalformed;
   if (*time > 0) end = until(*time, *words.unit, now);
   return end ? EndFault::kNone : EndFault::kOutOfRange;
 }
@@ -70,7 +70,7 @@ bool is_beyond(const WriteAnswer& answer, Reply& reply) {
 }
 
 void refuse_end(EndFault fault, Words words, Reply& error) {
-  fault == EndFault::kNotAnInteger ? error.error(kNotAnInteger) : refuse_time(words, error);
+  fault == EndFault::kMalformed ? error.error(kNotAnInteger) : refuse_time(words, error);
 }
 
 void refuse_time(Words words, Reply& error) {

@@ -37,7 +37,7 @@ struct EndWords {
   bool take(Words options, size_t& i);
 };
 
-enum class EndFault : uint8_t { kNone, kNotAnInteger, kOutOfRange };
+enum class EndFault : uint8_t { kNone, kMalformed, kOutOfRange };
 // Of a key that is set now: the end has to come. Requires: there is a unit.
 EndFault parse_end(const EndWords& words, WallMs now, std::optional<Until>& end);
 

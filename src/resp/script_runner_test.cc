@@ -17,6 +17,7 @@
 
 namespace ram::resp {
 namespace {
+namespace script_runner_test {
 
 // Time passes as it is looked at, by whichever thread.
 class PassingClock final : public Clock {
@@ -148,5 +149,6 @@ TEST_F(ScriptRunning, AllAreAnsweredWhenItEnds) {
   for (std::future<std::string>& reply : replies) EXPECT_TRUE(reply.get().starts_with("-"));
 }
 
+}  // namespace script_runner_test
 }  // namespace
 }  // namespace ram::resp

@@ -18,7 +18,7 @@ constexpr std::string_view kTurnKey = "turn";
 
 // Some round trips.
 constexpr Duration kTurn = std::chrono::milliseconds(5);
-constexpr Duration kLook = std::chrono::microseconds(200);
+constexpr Duration kPollInterval = std::chrono::microseconds(200);
 // As often somebody may be outrun by chance.
 constexpr uint32_t kChances = 4;
 
@@ -39,7 +39,7 @@ void ScriptTurns::give_way() {
         return;
       }
     }
-    std::this_thread::sleep_for(kLook);  // tidy: sleep: lets others get ahead
+    std::this_thread::sleep_for(kPollInterval);  // tidy: sleep: lets others get ahead
   }
 }
 

@@ -28,7 +28,7 @@ bool may_be_anothers(const Status& why) {
   return why.code() == Code::kInvalid || why.code() == Code::kOutOfMemory;
 }
 
-void refuse(ScriptJob& job, std::string why) {
+void refuse_job(ScriptJob& job, std::string why) {
   job.refuse(std::move(why));
   job.answer();
 }
@@ -183,7 +183,7 @@ void ScriptWorker::work_apart(Jobs& jobs, const Status& why, ScriptTries& tries,
     } else if (may_be_anothers(why) && has_several(job)) {
       pass_on_(std::move(job), ScriptPool::kOneByOne);
     } else if (is_alone || !may_be_anothers(why)) {
-      refuse(job, error_line(why));
+      refuse_job(job, error_line(why));
     } else {
       Jobs alone;
       alone.push_back(std::move(job));
@@ -218,7 +218,7 @@ void ScriptWorker::read_named(Jobs& jobs, ScriptTries& tries, Jobs& later) {
 bool ScriptWorker::fence(Jobs& jobs, ScriptTries& tries) {
   const Status passed = fenced(node_, {.reads = reads_of(jobs), .timeout = patience_of(jobs)});
   if (!passed.ok()) {
-    for (ScriptJob& job : std::exchange(jobs, {})) refuse(job, error_line(passed));
+    for (ScriptJob& job : std::exchange(jobs, {})) refuse_job(job, error_line(passed));
   }
   tries.is_fresh = true;
   return passed.ok();
@@ -272,7 +272,7 @@ void ScriptWorker::drop_late(Jobs& jobs, const ScriptTries& tries) const {
     if (!job.writes && writes_together(tries.pool)) {
       pass_on_(std::move(job), ScriptPool::kReading);
     } else {
-      refuse(job, why_late(job, now));
+      refuse_job(job, why_late(job, now));
     }
     return true;
   });

@@ -16,6 +16,7 @@
 
 namespace ram::resp {
 namespace {
+namespace script_worker_test {
 
 // Time passes as it is looked at.
 class PassingClock final : public Clock {
@@ -560,5 +561,6 @@ TEST_F(ScriptWorking, WhoUsedUpItsTimeIsNotToldThatOthersDid) {
   EXPECT_TRUE(replies_[0].starts_with("-ERR the script took longer than")) << replies_[0];
 }
 
+}  // namespace script_worker_test
 }  // namespace
 }  // namespace ram::resp

@@ -29,7 +29,7 @@ constexpr size_t kToldAtOnce = 1'024;
 // Who would have more to forget later, or looks at more at once, is to forget everything.
 constexpr size_t kLateMax = 1'024;
 constexpr size_t kKnownMax = 10'000;
-constexpr std::string_view kChannel = "__redis__:invalidate";
+constexpr std::string_view kInvalidationChannel = "__redis__:invalidate";
 
 std::shared_ptr<Outdated> everything() {
   auto all = std::make_shared<Outdated>();
@@ -274,7 +274,7 @@ void Tracking::send(Connection& connection, Outdated& what) {
     Reply reply(bytes, version);
     reply.push(by_message ? 3 : 2);
     reply.bulk(by_message ? "message" : "invalidate");
-    if (by_message) reply.bulk(kChannel);
+    if (by_message) reply.bulk(kInvalidationChannel);
     if (what.is_all) {
       reply.null();
     } else {

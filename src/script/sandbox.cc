@@ -135,7 +135,7 @@ int wrap(lua_State* lua) {
 // ---- functions that are ours ----
 
 // Errors of commands are tables: scripts expect the line.
-int pcall(lua_State* lua) {
+int sandbox_pcall(lua_State* lua) {
   luaL_checkany(lua, 1);
   if (lua_pcall(lua, lua_gettop(lua) - 1, LUA_MULTRET, 0) == 0) {
     lua_pushboolean(lua, 1);
@@ -343,7 +343,7 @@ void open_sandbox(lua_State* lua) {
                       {"gcinfo", gcinfo},
                       {"load", load},
                       {"loadstring", loadstring},
-                      {"pcall", pcall},
+                      {"pcall", sandbox_pcall},
                       {"unpack", unpack_range}});
   stand_before(lua, "next", read);
   stand_before(lua, "rawget", read);

@@ -147,7 +147,7 @@ double number_to_pack(lua_State* lua, int index) {
   return luaL_checknumber(lua, index);
 }
 
-int pack(lua_State* lua) {
+int struct_pack(lua_State* lua) {
   Format format(lua);
   Output output(lua);
   lua_pushnil(lua);  // the first that is missing
@@ -204,7 +204,7 @@ Number number_in(std::string_view bytes, bool is_big_endian) {
   return number;
 }
 
-int unpack(lua_State* lua) {
+int struct_unpack(lua_State* lua) {
   Format format(lua);
   size_t size = 0;
   const char* const data = luaL_checklstring(lua, 2, &size);
@@ -279,7 +279,7 @@ int size(lua_State* lua) {
 }  // namespace
 
 void push_struct(lua_State* lua) {
-  push_functions(lua, {{"pack", pack}, {"unpack", unpack}, {"size", size}});
+  push_functions(lua, {{"pack", struct_pack}, {"unpack", struct_unpack}, {"size", size}});
 }
 
 }  // namespace ram::script

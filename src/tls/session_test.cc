@@ -12,6 +12,7 @@
 
 namespace ram::tls {
 namespace {
+namespace session_test {
 
 const std::string kSecret = "3f9c01b2a7d44e5f8a6b7c8d9e0f1a2b";
 const std::string kOther = "0123456789abcdef01234567";
@@ -300,5 +301,6 @@ TEST(Context, SaysWhatIsWrongWithAFile) {
             "tls-ca: a.pem is damaged: its certificate 2 cannot be read");
 }
 
+}  // namespace session_test
 }  // namespace
 }  // namespace ram::tls

@@ -35,7 +35,7 @@ TEST(KeyEvents, WithoutAChannelNothingIsTold) {
   EXPECT_FALSE(KeyEvents::read("KEA")->have_misses());
 }
 
-class Told : public testing::Test {
+class Told : public ::testing::Test {
  protected:
   std::string told(std::string_view letters, const Deed& deed) {
     std::string all;

@@ -11,6 +11,7 @@
 
 namespace ram::value {
 namespace {
+namespace key_test {
 
 using testing::Place;
 
@@ -185,5 +186,6 @@ TEST(Conditions, SeeWhatTheTransactionMadeOfTheKey) {
   EXPECT_EQ(place.run(key::if_revision, {.revision = Revision(3)}), "condition");
 }
 
+}  // namespace key_test
 }  // namespace
 }  // namespace ram::value

@@ -12,6 +12,7 @@
 
 namespace ram {
 namespace {
+namespace ends_test {
 
 using namespace std::chrono_literals;
 using namespace ram::testing;
@@ -281,5 +282,6 @@ TEST(WriteOptions, MayBeWrittenInEveryWay) {
   EXPECT_EQ(none.timeout, std::nullopt);
 }
 
+}  // namespace ends_test
 }  // namespace
 }  // namespace ram

@@ -18,7 +18,7 @@ namespace {
 using std::chrono::steady_clock;
 using namespace std::chrono_literals;
 
-constexpr std::chrono::milliseconds kPatience = 10s;
+constexpr std::chrono::milliseconds kSetupTimeout = 10s;
 constexpr size_t kFillPipelineMax = 64;
 // Of records on their way at once: no more than a cluster takes in before the first are late.
 constexpr size_t kFillBytes = size_t{16} << 20;
@@ -37,7 +37,7 @@ Result<Members> connect(const BenchPlan& plan) {
   Members members(plan.threads);
   for (size_t i = 0; i < plan.connections; ++i) {
     const std::string& address = plan.addresses[i % plan.addresses.size()];
-    Result<RespClient> client = RespClient::connect(address, kPatience, plan.credentials);
+    Result<RespClient> client = RespClient::connect(address, kSetupTimeout, plan.credentials);
     if (!client.ok()) return client.status();
     members[i % plan.threads].push_back({address, std::move(*client).release()});
   }
@@ -81,7 +81,7 @@ Result<Tally> carry(Load& load, Members& members, uint64_t seed,
 Result<std::optional<std::set<int>>> processes_of(const BenchPlan& plan) {
   std::set<int> processes;
   for (const std::string& address : plan.addresses) {
-    Result<RespClient> client = RespClient::connect(address, kPatience, plan.credentials);
+    Result<RespClient> client = RespClient::connect(address, kSetupTimeout, plan.credentials);
     if (!client.ok()) return client.status();
     const Result<RespValue> info = client->call({"INFO", "server"});
     const std::optional<int> process =

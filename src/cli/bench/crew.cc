@@ -18,7 +18,7 @@ using std::chrono::steady_clock;
 using namespace std::chrono_literals;
 
 // Without any answer for so long, none will come.
-constexpr nanoseconds kPatience = 30s;
+constexpr nanoseconds kReplyTimeout = 30s;
 // How often it looks whether it is to stop.
 constexpr nanoseconds kGlance = 100ms;
 // What was due before the end is sent for so long after it: it has waited longest.
@@ -81,7 +81,7 @@ Status Crew::run() {
     BenchTime due;
     const bool goes_on = next_due(now, due);
     if (!goes_on && in_flight_ == 0) return {};
-    if (in_flight_ > 0 && now - tally_.last_answer > kPatience) {
+    if (in_flight_ > 0 && now - tally_.last_answer > kReplyTimeout) {
       return Status::unavailable(
           std::string("there was no answer for 30 s") +
           (load_.wait.empty() ? "" : "; are there as many replicas as --wait says?"));

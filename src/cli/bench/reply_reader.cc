@@ -8,7 +8,7 @@ namespace ram::cli {
 namespace {
 
 // A head is a number, but that of a text or an error, which may be long.
-constexpr size_t kLineBytesMax = size_t{64} << 10;
+constexpr size_t kReplyLineBytesMax = size_t{64} << 10;
 constexpr int64_t kCountMax = int64_t{1} << 32;
 
 }  // namespace
@@ -31,7 +31,7 @@ ReplyReader::Next ReplyReader::next(std::string_view& input) {
 
     const size_t end = input.find('\n');
     line_ += input.substr(0, end);
-    if (line_.size() > kLineBytesMax) return Next::kMalformed;
+    if (line_.size() > kReplyLineBytesMax) return Next::kMalformed;
     input.remove_prefix(end == std::string_view::npos ? input.size() : end + 1);
     if (end == std::string_view::npos) return Next::kMore;
     if (!read_head()) return Next::kMalformed;

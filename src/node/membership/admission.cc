@@ -18,7 +18,7 @@ using consensus::Replica;
 using consensus::Role;
 using consensus::Server;
 
-std::string name_of(const std::string& description) {
+std::string described_name(const std::string& description) {
   const auto decoded = decode_description(description);
   return decoded ? decoded->name : std::string();
 }
@@ -29,19 +29,19 @@ size_t memory_of(const std::string& description) {
   return decoded && decoded->memory_bytes_max != 0 ? decoded->memory_bytes_max : SIZE_MAX;
 }
 
-std::string address_of(const std::string& description) {
+std::string described_address(const std::string& description) {
   const auto decoded = decode_description(description);
   return decoded ? decoded->address : std::string();
 }
 
 const Server* find_name(const Configuration& configuration, const std::string& name) {
   for (const Server& server : configuration.servers) {
-    if (name_of(server.description) == name) return &server;
+    if (described_name(server.description) == name) return &server;
   }
   return nullptr;
 }
 
-std::string milliseconds(Duration duration) {
+std::string milliseconds_text(Duration duration) {
   return std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(duration).count()) +
          "ms";
 }
@@ -86,14 +86,14 @@ void Admission::leave(Instant now, NodeId node, Leaving when) {
 std::string Admission::evict(Instant now, NodeId member, const Replica& replica) {
   const Server* server = replica.latest().find(member);
   if (server == nullptr) return {};  // it is gone
-  const std::string name = name_of(server->description);
+  const std::string name = described_name(server->description);
   if (member == replica.id()) {
     return name + " leads the cluster; `ram leave` at that node takes it out";
   }
   if (!silent(now, member)) {
     // Who leads since a moment ago does not know yet; it is asked again.
     if (!heard_.contains(member)) return {};
-    return name + " is alive, heard " + milliseconds(now - last_heard(member)) +
+    return name + " is alive, heard " + milliseconds_text(now - last_heard(member)) +
            " ago; `ram leave` at that node takes it out";
   }
   if (!without(now, member, replica)) {
@@ -125,26 +125,27 @@ JoinAnswer Admission::on_request(Instant now, NodeId joiner, const JoinRequest& 
                 " MiB, more than --max-memory of this node allows (" +
                 std::to_string(allowed >> 20) + " MiB): start it with as much as the others"};
   }
-  const std::string name = name_of(request.description);
+  const std::string name = described_name(request.description);
   if (const Server* old = find_name(members, name);
       old != nullptr && (old->id == replica.id() || !silent(now, old->id))) {
     // Nobody else can listen where the joiner does: it was killed, and is back sooner than missed.
     if (old->id != replica.id() &&
-        address_of(old->description) == address_of(request.description)) {
+        described_address(old->description) == described_address(request.description)) {
       return {JoinAnswer::Kind::kRefused, "",
               "the former incarnation of " + name + ", " + hex_of(old->id.value) +
-                  ", is to be given up first, after " + milliseconds(rules_.silence) +
+                  ", is to be given up first, after " + milliseconds_text(rules_.silence) +
                   " of silence"};
     }
     return {JoinAnswer::Kind::kRefused, "",
             "name " + name + " is in use by incarnation " + hex_of(old->id.value) + " at " +
-                address_of(old->description)};
+                described_address(old->description)};
   }
   for (const auto& [id, other] : joiners_) {
-    if (id != joiner && name_of(other.description) == name && now - other.asked < rules_.silence) {
-      return {
-          JoinAnswer::Kind::kRefused, "",
-          "name " + name + " is in use by a node that joins at " + address_of(other.description)};
+    if (id != joiner && described_name(other.description) == name &&
+        now - other.asked < rules_.silence) {
+      return {JoinAnswer::Kind::kRefused, "",
+              "name " + name + " is in use by a node that joins at " +
+                  described_address(other.description)};
     }
   }
   // Who takes the place of one of its name is not one more.
@@ -152,7 +153,7 @@ JoinAnswer Admission::on_request(Instant now, NodeId joiner, const JoinRequest& 
     return find_name(members, one) == nullptr;
   };
   const auto to_come = std::count_if(joiners_.begin(), joiners_.end(), [&](const auto& known) {
-    return is_one_more(name_of(known.second.description));
+    return is_one_more(described_name(known.second.description));
   });
   if (is_one_more(name) && !joiners_.contains(joiner) &&
       members.servers.size() + static_cast<size_t>(to_come) >= kMembersMax) {
@@ -170,7 +171,7 @@ std::vector<Admission::Candidate> Admission::candidates(const Replica& replica) 
   std::vector<Candidate> candidates;
   for (const auto& [id, joiner] : joiners_) {
     if (replica.latest().find(id) != nullptr) continue;
-    const std::string name = name_of(joiner.description);
+    const std::string name = described_name(joiner.description);
     candidates.push_back({id, joiner.description, joiner.first,
                           find_name(replica.latest(), name) != nullptr
                               ? "the former incarnation of " + name + " to be removed"
@@ -187,7 +188,7 @@ std::string Admission::source_for(Instant now, NodeId id, Joiner& joiner,
   for (const Server& server : replica.committed().servers) {
     if (server.id == replica.id() || silent(now, server.id) || leaving(server.id)) continue;
     if (replica.match(server.id) < replica.barrier()) continue;
-    sources.push_back(address_of(server.description));
+    sources.push_back(described_address(server.description));
   }
   // Nor do all who join at once begin with the same.
   if (!sources.empty()) {
@@ -195,7 +196,7 @@ std::string Admission::source_for(Instant now, NodeId id, Joiner& joiner,
     std::rotate(sources.begin(), sources.begin() + first, sources.end());
   }
   if (const Server* self = replica.latest().find(replica.id())) {
-    sources.push_back(address_of(self->description));
+    sources.push_back(described_address(self->description));
   }
   if (sources.empty()) return "";
   // Each in turn, then by chance: who asks twice for each try would get the same again and again.
@@ -309,7 +310,7 @@ std::optional<Configuration> Admission::give_up(Instant now, const Replica& repl
 
 std::optional<Configuration> Admission::remove_replaced(Instant now, const Replica& replica) const {
   for (const auto& [id, joiner] : joiners_) {
-    const Server* old = find_name(replica.latest(), name_of(joiner.description));
+    const Server* old = find_name(replica.latest(), described_name(joiner.description));
     if (old == nullptr || !silent(now, old->id)) continue;
     if (auto next = without(now, old->id, replica)) return next;
   }
@@ -319,7 +320,7 @@ std::optional<Configuration> Admission::remove_replaced(Instant now, const Repli
 std::optional<Configuration> Admission::add_joiner(const Replica& replica) const {
   for (const auto& [id, joiner] : joiners_) {
     if (!joiner.have || level_of(joiner.description) < level_) continue;
-    if (find_name(replica.latest(), name_of(joiner.description)) != nullptr) continue;
+    if (find_name(replica.latest(), described_name(joiner.description)) != nullptr) continue;
     Configuration next = replica.latest();
     next.servers.push_back({id, joiner.description, Role::kStandby});
     return next;

@@ -10,6 +10,7 @@
 
 namespace ram::node {
 namespace {
+namespace owned_keys_test {
 
 using namespace std::chrono_literals;
 
@@ -76,5 +77,6 @@ TEST_F(OwnedKeysTest, AWriteIsAdmittedWhileItsOwnerIsHere) {
   EXPECT_TRUE(owned.admit(value::testing::Transaction().put("k", "v").bytes()).ok());
 }
 
+}  // namespace owned_keys_test
 }  // namespace
 }  // namespace ram::node

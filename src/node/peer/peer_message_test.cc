@@ -7,6 +7,7 @@
 
 namespace ram::node {
 namespace {
+namespace peer_message_test {
 
 using namespace std::chrono_literals;
 
@@ -270,5 +271,6 @@ TEST(PeerMessage, WhatMayBeLongKeepsOffTheLaneOfHeartbeats) {
   EXPECT_EQ(lane_of(Relay{{SharedBytes(std::string(100'000, 'x'))}}), Lane::kLog);
 }
 
+}  // namespace peer_message_test
 }  // namespace
 }  // namespace ram::node

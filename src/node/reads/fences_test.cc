@@ -4,6 +4,7 @@
 
 namespace ram::node {
 namespace {
+namespace fences_test {
 
 using namespace std::chrono_literals;
 
@@ -193,5 +194,6 @@ TEST(FenceRounds, ALoneVoterConfirmsItself) {
   EXPECT_EQ(leader.answered.size(), 1u);
 }
 
+}  // namespace fences_test
 }  // namespace
 }  // namespace ram::node

@@ -6,6 +6,7 @@
 
 namespace ram::node {
 namespace {
+namespace state_times_test {
 
 using std::chrono_literals::operator""s;
 
@@ -36,5 +37,6 @@ TEST(StateTimes, WhoComesBackBeginsAnew) {
   EXPECT_EQ(times.since(at(31s), kMember, MemberState::kUp), at(30s));
 }
 
+}  // namespace state_times_test
 }  // namespace
 }  // namespace ram::node

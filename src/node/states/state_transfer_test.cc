@@ -17,6 +17,7 @@
 
 namespace ram::node {
 namespace {
+namespace state_transfer_test {
 
 using namespace std::chrono_literals;
 
@@ -315,5 +316,6 @@ TEST(StateTransfer, BeginsAgainAtOnceIfThatIsLessToDo) {
   EXPECT_EQ(source.source_.size(), 0u);
 }
 
+}  // namespace state_transfer_test
 }  // namespace
 }  // namespace ram::node

@@ -7,6 +7,7 @@
 
 namespace ram::node {
 namespace {
+namespace own_records_test {
 
 using namespace std::chrono_literals;
 
@@ -137,5 +138,6 @@ TEST(OwnRecords, EndsEverythingWhenTheNodeStops) {
   EXPECT_EQ(origin.ended, (std::vector<std::string>{"unknown outcome", "unavailable"}));
 }
 
+}  // namespace own_records_test
 }  // namespace
 }  // namespace ram::node
