@@ -1,83 +1,78 @@
-# ram::libraft, the consensus engine: exactly libraft 0.22.1, linked statically.
+# ram::libraft, the consensus engine: exactly libraft 0.22.1, linked statically. Only its core
+# (raft_step) is used, which needs no other library. Only src/consensus includes raft.h.
 #
-# Looked for in this order: RAM_LIBRAFT_ROOT, pkg-config, build/libraft, scripts/fetch_libraft. Only
-# its core is used (raft_step); the parts of the archive that need libuv and LZ4 are never pulled
-# in, so nothing else is to be linked. src/consensus includes raft.h and nobody else does.
+# Sets ram_libraft_objects to what goes into libram.
 
-set(ram_libraft_wanted 0.22.1)
+# Compiles the pinned source. The result has the layout that RAM_LIBRAFT_ROOT takes, in
+# third_party/libraft of the build directory.
+function(ram_compile_libraft)
+  ram_source(libraft root)
+  # The default of libraft's own configure script, with which ram is tested.
+  set(enable_v0 yes)
+  configure_file("${root}/include/raft.h.in" "${root}/include/raft.h" @ONLY)
 
-# Sets `out_header_dir` and `out_archive` to what is under `root`, or to nothing.
-function(ram_find_libraft_under root out_header_dir out_archive)
+  set(sources
+      byte client configuration convert election entry err heap legacy log membership message
+      progress raft random recv recv_append_entries recv_append_entries_result
+      recv_install_snapshot recv_request_vote recv_request_vote_result recv_timeout_now replication
+      restore snapshot state timeout tracing trail)
+  list(TRANSFORM sources REPLACE ".+" "${root}/src/\\0.c")
+  add_library(ram_libraft STATIC ${sources})
+  set_target_properties(ram_libraft PROPERTIES OUTPUT_NAME raft
+                        ARCHIVE_OUTPUT_DIRECTORY "${root}/lib")
+  target_include_directories(ram_libraft SYSTEM INTERFACE "${root}/include")
+  # An empty RAFT_API keeps its functions out of what a shared object exports.
+  target_compile_definitions(ram_libraft PRIVATE _GNU_SOURCE PUBLIC "RAFT_API=")
+  # Its assertions stay in every build type: it is better to stop than to lose a write.
+  target_compile_options(ram_libraft PRIVATE -UNDEBUG -w)
+  set(ram_libraft_objects $<TARGET_OBJECTS:ram_libraft> PARENT_SCOPE)
+endfunction()
+
+# Takes raft.h and libraft.a from under RAM_LIBRAFT_ROOT.
+function(ram_import_libraft root)
+  set(remedy "Remedy: remove the option (-DRAM_LIBRAFT_ROOT=), and ram compiles libraft itself.")
   file(GLOB headers "${root}/usr/include/raft.h" "${root}/include/raft.h")
-  file(GLOB archives
-       "${root}/usr/lib/${CMAKE_LIBRARY_ARCHITECTURE}/libraft.a" "${root}/usr/lib/*/libraft.a"
-       "${root}/usr/lib/libraft.a" "${root}/lib/*/libraft.a" "${root}/lib/libraft.a")
-  if(headers AND archives)
-    list(GET headers 0 header)
-    list(GET archives 0 archive)
-    cmake_path(GET header PARENT_PATH header_dir)
-    set(${out_header_dir} "${header_dir}" PARENT_SCOPE)
-    set(${out_archive} "${archive}" PARENT_SCOPE)
-  else()
-    set(${out_header_dir} "" PARENT_SCOPE)
-    set(${out_archive} "" PARENT_SCOPE)
+  file(GLOB archives "${root}/usr/lib/${CMAKE_LIBRARY_ARCHITECTURE}/libraft.a")
+  if(NOT archives)
+    file(GLOB archives "${root}/usr/lib/*/libraft.a" "${root}/usr/lib*/libraft.a"
+                       "${root}/lib/*/libraft.a" "${root}/lib*/libraft.a")
+  endif()
+  if(NOT headers OR NOT archives)
+    message(FATAL_ERROR "RAM_LIBRAFT_ROOT=${root} has no raft.h or no libraft.a. It names the "
+      "directory above include/ or usr/include/; RAM_LIBRAFT_SOURCE names source code.\n${remedy}")
+  endif()
+  list(GET headers 0 header)
+  list(GET archives 0 archive)
+
+  # Commits after the tag kept its version number; `old_fields_` came with them.
+  file(STRINGS "${header}" lines REGEX "^#define RAFT_VERSION_(MAJOR|MINOR|RELEASE) |old_fields_")
+  list(TRANSFORM lines REPLACE "^#define RAFT_VERSION_[A-Z]+ +" "")
+  if(NOT lines STREQUAL "0;22;1")
+    message(FATAL_ERROR "${header} is not that of ${ram_libraft_title}. Other versions, and "
+      "commits after that tag, lose writes or free memory differently.\n${remedy}")
+  endif()
+  message(STATUS "libraft: ${archive}")
+
+  cmake_path(GET header PARENT_PATH include)
+  add_library(ram_libraft STATIC IMPORTED GLOBAL)
+  set_target_properties(ram_libraft PROPERTIES
+    IMPORTED_LOCATION "${archive}" INTERFACE_INCLUDE_DIRECTORIES "${include}")
+
+  # A static libram carries the archive's members. A shared one links those that it needs.
+  if(NOT BUILD_SHARED_LIBS)
+    set(members "${PROJECT_BINARY_DIR}/third_party/libraft-objects")
+    file(REMOVE_RECURSE "${members}")
+    file(MAKE_DIRECTORY "${members}")
+    execute_process(COMMAND "${CMAKE_AR}" x "${archive}" WORKING_DIRECTORY "${members}"
+                    COMMAND_ERROR_IS_FATAL ANY)
+    file(GLOB objects "${members}/*.o")
+    set(ram_libraft_objects ${objects} PARENT_SCOPE)
   endif()
 endfunction()
 
-set(ram_libraft_include "")
-set(ram_libraft_archive "")
 if(RAM_LIBRAFT_ROOT)
-  ram_find_libraft_under("${RAM_LIBRAFT_ROOT}" ram_libraft_include ram_libraft_archive)
-  if(NOT ram_libraft_archive)
-    message(FATAL_ERROR "RAM_LIBRAFT_ROOT=${RAM_LIBRAFT_ROOT} has no raft.h or no libraft.a.\n"
-      "Remedy: name the directory above include/ or usr/include/, or leave the option out.")
-  endif()
+  ram_import_libraft("${RAM_LIBRAFT_ROOT}")
+else()
+  ram_compile_libraft()
 endif()
-
-if(NOT ram_libraft_archive)
-  find_package(PkgConfig QUIET)
-  if(PkgConfig_FOUND)
-    pkg_check_modules(RAM_PC_RAFT QUIET "raft=${ram_libraft_wanted}")
-    if(RAM_PC_RAFT_FOUND)
-      pkg_get_variable(ram_libraft_include raft includedir)
-      pkg_get_variable(ram_libraft_libdir raft libdir)
-      if(EXISTS "${ram_libraft_libdir}/libraft.a")
-        set(ram_libraft_archive "${ram_libraft_libdir}/libraft.a")
-      endif()
-    endif()
-  endif()
-endif()
-
-if(NOT ram_libraft_archive)
-  execute_process(COMMAND "${PROJECT_SOURCE_DIR}/scripts/fetch_libraft"
-                  RESULT_VARIABLE ram_libraft_result)
-  if(NOT ram_libraft_result EQUAL 0)
-    message(FATAL_ERROR "libraft ${ram_libraft_wanted} could not be had; see above.\n"
-      "Remedy: scripts/fetch_libraft, or configure with -DRAM_LIBRAFT_ROOT=DIR")
-  endif()
-  ram_find_libraft_under("${PROJECT_SOURCE_DIR}/build/libraft" ram_libraft_include
-                         ram_libraft_archive)
-endif()
-
-# raft.h knows its version only as three numbers.
-set(ram_libraft_found "")
-foreach(part IN ITEMS MAJOR MINOR RELEASE)
-  file(STRINGS "${ram_libraft_include}/raft.h" line REGEX "^#define RAFT_VERSION_${part} ")
-  string(REGEX REPLACE ".* ([0-9]+).*" "\\1" number "${line}")
-  list(APPEND ram_libraft_found "${number}")
-endforeach()
-list(JOIN ram_libraft_found "." ram_libraft_found)
-if(NOT ram_libraft_found STREQUAL ram_libraft_wanted)
-  message(FATAL_ERROR
-    "${ram_libraft_include}/raft.h is version '${ram_libraft_found}'; ram needs exactly "
-    "${ram_libraft_wanted}: other versions lose writes or free memory differently.\n"
-    "Remedy: leave RAM_LIBRAFT_ROOT out (the right one is fetched), or remove build/libraft and "
-    "configure again.")
-endif()
-message(STATUS "libraft ${ram_libraft_found}: ${ram_libraft_archive}")
-
-add_library(ram_libraft STATIC IMPORTED GLOBAL)
 add_library(ram::libraft ALIAS ram_libraft)
-set_target_properties(ram_libraft PROPERTIES
-  IMPORTED_LOCATION "${ram_libraft_archive}"
-  INTERFACE_INCLUDE_DIRECTORIES "${ram_libraft_include}")

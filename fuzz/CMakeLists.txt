@@ -1,7 +1,15 @@
 # One target per decoder. Without libFuzzer (preset fuzz) each replays its corpus and then runs
 # inputs mutated from it, the same ones every time.
+if(RAM_TESTS AND NOT RAM_FUZZ)
+  add_library(ram_fuzz_driver OBJECT EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/cmake/fuzz_driver.cc)
+  ram_target_basics(ram_fuzz_driver)
+endif()
+
+# access and resp call a node, so their programs link api, too.
 foreach(target IN ITEMS
-    access_rules:access authorization:http config:cli
+    access_rules:access:api
+    authorization:http:api
+    config:cli
     frame:net
     load_commands:cli
     machine_record:machine
@@ -9,15 +17,18 @@ foreach(target IN ITEMS
     message_codec:consensus
     peer_message:node
     place:changes
-    redis_string:resp
-    resp_parser:resp
+    redis_string:resp:api
+    resp_parser:resp:api
     script:script
     secrets:tls
     tls_session:tls)
-  string(REPLACE ":" ";" target ${target})
-  list(GET target 0 name)
-  list(GET target 1 layer)
-  if(TARGET ram_${layer} AND EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${name}_fuzz.cc)
-    ram_fuzz(NAME fuzz_${name} SOURCES ${name}_fuzz.cc DEPENDS ${layer} CORPUS corpus/${name})
-  endif()
+  string(REPLACE ":" ";" layers ${target})
+  list(POP_FRONT layers name)
+  ram_fuzz(NAME fuzz_${name} SOURCES ${name}_fuzz.cc DEPENDS ${layers} CORPUS corpus/${name})
 endforeach()
+
+if(TARGET fuzz_frame AND NOT RAM_FUZZ)
+  add_test(NAME fuzz_frame_long_inputs
+           COMMAND fuzz_frame --bytes-max 50000 ${CMAKE_CURRENT_SOURCE_DIR}/corpus/frame)
+  ram_test_properties(fuzz_frame_long_inputs quick "")
+endif()

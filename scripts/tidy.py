@@ -349,7 +349,7 @@ def check_pages(path, text, files):
         for name in re.findall(r"[\w./-]+\.md\b" if page
                                else r"\bdocs/[\w./-]*\w|\b[A-Z-]+\.md\b", line):
             # docs/decisions/0007 is enough of a name, and so is docs/model.
-            if not any(each.startswith((name, folder + name)) for each in files):
+            if not any(each.startswith((name, os.path.normpath(folder + name))) for each in files):
                 yield Finding(path, number, f"{name} is not in the tree", "cite what a reader has")
 
 

@@ -8,15 +8,9 @@ ram_layer(NAME sim
           workloads/scans.cc workloads/watches.cc world.cc
   DEPENDS node consensus machine store changes channels owners base)
 ram_binary(NAME ram-sim SOURCES main.cc DEPENDS sim)
-ram_test(NAME sim_linearizable_test SOURCES checkers/linearizable_test.cc DEPENDS sim)
-ram_test(NAME sim_revision_order_test
-  SOURCES checkers/revision_order_test.cc workloads/history_test.cc
-  DEPENDS sim)
-ram_test(NAME sim_serializable_test SOURCES checkers/serializable_test.cc DEPENDS sim)
-ram_test(NAME sim_clock_test SOURCES sim_clock_test.cc DEPENDS sim)
-ram_test(NAME sim_transport_test SOURCES sim_transport_test.cc DEPENDS sim)
-ram_test(NAME sim_run_test SOURCES run_test.cc DEPENDS sim)
-ram_test(NAME sim_plays_test
-  SOURCES plays/elections_test.cc plays/leases_test.cc plays/members_test.cc plays/reads_test.cc
-          plays/recovery_test.cc
+ram_test(NAME sim
+  SOURCES checkers/linearizable_test.cc checkers/revision_order_test.cc
+          checkers/serializable_test.cc plays/elections_test.cc plays/leases_test.cc
+          plays/members_test.cc plays/reads_test.cc plays/recovery_test.cc run_test.cc
+          sim_clock_test.cc sim_transport_test.cc workloads/history_test.cc
   DEPENDS sim)

@@ -28,6 +28,7 @@
 #include <string_view>
 
 #include "ram/batch.h"
+#include "ram/export.h"
 #include "ram/moment.h"
 #include "ram/status.h"
 #include "ram/until.h"
@@ -38,7 +39,7 @@ namespace channels {
 class Audience;
 }
 
-class Attempt : public Moment {
+class RAM_EXPORT Attempt : public Moment {
  public:
   Attempt(const Attempt&) = delete;
   Attempt& operator=(const Attempt&) = delete;

@@ -27,13 +27,14 @@
 #include <string_view>
 #include <vector>
 
+#include "ram/export.h"
 #include "ram/until.h"
 
 namespace ram {
 
 class Owner;
 
-class Batch {
+class RAM_EXPORT Batch {
  public:
   // Conditions. If one does not hold, the batch has no effect.
   Batch& if_absent(std::string_view table, std::string_view key);

@@ -17,6 +17,8 @@
 #include <string>
 #include <string_view>
 
+#include "ram/export.h"
+
 namespace ram {
 
 namespace changes {
@@ -32,7 +34,7 @@ enum class Cause : uint8_t {
   kCleared,    // and with it all of its table, which is told once
 };
 // "put" "erased" "expired" "evicted" "owner-gone" "cleared"
-std::string_view cause_name(Cause cause);
+RAM_EXPORT std::string_view cause_name(Cause cause);
 
 // A point between two changes, the same on all nodes.
 struct Place {
@@ -43,8 +45,8 @@ struct Place {
   bool operator==(const Place&) const = default;
 
   // One word, for people and files; empty: `text` is none.
-  std::string text() const;
-  static std::optional<Place> of(std::string_view text);
+  RAM_EXPORT std::string text() const;
+  RAM_EXPORT static std::optional<Place> of(std::string_view text);
 };
 
 // Valid while the listener is called.
@@ -65,7 +67,7 @@ struct WatchOptions {
 };
 
 // Lasts until this goes. Thread-safe but for moves.
-class Watch {
+class RAM_EXPORT Watch {
  public:
   Watch();  // of nothing
   Watch(Watch&& other) noexcept;

@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "ram/export.h"
+
 namespace ram {
 
 enum class EventKind : uint8_t {
@@ -19,7 +21,7 @@ enum class EventKind : uint8_t {
   kCurrent,  // this node serves reads and writes
   kStale,    // and does not
 };
-std::string_view event_name(EventKind kind);  // "member-joined" "member-left" ...
+RAM_EXPORT std::string_view event_name(EventKind kind);  // "member-joined" "member-left" ...
 
 struct Event {
   EventKind kind = EventKind::kCurrent;
@@ -29,7 +31,7 @@ struct Event {
 };
 
 // A listener to events. Lasts until this goes; thread-safe but for moves.
-class Listening {
+class RAM_EXPORT Listening {
  public:
   Listening();  // to nothing
   Listening(Listening&& other) noexcept;

@@ -15,6 +15,8 @@
 #include <memory>
 #include <string_view>
 
+#include "ram/export.h"
+
 namespace ram {
 
 namespace channels {
@@ -35,7 +37,7 @@ struct Message {
 };
 
 // Lasts until this goes. Thread-safe but for moves.
-class Subscription {
+class RAM_EXPORT Subscription {
  public:
   Subscription();  // to nothing
   Subscription(Subscription&& other) noexcept;

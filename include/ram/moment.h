@@ -19,6 +19,7 @@
 #include <span>
 #include <string_view>
 
+#include "ram/export.h"
 #include "ram/until.h"
 
 namespace ram {
@@ -30,7 +31,7 @@ struct Found {
   bool ends = false;      // it has an end (Moment::ending)
 };
 
-class Moment {
+class RAM_EXPORT Moment {
  public:
   Moment(const Moment&) = delete;
   Moment& operator=(const Moment&) = delete;

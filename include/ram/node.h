@@ -31,6 +31,7 @@
 #include "ram/batch.h"
 #include "ram/change.h"
 #include "ram/event.h"
+#include "ram/export.h"
 #include "ram/message.h"
 #include "ram/moment.h"
 #include "ram/options.h"
@@ -48,8 +49,10 @@ enum class NodeState : uint8_t {
 };
 enum class NodeRole : uint8_t { kJoining, kStandby, kFollower, kLeader };
 
-std::string_view state_name(NodeState state);  // "joining", "ok", "no-quorum", "leaving"
-std::string_view role_name(NodeRole role);     // "joining", "standby", "follower", "leader"
+// "joining", "ok", "no-quorum", "leaving"
+RAM_EXPORT std::string_view state_name(NodeState state);
+// "joining", "standby", "follower", "leader"
+RAM_EXPORT std::string_view role_name(NodeRole role);
 
 // Why a node holds no read lease.
 enum class NoLease : uint8_t {
@@ -72,7 +75,7 @@ enum class NoLease : uint8_t {
 };
 // "" "off" "clock" "joining" "installing" "no-leader" "not-ready" "no-majority" "not-granted"
 // "silent" "not-asked" "leader-has-none" "lags" "readmission" "behind"
-std::string_view no_lease_name(NoLease why);
+RAM_EXPORT std::string_view no_lease_name(NoLease why);
 
 struct NodeStatus {
   std::string name;
@@ -133,7 +136,7 @@ enum class MemberState : uint8_t {
   kJoining,  // no member yet: it has asked to be one. Only the leader knows of it
 };
 // "up" "silent" "catching-up" "leaving" "joining"
-std::string_view member_state_name(MemberState state);
+RAM_EXPORT std::string_view member_state_name(MemberState state);
 
 struct Member {
   std::string name;
@@ -175,7 +178,7 @@ struct TableInfo {
   uint64_t ending = 0;  // and how many of them have an end
 };
 
-class Node {
+class RAM_EXPORT Node {
  public:
   // Starts a member and its thread. Returns once it listens; it joins, or founds, its cluster
   // afterwards (wait_until_ok).

@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "ram/export.h"
 #include "ram/severity.h"
 #include "ram/until.h"
 
@@ -27,7 +28,7 @@ enum class Reads : uint8_t {
   // What this node has applied, at once, which may be old. Never an answer of default.
   kStale,
 };
-std::string_view reads_name(Reads reads);  // "local" "leader" "quorum" "stale"
+RAM_EXPORT std::string_view reads_name(Reads reads);  // "local" "leader" "quorum" "stale"
 
 // What becomes of writes that need memory when the data takes all that it may.
 enum class WhenFull : uint8_t {

@@ -15,6 +15,8 @@
 
 #include <memory>
 
+#include "ram/export.h"
+
 namespace ram {
 
 namespace owners {
@@ -22,7 +24,7 @@ class Owners;
 }
 
 // Thread-safe but for moves.
-class Owner {
+class RAM_EXPORT Owner {
  public:
   Owner(Owner&& other) noexcept;
   Owner& operator=(Owner&& other) noexcept;

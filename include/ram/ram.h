@@ -5,6 +5,7 @@
 #include "ram/batch.h"
 #include "ram/change.h"
 #include "ram/event.h"
+#include "ram/export.h"
 #include "ram/message.h"
 #include "ram/moment.h"
 #include "ram/node.h"

@@ -14,6 +14,8 @@
 #include <string_view>
 #include <utility>
 
+#include "ram/export.h"
+
 namespace ram {
 
 enum class Code : uint8_t {
@@ -33,7 +35,7 @@ enum class Code : uint8_t {
 };
 
 // "ok", "invalid", "unavailable", "joining", "overloaded", "out of memory", "unknown outcome".
-std::string_view code_name(Code code);
+RAM_EXPORT std::string_view code_name(Code code);
 
 class [[nodiscard]] Status {
  public:

@@ -35,6 +35,7 @@
 #include <vector>
 
 #include "ram/change.h"
+#include "ram/export.h"
 #include "ram/options.h"
 #include "ram/status.h"
 #include "ram/until.h"
@@ -52,7 +53,7 @@ struct Entry {
   uint64_t revision = 0;
 };
 
-class Table {
+class RAM_EXPORT Table {
  public:
   // The value of `key`, if it has one.
   Result<std::optional<std::string>> get(std::string_view key, ReadOptions options = {}) const;

@@ -14,6 +14,8 @@
 #include <cstdint>
 #include <optional>
 
+#include "ram/export.h"
+
 namespace ram {
 
 // For ever: how long a key stays that has no end.

@@ -3,6 +3,4 @@ ram_layer(NAME access
   SOURCES catalogue.cc password.cc password_file.cc rights.cc rules.cc users.cc
   DEPENDS base
   PRIVATE_THIRD_PARTY openssl)
-foreach(test IN ITEMS password_file rights rules)
-  ram_test(NAME access_${test}_test SOURCES ${test}_test.cc DEPENDS access)
-endforeach()
+ram_test(NAME access SOURCES password_file_test.cc rights_test.cc rules_test.cc DEPENDS access api)

@@ -13,14 +13,10 @@ ram_layer(NAME cli
   PRIVATE_THIRD_PARTY tomlplusplus)
 ram_binary(NAME ram SOURCES main.cc DEPENDS cli)
 ram_use_jemalloc(ram)
-ram_test(NAME cli_settings_test SOURCES config_file_test.cc environment_test.cc
-         live_options_test.cc DEPENDS cli)
-ram_test(NAME cli_descriptors_test SOURCES descriptors_test.cc DEPENDS cli)
-ram_test(NAME cli_port_check_test SOURCES port_check_test.cc DEPENDS cli)
-ram_test(NAME cli_load_test SOURCES dump_founding_test.cc load_commands_test.cc load_survey_test.cc
-         DEPENDS cli)
-ram_test(NAME cli_bench_test SOURCES bench/histogram_test.cc bench/popularity_test.cc
-         bench/reply_reader_test.cc bench/workload_test.cc DEPENDS cli)
-ram_test(NAME cli_status_test SOURCES status_report_test.cc resp_client_test.cc DEPENDS cli)
-ram_test(NAME cli_connection_test SOURCES connection_test.cc ../tls/test_certificates.cc
-         DEPENDS cli THIRD_PARTY openssl)
+ram_test(NAME cli
+  SOURCES bench/histogram_test.cc bench/popularity_test.cc bench/reply_reader_test.cc
+          bench/workload_test.cc config_file_test.cc connection_test.cc descriptors_test.cc
+          dump_founding_test.cc environment_test.cc live_options_test.cc load_commands_test.cc
+          load_survey_test.cc port_check_test.cc resp_client_test.cc status_report_test.cc
+          ../tls/test_certificates.cc
+  DEPENDS cli THIRD_PARTY openssl)

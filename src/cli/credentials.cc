@@ -1,5 +1,6 @@
 #include "cli/credentials.h"
 
+#include <CLI/CLI.hpp>
 #include <cstdlib>
 #include <utility>
 

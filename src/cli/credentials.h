@@ -3,11 +3,14 @@
 // line, where all who are on the machine see it.
 #pragma once
 
-#include <CLI/CLI.hpp>
 #include <string>
 #include <vector>
 
 #include "ram/status.h"
+
+namespace CLI {
+class App;
+}
 
 namespace ram::cli {
 

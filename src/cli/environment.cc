@@ -14,6 +14,11 @@ constexpr std::string_view kPrefix = "RAM_";
 // What the other verbs read, and no option is named like.
 constexpr std::string_view kOfVerbs = "RAM_USER";
 
+// Read by the build, and often still set in the shell that then starts a node.
+bool is_build_setting(std::string_view name) {
+  return name == "RAM_LIBRAFT_SOURCE" || name == "RAM_LUA_SOURCE" || name == "RAM_LIBRAFT_ROOT";
+}
+
 // Kubernetes tells every pod of a Service "ram-clients": RAM_CLIENTS_SERVICE_HOST=10.0.0.7,
 // RAM_CLIENTS_PORT=tcp://10.0.0.7:6379, RAM_CLIENTS_PORT_6379_TCP_ADDR=10.0.0.7 and more.
 bool is_of_kubernetes(std::string_view name, std::string_view value) {
@@ -42,7 +47,7 @@ Status read_environment(const char* const* variables, ToldOptions& told,
       if (Status wrong = told.tell(*row, value, name); !wrong.ok()) return wrong;
       continue;
     }
-    if (is_of_kubernetes(name, value) || name == kOfVerbs) continue;
+    if (is_of_kubernetes(name, value) || name == kOfVerbs || is_build_setting(name)) continue;
     if (const auto secret = meant_by(name.substr(kPrefix.size()), value);
         secret && secret->value == "FILE") {
       return Status::invalid(name + ": a secret stands in a file; write " +

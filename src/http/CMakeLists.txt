@@ -9,7 +9,4 @@ ram_layer(NAME http
           visitors.cc "${page}"
   DEPENDS access resp net base
   PRIVATE_THIRD_PARTY libmicrohttpd)
-ram_test(NAME http_site_test SOURCES site_test.cc DEPENDS http)
-if(RAM_TESTS)
-  target_link_libraries(http_site_test PRIVATE ram_resp_fake)
-endif()
+ram_test(NAME http SOURCES site_test.cc DEPENDS http resp_fake)

@@ -18,33 +18,15 @@ ram_layer(NAME node
           states/state_transfer.cc
           writes/copies.cc writes/own_records.cc
   DEPENDS changes channels owners consensus lease machine store base)
-ram_test(NAME node_admission_test SOURCES membership/admission_test.cc DEPENDS node)
-ram_test(NAME node_founding_test SOURCES membership/founding_test.cc DEPENDS node)
-ram_test(NAME node_own_records_test SOURCES writes/own_records_test.cc DEPENDS node)
-ram_test(NAME node_copies_test SOURCES writes/copies_test.cc DEPENDS node)
-ram_test(NAME node_owned_keys_test SOURCES owned/owned_keys_test.cc DEPENDS node)
-ram_test(NAME node_fences_test SOURCES reads/fences_test.cc DEPENDS node)
-ram_test(NAME node_peer_message_test SOURCES peer/peer_message_test.cc DEPENDS node)
-ram_test(NAME node_log_claims_test SOURCES states/log_claims_test.cc DEPENDS node)
-ram_test(NAME node_core_test
-  SOURCES node_core_test.cc core_leases_test.cc core_members_test.cc core_recovery_test.cc
-          core_states_test.cc
+ram_test(NAME node
+  SOURCES core_channels_test.cc core_expiry_test.cc core_hostile_test.cc core_leases_test.cc
+          core_levels_test.cc core_long_values_test.cc core_members_test.cc core_memory_test.cc
+          core_newcomers_test.cc core_owned_test.cc core_receivers_test.cc core_records_test.cc
+          core_recovery_test.cc core_states_test.cc core_survivors_test.cc core_upkeep_test.cc
+          core_watches_test.cc ends/cluster_clock_test.cc membership/admission_test.cc
+          membership/errands_test.cc membership/founding_test.cc membership/recovery_test.cc
+          node_core_test.cc owned/owned_keys_test.cc peer/peer_message_test.cc reads/fences_test.cc
+          reads/read_gate_test.cc report/event_watch_test.cc report/state_times_test.cc
+          states/log_claims_test.cc states/remains_test.cc states/state_transfer_test.cc
+          writes/copies_test.cc writes/own_records_test.cc
   DEPENDS node)
-ram_test(NAME node_core_levels_test
-  SOURCES core_channels_test.cc core_expiry_test.cc core_levels_test.cc core_memory_test.cc
-          core_watches_test.cc core_owned_test.cc
-  DEPENDS node)
-ram_test(NAME node_core_long_values_test SOURCES core_long_values_test.cc DEPENDS node)
-ram_test(NAME node_cluster_clock_test SOURCES ends/cluster_clock_test.cc DEPENDS node)
-ram_test(NAME node_core_survivors_test
-  SOURCES core_newcomers_test.cc core_receivers_test.cc core_survivors_test.cc
-  DEPENDS node)
-ram_test(NAME node_core_hostile_test SOURCES core_hostile_test.cc core_records_test.cc DEPENDS node)
-ram_test(NAME node_core_upkeep_test SOURCES core_upkeep_test.cc DEPENDS node)
-ram_test(NAME node_read_gate_test SOURCES reads/read_gate_test.cc DEPENDS node)
-ram_test(NAME node_event_watch_test SOURCES report/event_watch_test.cc DEPENDS node)
-ram_test(NAME node_errands_test SOURCES membership/errands_test.cc DEPENDS node)
-ram_test(NAME node_remains_test SOURCES states/remains_test.cc DEPENDS node)
-ram_test(NAME node_recovery_test SOURCES membership/recovery_test.cc DEPENDS node)
-ram_test(NAME node_state_times_test SOURCES report/state_times_test.cc DEPENDS node)
-ram_test(NAME node_state_transfer_test SOURCES states/state_transfer_test.cc DEPENDS node)

@@ -1,2 +1,2 @@
 ram_layer(NAME owners SOURCES owners.cc DEPENDS base)
-ram_test(NAME owners_test SOURCES owners_test.cc DEPENDS owners)
+ram_test(NAME owners SOURCES owners_test.cc DEPENDS owners)

@@ -30,22 +30,22 @@ ram_layer(NAME resp_fake
   THIRD_PARTY Threads::Threads)
 set_target_properties(ram_resp_fake PROPERTIES EXCLUDE_FROM_ALL ON)
 
-foreach(test IN ITEMS access channels parser reply command_table command_arguments command_stats
-                      completions connection commands commands_expiry commands_dump commands_lcs
-                      commands_own commands_sentinel facts fake_cluster input key_events
-                      redis_string rejection_log script_runner script_worker server slow_log
-                      tracking tracking_model transactions watchers)
-  ram_test(NAME resp_${test}_test SOURCES ${test}_test.cc DEPENDS resp)
-  if(RAM_TESTS)
-    target_link_libraries(resp_${test}_test PRIVATE ram_resp_fake)
-  endif()
-endforeach()
+ram_test(NAME resp
+  SOURCES access_test.cc channels_test.cc command_arguments_test.cc command_stats_test.cc
+          command_table_test.cc commands_dump_test.cc commands_expiry_test.cc commands_lcs_test.cc
+          commands_own_test.cc commands_sentinel_test.cc commands_test.cc completions_test.cc
+          connection_test.cc facts_test.cc fake_cluster_test.cc input_test.cc key_events_test.cc
+          parser_test.cc redis_string_test.cc rejection_log_test.cc reply_test.cc
+          script_runner_test.cc script_worker_test.cc server_test.cc slow_log_test.cc
+          tracking_model_test.cc tracking_test.cc transactions_test.cc watchers_test.cc
+  DEPENDS resp resp_fake)
 
 # Writes docs/commands.md; the test fails when it is stale. It calls no node: the stand-in will do.
 if(RAM_TESTS)
   add_executable(ram-resp-docs resp_docs.cc)
   ram_target_basics(ram-resp-docs)
   target_link_libraries(ram-resp-docs PRIVATE ram_resp ram_resp_fake)
+  add_dependencies(unit_tests ram-resp-docs)
   ram_script_test(NAME resp_docs_are_fresh LABELS quick
     COMMAND ram-resp-docs --check ${PROJECT_SOURCE_DIR}/docs/commands.md)
 endif()

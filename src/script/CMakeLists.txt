@@ -3,8 +3,8 @@ ram_layer(NAME script
           json_encoder.cc pattern.cc program.cc redis.cc replies.cc sandbox.cc strings.cc struct.cc
           tables.cc
   DEPENDS base
-  PRIVATE_THIRD_PARTY lua openssl)
+  PRIVATE_THIRD_PARTY ram::lua openssl)
 
-foreach(test IN ITEMS interpreter libraries limits)
-  ram_test(NAME script_${test}_test SOURCES ${test}_test.cc DEPENDS script THIRD_PARTY lua)
-endforeach()
+ram_test(NAME script
+  SOURCES interpreter_test.cc libraries_test.cc limits_test.cc
+  DEPENDS script THIRD_PARTY ram::lua)

@@ -274,7 +274,9 @@ std::string shown_by_lua(lua_State* lua, const std::vector<std::string>& argumen
 
 TEST_F(Libraries, PatternsMatchAsInLua) {
   lua_State* const lua = luaL_newstate();
-  luaL_openlibs(lua);
+  for (const lua_CFunction open : {luaopen_base, luaopen_string, luaopen_table}) {
+    ASSERT_EQ(lua_cpcall(lua, open, nullptr), 0);
+  }
   Random random(1);
   const std::string_view pieces[] = {"a", "b", ".",    "%a",     "%d", "[ab]", "[^a]", "[a-c%d]",
                                      "*", "+", "-",    "?",      "(",  ")",    "()",   "%1",

@@ -30,8 +30,6 @@ function(ram_cluster_test part)
     "RAM_CHECK_HISTORY=$<TARGET_FILE:check_history>"
     "RAM_PACKET_SWITCH=$<TARGET_FILE:packet_switch>"
     "RAM_HAND_OFF=$<TARGET_FILE:hand_off>" ${arg_ENVIRONMENT})
-  # Where no network can be made for it.
-  set_property(TEST cluster_${part} PROPERTY SKIP_REGULAR_EXPRESSION "(^|\n)SKIPPED: ")
 endfunction()
 
 foreach(part IN ITEMS

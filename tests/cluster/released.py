@@ -66,8 +66,8 @@ def binary():
     # What a compiler cache has of these files is of use wherever they stand.
     environment = {**os.environ, "CCACHE_BASEDIR": str(source), "CCACHE_NOHASHDIR": "1"}
     flags = ["-DCMAKE_BUILD_TYPE=Release", "-DRAM_TESTS=OFF"]
-    if (SOURCE / "build" / "libraft").is_dir():
-        flags.append(f"-DRAM_LIBRAFT_ROOT={(SOURCE / 'build' / 'libraft').resolve()}")
+    if (BUILD / "third_party" / "libraft").is_dir():
+        flags.append(f"-DRAM_LIBRAFT_ROOT={(BUILD / 'third_party' / 'libraft').resolve()}")
     _run("cmake", "-S", source, "-B", home / "build", "-G", "Ninja", *flags, env=environment)
     _run("cmake", "--build", home / "build", "--target", "ram", env=environment)
     return str(program)

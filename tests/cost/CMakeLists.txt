@@ -7,7 +7,7 @@ if(NOT RAM_TESTS OR RAM_SANITIZE OR RAM_FUZZ OR NOT RAM_VALGRIND_INCLUDE OR NOT 
 endif()
 add_executable(ram-costs costs.cc)
 ram_target_basics(ram-costs)
+add_dependencies(unit_tests ram-costs)
 ram_link(ram-costs PRIVATE "api;resp;node;machine" "")
 ram_script_test(NAME costs COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_costs.py
                 LABELS quick TIMEOUT 120)
-set_property(TEST costs PROPERTY SKIP_REGULAR_EXPRESSION "(^|\n)SKIPPED: ")
