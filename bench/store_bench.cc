@@ -49,7 +49,7 @@ size_t resident_bytes() {
   unsigned long resident = 0;
   RAM_CHECK(file != nullptr && std::fscanf(file, "%lu %lu", &all, &resident) == 2);
   std::fclose(file);
-  return resident * 4096;
+  return resident * static_cast<size_t>(sysconf(_SC_PAGESIZE));
 }
 
 std::vector<uint32_t> shuffled(Random& random) {

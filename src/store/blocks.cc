@@ -83,7 +83,8 @@ void Blocks::release_array(void* array, size_t bytes) {
 bool Blocks::give_back(size_t& budget) {
   while (budget > 0 && !leaving_.empty()) {
     Mapping& last = leaving_.back();
-    const size_t piece = std::min(last.bytes, kUnmapPiece);
+    // The odd piece goes first, so that every piece starts on a page boundary, whatever the size.
+    const size_t piece = (last.bytes - 1) % kUnmapPiece + 1;
     last.bytes -= piece;
     upkeep::unmap(last.at + last.bytes, piece);
     uncount(piece);

@@ -74,6 +74,7 @@ class Blocks {
     char* at;
     size_t bytes;
   };
+  // The unit of counting on every machine, so that all nodes count alike. Real pages may be larger.
   static constexpr size_t kPageBytes = 4096;
   static constexpr size_t kMapFrom = 64 << 10;    // arrays from here on are mappings
   static constexpr size_t kUnmapPiece = 1 << 20;  // some tens of microseconds

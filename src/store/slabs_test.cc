@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include <cstdint>
 #include <cstring>
@@ -27,8 +28,12 @@ void give_all_back(Slabs& slabs) {
   EXPECT_FALSE(slabs.give_back(budget));
 }
 
+size_t page_bytes() {
+  return static_cast<size_t>(sysconf(_SC_PAGESIZE));
+}
+
 bool is_resident(void* block) {
-  char* const page = static_cast<char*>(block) - reinterpret_cast<uintptr_t>(block) % 4096;
+  char* const page = static_cast<char*>(block) - reinterpret_cast<uintptr_t>(block) % page_bytes();
   unsigned char resident = 0;
   return mincore(page, 1, &resident) == 0 && (resident & 1) != 0;
 }
@@ -101,7 +106,9 @@ TEST(Slabs, AFewBlocksThatStayHoldTheirSlabsAndNoMore) {
   EXPECT_LE(slabs.held_bytes(), 4 * kMiB);
   size_t resident = 0;
   for (void* const block : blocks) resident += is_resident(block) ? kBytes : 0;
-  EXPECT_LE(resident, 4 * kMiB);
+  // The page that holds a region's head of 4 KiB stays, and with it the blocks on that page.
+  constexpr size_t kRegions = 17;
+  EXPECT_LE(resident, 4 * kMiB + kRegions * (page_bytes() - 4096));
   for (size_t i = 0; i < blocks.size(); i += kStaysEach) {
     EXPECT_EQ(*static_cast<char*>(blocks[i]), 1);
     slabs.release(blocks[i], kBytes);

@@ -44,7 +44,12 @@ void unmap(void* at, size_t bytes) {
 }
 
 void discard(void* at, size_t bytes) {
-  (void)madvise(at, bytes, MADV_DONTNEED);  // refused for locked memory, which then stays
+  // The kernel refuses a start inside a page, and would round an end inside a page up.
+  const auto page = static_cast<size_t>(sysconf(_SC_PAGESIZE));
+  const size_t skipped = (page - reinterpret_cast<uintptr_t>(at) % page) % page;
+  if (bytes < skipped + page) return;
+  // Refused for locked memory, which then stays.
+  (void)madvise(static_cast<char*>(at) + skipped, (bytes - skipped) / page * page, MADV_DONTNEED);
 }
 
 }  // namespace ram::store::upkeep

@@ -23,8 +23,11 @@ void barrier();
 void* map(size_t bytes);
 // The same at a multiple of `bytes`, which is a power of two.
 void* map_aligned(size_t bytes);
+// Requires: `at` is on a page boundary, and the range ends on one or where its mapping ends. Pages
+// have 4, 16 or 64 KiB.
 void unmap(void* at, size_t bytes);
-// Gives the pages back, and keeps their addresses. What they hold afterwards is not said.
+// Gives back the pages that lie wholly within the range, and keeps their addresses. What they hold
+// afterwards is not said.
 void discard(void* at, size_t bytes);
 
 }  // namespace ram::store::upkeep
