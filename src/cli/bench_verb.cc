@@ -48,7 +48,8 @@ constexpr uint64_t kRequestsMax = 1'000'000'000'000;
 constexpr double kRateMax = 1e9;
 constexpr size_t kConnectionsMax = 50'000;
 constexpr size_t kPipelineMax = 10'000;
-constexpr size_t kOtherFiles = 32;  // besides connections: those of each thread, the terminal
+constexpr size_t kFilesPerThread = 2;  // epoll and a timer
+constexpr size_t kOtherFiles = 32;     // besides those and the connections: the terminal
 
 Result<BenchPlan> plan_of(const BenchFlags& flags) {
   BenchPlan plan{.addresses = flags.addresses,
@@ -101,7 +102,7 @@ Result<BenchPlan> plan_of(const BenchFlags& flags) {
 int run_bench_verb(const BenchFlags& flags) {
   const Result<BenchPlan> plan = plan_of(flags);
   if (!plan.ok()) return fail("bench", plan.status());
-  const size_t files = flags.connections + plan->threads + kOtherFiles;
+  const size_t files = flags.connections + plan->threads * kFilesPerThread + kOtherFiles;
   if (const uint64_t most = raise_descriptors(files); most < files) {
     return fail(kFailed, "bench",
                 std::to_string(flags.connections) + " connections take " + std::to_string(files) +

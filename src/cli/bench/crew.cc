@@ -1,7 +1,7 @@
 #include "cli/bench/crew.h"
 
 #include <sys/epoll.h>
-#include <sys/prctl.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -20,7 +20,7 @@ using namespace std::chrono_literals;
 // Without any answer for so long, none will come.
 constexpr nanoseconds kReplyTimeout = 30s;
 // How often it looks whether it is to stop.
-constexpr nanoseconds kGlance = 100ms;
+constexpr int kGlanceMs = 100;
 // What was due before the end is sent for so long after it: it has waited longest.
 constexpr nanoseconds kOvertime = 1s;
 
@@ -49,8 +49,13 @@ Crew::Crew(Load& load, std::vector<Member>& members, size_t number, uint64_t see
       number_(number),
       random_(seed),
       choice_(load.workload.popularity, load.acknowledged),
-      poll_(epoll_create1(EPOLL_CLOEXEC)) {
+      poll_(epoll_create1(EPOLL_CLOEXEC)),
+      timer_(timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC)) {
   RAM_CHECK(poll_ >= 0);
+  RAM_CHECK(timer_ >= 0);
+  // Edge-triggered, so that it need not be read.
+  epoll_event expiry{.events = EPOLLIN | EPOLLET, .data = {.ptr = nullptr}};
+  RAM_CHECK(epoll_ctl(poll_, EPOLL_CTL_ADD, timer_, &expiry) == 0);
   for (Member& member : members) {
     Client& client = *clients_.emplace_back(std::make_unique<Client>());
     client.member = &member;
@@ -64,11 +69,11 @@ Crew::Crew(Load& load, std::vector<Member>& members, size_t number, uint64_t see
 }
 
 Crew::~Crew() {
+  close(timer_);
   close(poll_);
 }
 
 Status Crew::run() {
-  prctl(PR_SET_TIMERSLACK, 1);  // or being woken late would count as the servers' latency
   std::array<epoll_event, 128> events{};
   BenchTime now = steady_clock::now();
   tally_.last_answer = now;
@@ -87,14 +92,11 @@ Status Crew::run() {
           (load_.wait.empty() ? "" : "; are there as many replicas as --wait says?"));
     }
     // What is due while all connections are busy waits for an answer.
-    const nanoseconds wait =
-        goes_on && !free_.empty() ? std::clamp<nanoseconds>(due - now, 0ns, kGlance) : kGlance;
-    const timespec limit{wait / 1s, (wait % 1s).count()};
-    const int ready = epoll_pwait2(poll_, events.data(), events.size(), &limit, nullptr);
-    if (ready < 0 && errno != EINTR) {
-      return Status::unavailable("cannot wait for answers (epoll_pwait2, of Linux 5.11 and later)");
-    }
+    const int timeout_ms = goes_on && !free_.empty() ? timeout_ms_until(due, now) : kGlanceMs;
+    const int ready = epoll_wait(poll_, events.data(), events.size(), timeout_ms);
+    if (ready < 0 && errno != EINTR) return Status::unavailable("cannot wait for answers");
     for (int i = 0; i < ready; ++i) {
+      if (events[static_cast<size_t>(i)].data.ptr == nullptr) continue;  // the timer
       Client& client = *static_cast<Client*>(events[static_cast<size_t>(i)].data.ptr);
       const uint32_t what = events[static_cast<size_t>(i)].events;
       if ((what & EPOLLOUT) != 0) {
@@ -107,6 +109,18 @@ Status Crew::run() {
     }
     now = steady_clock::now();
   }
+}
+
+// Waking late would count as the servers' latency. The timeout of epoll_wait has only milliseconds
+// and epoll_pwait2 needs Linux 5.11, so a timer ends the wait.
+int Crew::timeout_ms_until(BenchTime due, BenchTime now) {
+  if (due <= now) return 0;
+  if (std::exchange(timer_due_, due) != due) {
+    const nanoseconds at = due.time_since_epoch();  // steady_clock is CLOCK_MONOTONIC
+    const itimerspec once{.it_interval = {}, .it_value = {at / 1s, (at % 1s).count()}};
+    RAM_CHECK(timerfd_settime(timer_, TFD_TIMER_ABSTIME, &once, nullptr) == 0);
+  }
+  return kGlanceMs;
 }
 
 // ---- sending ----

@@ -98,6 +98,8 @@ class Crew {
     bool is_full = false;  // the kernel takes no more
   };
 
+  // Makes the next epoll_wait end at `due` at the latest, and returns the timeout to give it.
+  int timeout_ms_until(BenchTime due, BenchTime now);
   // The next request's time; false: there is none any more.
   bool next_due(BenchTime now, BenchTime& due);
   void send_due(BenchTime now);
@@ -119,6 +121,8 @@ class Crew {
   uint64_t sent_ = 0;
   size_t in_flight_ = 0;
   int poll_;
+  int timer_;  // a timerfd, watched by poll_
+  BenchTime timer_due_;
   std::string input_;
   Tally tally_;
 };
