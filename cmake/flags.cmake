@@ -59,7 +59,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   # These follow what the optimizer makes of std::string and std::variant; GCC 12 cries wolf.
   target_compile_options(ram_flags INTERFACE
     -Wno-restrict -Wno-error=array-bounds -Wno-error=stringop-overflow -Wno-error=stringop-overread
-    -Wno-error=maybe-uninitialized -Wno-error=free-nonheap-object)
+    -Wno-error=maybe-uninitialized -Wno-error=free-nonheap-object
+    $<$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>:-Wno-array-bounds>)
 endif()
 if(RAM_TEST_SWITCHES)
   target_compile_definitions(ram_flags INTERFACE RAM_TEST_SWITCHES=1)

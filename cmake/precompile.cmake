@@ -27,6 +27,11 @@ function(ram_precompile target precompiled)
   endif()
 endfunction()
 
+# GCC lets a large unit grow by only 40 % through inlining, where a small file may grow freely.
+if(RAM_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+  target_compile_options(ram_flags INTERFACE --param=inline-unit-growth=100)
+endif()
+
 # Larger batches save little more, and make each edit slower to rebuild.
 function(ram_unity target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${RAM_UNITY} UNITY_BUILD_BATCH_SIZE 16)

@@ -49,6 +49,7 @@ TEST(Environment, WhatIsMeantForOthersIsLetBe) {
                    "RAM_PORT_6379_TCP_ADDR=10.0.0.7", "RAMDISK=1", "ram_name=x"});
   EXPECT_EQ(read.wrong, "");
   EXPECT_EQ(read.unknown, Names());
+  EXPECT_EQ(Read({"RAM_LIBRAFT_SOURCE=raft.tar.gz", "RAM_LUA_SOURCE=lua"}).unknown, Names());
   EXPECT_EQ(Read({"RAM_PORT=6380", "RAM_URL=redis://a"}).unknown, Names({"RAM_PORT", "RAM_URL"}));
 }
 

@@ -22,11 +22,12 @@ ram_test(NAME node
   SOURCES core_channels_test.cc core_expiry_test.cc core_hostile_test.cc core_leases_test.cc
           core_levels_test.cc core_long_values_test.cc core_members_test.cc core_memory_test.cc
           core_newcomers_test.cc core_owned_test.cc core_receivers_test.cc core_records_test.cc
-          core_recovery_test.cc core_states_test.cc core_survivors_test.cc core_upkeep_test.cc
-          core_watches_test.cc ends/cluster_clock_test.cc membership/admission_test.cc
-          membership/errands_test.cc membership/founding_test.cc membership/recovery_test.cc
-          node_core_test.cc owned/owned_keys_test.cc peer/peer_message_test.cc reads/fences_test.cc
-          reads/read_gate_test.cc report/event_watch_test.cc report/state_times_test.cc
-          states/log_claims_test.cc states/remains_test.cc states/state_transfer_test.cc
-          writes/copies_test.cc writes/own_records_test.cc
+          core_recovery_test.cc core_survivors_test.cc core_upkeep_test.cc core_watches_test.cc
+          ends/cluster_clock_test.cc membership/admission_test.cc membership/errands_test.cc
+          membership/recovery_test.cc node_core_test.cc owned/owned_keys_test.cc
+          peer/peer_message_test.cc reads/fences_test.cc reads/read_gate_test.cc
+          report/event_watch_test.cc report/state_times_test.cc states/log_claims_test.cc
+          states/remains_test.cc states/state_transfer_test.cc writes/copies_test.cc
+          writes/own_records_test.cc
+  OPTIMISED core_states_test.cc membership/founding_test.cc
   DEPENDS node)

@@ -8,6 +8,6 @@ endif()
 add_executable(ram-costs costs.cc)
 ram_target_basics(ram-costs)
 add_dependencies(unit_tests ram-costs)
-ram_link(ram-costs PRIVATE "api;resp;node;machine" "")
+ram_link(ram-costs PRIVATE "resp;api;node;machine" "")
 ram_script_test(NAME costs COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_costs.py
                 LABELS quick TIMEOUT 120)

@@ -11,9 +11,14 @@ ReadGate::ReadGate()
 
 size_t ReadGate::stripe() {
   static std::atomic<size_t> threads{0};
-  // relaxed: only to be different.
-  thread_local const size_t mine = threads.fetch_add(1, std::memory_order_relaxed) % kStripes;
-  return mine;
+  // No guard variable: in position-independent code each thread-local has a cost.
+  thread_local size_t mine = kStripes;
+  size_t stripe = mine;
+  if (stripe == kStripes) [[unlikely]] {
+    // relaxed: only to be different.
+    mine = stripe = threads.fetch_add(1, std::memory_order_relaxed) % kStripes;
+  }
+  return stripe;
 }
 
 uint64_t ReadGate::counted_local() const {
