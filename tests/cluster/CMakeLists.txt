@@ -37,9 +37,13 @@ foreach(part IN ITEMS
     operating signals memory output typed probe scans dump settings bench measures owned)
   ram_cluster_test(${part})
 endforeach()
-# They build the released version first, once.
-ram_cluster_test(upgrade TIMEOUT 3600)
-ram_cluster_test(security TIMEOUT 3600)
+# These two run the released version, which is built first.
+ram_cluster_test(upgrade)
+ram_cluster_test(security)
+ram_script_test(NAME cluster_released_build TIMEOUT 3600
+  COMMAND nice -n 19 ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/released.py)
+set_tests_properties(cluster_released_build PROPERTIES FIXTURES_SETUP released COST 1000)
+set_tests_properties(cluster_upgrade cluster_security PROPERTIES FIXTURES_REQUIRED released)
 # `./test long`: each of them a quarter of an hour or so, with figures in its log.
 foreach(part IN ITEMS sequences hand_off_splits big_state chaos)
   ram_cluster_test(${part} LABELS long TIMEOUT 5400

@@ -6,12 +6,12 @@ import os
 import pathlib
 import resource
 import signal
-import socket
 import subprocess
 import sys
 import tempfile
 import time
 
+import ports
 import resp
 
 BINARY = os.environ.get("RAM_BINARY", "build/release/ram")
@@ -36,15 +36,7 @@ def wait_until(holds, what, patience=PATIENCE):
 
 
 def free_ports(count):
-    sockets = []
-    for _ in range(count):
-        one = socket.socket()
-        one.bind(("127.0.0.1", 0))
-        sockets.append(one)
-    ports = [one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return ports
+    return [ports.take() for _ in range(count)]
 
 
 def _end_with_parent():

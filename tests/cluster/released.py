@@ -64,14 +64,20 @@ def binary():
     if not (source / "CMakeLists.txt").exists():
         _unpack(source)
     # What a compiler cache has of these files is of use wherever they stand.
-    environment = {**os.environ, "CCACHE_BASEDIR": str(source), "CCACHE_NOHASHDIR": "1"}
-    flags = ["-DCMAKE_BUILD_TYPE=Release", "-DRAM_TESTS=OFF"]
+    environment = {**os.environ, "CCACHE_BASEDIR": str(source), "CCACHE_NOHASHDIR": "1",
+                   "CCACHE_SLOPPINESS": "pch_defines,time_macros", "CCACHE_DEPEND": "1"}
+    flags = ["-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DRAM_TESTS=OFF",
+             f"-DCMAKE_PROJECT_ram_INCLUDE={pathlib.Path(__file__).resolve().with_suffix('.cmake')}"]
     if (BUILD / "third_party" / "libraft").is_dir():
         flags.append(f"-DRAM_LIBRAFT_ROOT={(BUILD / 'third_party' / 'libraft').resolve()}")
     _run("cmake", "-S", source, "-B", home / "build", "-G", "Ninja", *flags, env=environment)
-    _run("cmake", "--build", home / "build", "--target", "ram", env=environment)
+    _run("cmake", "--build", home / "build", "--target", "ram", "--parallel", str(os.cpu_count()),
+         env=environment)
     return str(program)
 
 
 if __name__ == "__main__":
-    print(binary())
+    try:
+        print(binary())
+    except Missing as why:
+        print(f"SKIPPED: the released version cannot be had here: {why}")
