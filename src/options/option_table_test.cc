@@ -35,12 +35,12 @@ TEST(OptionTable, AChoiceReadsWhatItWrote) {
 }
 
 TEST(OptionTable, TheDocumentHasTheRanges) {
-  std::ifstream file(RAM_SOURCE_DIR "/docs/limits.md");
+  std::ifstream file(RAM_SOURCE_DIR "/docs/reference/options.md");
   std::stringstream text;
   text << file.rdbuf();
   const std::string table = "| option | range |\n|---|---|\n" + ranges_as_markdown() + "\n";
   EXPECT_NE(text.str().find(table), std::string::npos)
-      << "put this into docs/limits.md, \"Options\":\n"
+      << "put this into docs/reference/options.md, \"Ranges\":\n"
       << table;
 }
 

@@ -445,8 +445,8 @@ class Dump(unittest.TestCase):
         self.assertEqual(after[0].ask("DBSIZE"), 29_999)
 
     def test_the_manuals_planned_stop_leaves_all_rights_as_they_were(self):
-        manual = (HERE.parents[1] / "docs/operating.md").read_text("utf-8")
-        section = manual.split("\n## Stop everything, and start again\n")[1].split("\n## ")[0]
+        manual = (HERE.parents[1] / "docs/operating/backup.md").read_text("utf-8")
+        section = manual.split("\n## Stop and start the whole cluster\n")[1].split("\n## ")[0]
         stop, _, go_on = re.findall(r"^```sh\n(.*?)^```", section, re.DOTALL | re.MULTILINE)
         password = self.nodes.directory / "password"
         password.write_text("of all\n", encoding="ascii")

@@ -11,22 +11,27 @@ from support import nodes
 ROOT = pathlib.Path(__file__).parents[2]
 
 
-# As docs/guarantees.md has it.
+# As docs/recipes.md has it.
 def hold(ports, key, name):
-    """Whether `key` is ours, each time anew: its fencing token, or None."""
+    """At each step, yields the fencing token if this program holds the lock, or else None."""
     while True:
         for port in ports:
-            # Not a pool's: the key goes with it. And who waits for long may have lost it.
+            # Not from a pool: the key lives as long as this connection. The timeout is shorter
+            # than --owner-timeout, so that a silent node is noticed before the lock is lost.
             node = redis.Connection(port=port, socket_timeout=2)
             token = None
             try:
                 while True:
-                    node.send_command(*(["PING"] if token else ["RAM.OWN", key, name, "NX"]))
-                    answer = node.read_response()
-                    token = token or answer
+                    if token is None:
+                        node.send_command("RAM.OWN", key, name, "NX")
+                        token = node.read_response()
+                    else:  # another client may have deleted or overwritten the key
+                        node.send_command("RAM.GETREV", key)
+                        found = node.read_response()  # [b"value", ..., b"revision", ...]
+                        token = token if found and found[3] == token else None
                     yield token
             except redis.RedisError:
-                pass  # the next one
+                pass  # try the next node
             finally:
                 node.disconnect()
             yield None
@@ -34,7 +39,7 @@ def hold(ports, key, name):
 
 class Own(unittest.TestCase):
     def test_the_manual_has_this_example(self):
-        manual = (ROOT / "docs/guarantees.md").read_text(encoding="utf-8")
+        manual = (ROOT / "docs/recipes.md").read_text(encoding="utf-8")
         self.assertIn(inspect.getsource(hold), manual)
 
     def test_one_at_a_time_holds_a_lock(self):

@@ -13,9 +13,9 @@ from support import nodes
 ROOT = pathlib.Path(__file__).parents[2]
 
 
-# As docs/guarantees.md has it.
+# As docs/concepts/watches.md has it.
 def follow(ports, key):
-    """Each change of `key`, once and in order, whichever node dies; None: read it now."""
+    """Yields each change of `key` once, in order, across node failures. None means: read it now."""
     place = []
     while True:
         for port in ports:
@@ -23,16 +23,16 @@ def follow(ports, key):
             try:
                 node.send_command("RAM.WATCH", key, *place)
                 is_new, place = not place, ["AFTER", node.read_response()]
-                if is_new:  # not sooner: all that changes after the read is told
+                if is_new:  # the watch has started, so it reports all changes after the read
                     yield None
-                while (told := node.read_response())[0] == "ram.change":
-                    place = ["AFTER", told[2][0]]
-                    yield told[2]
+                while (event := node.read_response())[0] == "ram.change":
+                    place = ["AFTER", event[2][0]]
+                    yield event[2]
             except redis.ResponseError as error:
-                if str(error).startswith("GONE"):  # it was away too long
+                if str(error).startswith("GONE"):  # the position is too old
                     place = []
             except redis.ConnectionError:
-                pass  # the next one
+                pass  # try the next node
             finally:
                 node.disconnect()
 
@@ -49,7 +49,7 @@ class Watches(unittest.TestCase):
         self.nodes = self.enterContext(nodes.Nodes())
 
     def test_the_manual_has_this_example(self):
-        manual = (ROOT / "docs/guarantees.md").read_text(encoding="utf-8")
+        manual = (ROOT / "docs/concepts/watches.md").read_text(encoding="utf-8")
         self.assertIn(inspect.getsource(follow), manual)
 
     def test_who_was_away_too_long_reads_anew_and_misses_nothing_after_that(self):

@@ -1,0 +1,29 @@
+"""The snippets of docs/cpp.md compile, as one file, against the public headers.
+
+    test_cpp_guide.py [COMPILER]
+"""
+
+import pathlib
+import re
+import subprocess
+import sys
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+COMPILER = sys.argv[1] if len(sys.argv) > 1 else "c++"
+
+
+class Guide(unittest.TestCase):
+    def test_the_snippets_compile(self):
+        page = (ROOT / "docs/cpp.md").read_text("utf-8")
+        snippets = re.findall(r"^```cpp\n(.*?)^```$", page, re.M | re.S)
+        self.assertGreater(len(snippets), 1)
+        done = subprocess.run(
+            [COMPILER, "-std=c++20", "-Wall", "-Wextra", "-Werror", "-fsyntax-only",
+             "-I", ROOT / "include", "-x", "c++", "-"],
+            input="\n".join(snippets), capture_output=True, text=True, check=False)
+        self.assertEqual(done.returncode, 0, done.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main(argv=sys.argv[:1])
