@@ -34,7 +34,7 @@ namespace {
 
 constexpr uint32_t kLeader = 2;
 
-// The life of a write (docs/architecture.md), of `writes` that came together at `origin`.
+// The path of a write (docs/internals/architecture.md), of `writes` that came together at `origin`.
 struct Message {
   enum class Kind : uint32_t { kForward, kAppend, kHave, kStable };
   Kind kind;

@@ -1,5 +1,5 @@
 # Alerts for Prometheus: name this file under `rule_files`. A job is a cluster: its nodes are the
-# targets (docs/operating.md, Watching).
+# targets (docs/operating/monitoring.md).
 groups:
   - name: ram
     rules:
@@ -19,8 +19,8 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no majority: no writes, no reads"
           description: >-
-            Bring the network or the paused machines back. If nodes were killed, see "When a majority
-            was lost" in docs/operating.md before you start anything.
+            Bring the network or the paused machines back. If nodes were killed, see
+            docs/operating/quorum-loss.md before you start anything.
 
       - alert: RamNoneMayFail
         expr: >-

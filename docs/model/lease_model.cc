@@ -5,9 +5,9 @@
 //   g++ -O2 -std=c++17 -pthread -DNN=3 lease_model.cc -o model && ./model D=1 T=2 W=1 K=2
 //
 // README.md has the options, what is modelled and what was found. Rule numbers (R1, ...) are those
-// of docs/read-leases.md, as the sources of ram cite them. It shares no code with ram, so that a
-// mistake in one is not one in the other, and is written as densely as a model may be, not as src/
-// is.
+// of docs/internals/read-leases.md, as the sources of ram cite them. It shares no code with ram, so
+// that a mistake in one is not one in the other, and is written as densely as a model may be, not
+// as src/ is.
 //
 // A state holds, for every node, the Raft state (term, vote, role, log, commit index) and the lease
 // state; the bag of messages in flight (any order, loss, delay, optional duplication); and a ghost:

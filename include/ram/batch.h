@@ -18,7 +18,8 @@
 // Ends, owners, steps, messages, and conditions on what did not change are of 0.2: while a member
 // runs an older version, a batch that has them is refused as kInvalid, saying which.
 //
-// Not thread-safe. Arguments beyond a limit (docs/limits.md) are found when the batch is committed.
+// Not thread-safe. Arguments beyond a limit (docs/reference/limits.md) are found when the batch is
+// committed.
 #pragma once
 
 #include <cstdint>

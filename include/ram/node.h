@@ -8,7 +8,7 @@
 //   ram::Status set = colors.put("sky", "blue").status();
 //
 // Every node holds all the data, in memory. A write survives while a majority of the voters keeps
-// running; nothing is on disk. docs/guarantees.md has the whole contract.
+// running; nothing is on disk. docs/concepts has the whole contract.
 //
 // Thread-safe. The destructor stops the member as stop() does; no call may be under way, and no
 // Moment alive, when it runs. Not from a callback.
@@ -58,7 +58,7 @@ RAM_EXPORT std::string_view role_name(NodeRole role);
 enum class NoLease : uint8_t {
   kHolds,       // it does
   kOff,         // the cluster was founded without leases
-  kClock,       // its clock misbehaved (docs/guarantees.md, Timing)
+  kClock,       // its clock misbehaved (docs/concepts/clocks.md)
   kJoining,     // it is no member yet
   kInstalling,  // it is taking over a state
   kNoLeader,

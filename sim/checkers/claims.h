@@ -1,8 +1,8 @@
 // What nodes claim, held against what is there.
 //
 // Of its memory: a node that may read under its lease has all that is visible on any node now, and
-// one that says until when it is complete (docs/read-leases.md R11) all that was visible then:
-// applied, or as an entry in its log. What is acknowledged is visible somewhere.
+// one that says until when it is complete (docs/internals/read-leases.md R11) all that was visible
+// then: applied, or as an entry in its log. What is acknowledged is visible somewhere.
 //
 // Of others: what a leader counts a member to have (Raft's match index), that member has.
 #pragma once

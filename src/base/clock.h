@@ -1,8 +1,8 @@
 // The first door of nondeterminism: time.
 //
 // Nothing below the runtime reads a clock; it is handed an Instant. Production takes Instants from
-// CLOCK_BOOTTIME (which counts suspend: docs/read-leases.md, section 7), the simulator from a
-// node's virtual clock. Instants of two nodes are never compared.
+// CLOCK_BOOTTIME (which counts suspend: docs/internals/read-leases.md, section 7), the simulator
+// from a node's virtual clock. Instants of two nodes are never compared.
 #pragma once
 
 #include <chrono>

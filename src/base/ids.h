@@ -51,7 +51,8 @@ using Revision = Counter<struct RevisionTag>;
 using Sequence = Counter<struct SequenceTag>;
 // Matches an answer to its question; drawn by who asks.
 using Nonce = Counter<struct NonceTag>;
-// Numbers a leader's rounds of confirmation within its term (docs/read-leases.md, `round`).
+// Numbers a leader's rounds of confirmation within its term (docs/internals/read-leases.md,
+// `round`).
 using Round = Counter<struct RoundTag>;
 
 // A cluster, for ever: 128 random bits drawn at its founding.

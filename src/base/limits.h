@@ -1,6 +1,6 @@
 // Every bound in the system, with its reason. Reaching one is an answer, never growth.
 //
-// docs/limits.md repeats those that a user can meet.
+// docs/reference/limits.md repeats those that a user can meet.
 #pragma once
 
 #include <chrono>

@@ -132,7 +132,7 @@ Status only_from_a_file(const std::string& why) {
 // Why `words` cannot be run in `table`; empty: they can.
 std::string why_not(std::string_view table, resp::Words words, bool too_large) {
   const std::string name = to_upper(words[0].substr(0, 64));
-  if (too_large) return name + " (larger than ram takes: docs/limits.md)";
+  if (too_large) return name + " (larger than ram takes: docs/reference/limits.md)";
   if (!resp::is_clients_table(table)) return name + " (no table's name)";
   const resp::Command* const command = resp::find_command(words);
   if (command == nullptr) {

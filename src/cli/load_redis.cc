@@ -189,7 +189,7 @@ Status RedisCopy::copy_keys(const std::string& table, const std::vector<RespValu
     }
     const auto value_bytes = static_cast<size_t>(size.integer);
     if (value_bytes > kValueBytesMax || keys[i].text.size() > kKeyBytesMax) {
-      ++left_out_["too large (docs/limits.md)"];
+      ++left_out_["too large (docs/reference/limits.md)"];
       continue;
     }
     if (bytes + value_bytes > kValueBytesAtOnce) {

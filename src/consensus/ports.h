@@ -24,8 +24,8 @@ class StateMachine {
   virtual ~StateMachine() = default;
   // The log's entries from `from` on are new; whatever stood there before is gone.
   virtual void on_log_changed(LogIndex from) = 0;
-  // The commit index rose to `commit` (docs/read-leases.md R1.3: a majority has it, no more). Not
-  // told of what a token covers: that is in hand when resume() or installed() is called.
+  // The commit index rose to `commit` (docs/internals/read-leases.md R1.3: a majority has it, no
+  // more). Not told of what a token covers: that is in hand when resume() or installed() is called.
   virtual void on_committed(LogIndex commit) = 0;
   // The log was replaced by `token`: fetch a state at least as new, then call installed(). Until
   // then nothing is applied, the node does not vote, and the commit index does not move.

@@ -103,8 +103,8 @@ class Replica {
   Instant leader_heard() const;
   LogIndex commit() const;
   LogIndex last() const;
-  // docs/read-leases.md R2: our log equals that of the term's leader up to here; all of it, if we
-  // lead. 0 while installing.
+  // docs/internals/read-leases.md R2: our log equals that of the term's leader up to here; all of
+  // it, if we lead. 0 while installing.
   LogIndex verified() const;
   // Leader: index of the first entry of its term (F10), which may have been forgotten since; 0
   // otherwise.

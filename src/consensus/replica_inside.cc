@@ -135,8 +135,8 @@ void Replica::Inside::hear_leader(NodeId from, Term of_term) {
   leader_heard = now;
 }
 
-// docs/read-leases.md R2, for a message of `of_term` which said that entry `index` has term
-// `stated`.
+// docs/internals/read-leases.md R2, for a message of `of_term` which said that entry `index` has
+// term `stated`.
 void Replica::Inside::verify(Term of_term, LogIndex index, Term stated) {
   if (of_term != term || installing || !index) return;
   if (index <= own_token.index || (log.has(index) && log.at(index).term == stated)) {

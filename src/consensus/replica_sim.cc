@@ -462,7 +462,7 @@ void ReplicaSim::check_leader(Node& node) {
   }
 }
 
-// docs/read-leases.md R2: equal to the log of the term's leader.
+// docs/internals/read-leases.md R2: equal to the log of the term's leader.
 void ReplicaSim::check_verified(Node& node) {
   const Replica& replica = node.replica;
   const LogIndex verified = replica.verified();

@@ -327,7 +327,7 @@ TEST(Replica, SharesPayloadsWithWhatItSends) {
   EXPECT_EQ(c[2]->log().at(index).payload.block(), sent->entries[0].payload.block());
 }
 
-// ---- verified (docs/read-leases.md R2) ----
+// ---- verified (docs/internals/read-leases.md R2) ----
 
 TEST(Replica, VerifiedStartsAgainWithEachTerm) {
   TestCluster c;

@@ -1,6 +1,6 @@
 // Whether the clock that leases stand on behaves, as far as a machine can tell by itself
-// (docs/read-leases.md section 7, docs/decisions/0007): it is held against the machine's other
-// clocks, about once a heartbeat.
+// (docs/internals/read-leases.md section 7, docs/decisions/0007): it is held against the machine's
+// other clocks, about once a heartbeat.
 //
 // No two clocks can be read at once. A reading tells between which two moments the clocks were
 // read; one that took long, since the process was stopped meanwhile, is not compared. So whatever

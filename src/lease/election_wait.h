@@ -1,5 +1,5 @@
-// How long a new leader must count members that it has not heard of (docs/read-leases.md R4): until
-// the leases that its predecessors granted have ended on any clock.
+// How long a new leader must count members that it has not heard of (docs/internals/read-leases.md
+// R4): until the leases that its predecessors granted have ended on any clock.
 //
 // A predecessor's lease rests on a majority that answered it, and so does every lease it granted.
 // Each of those who elect the new leader says for how long it has answered nobody (R4.3): then the

@@ -39,7 +39,7 @@ struct Faults {
   bool snapcommit = false;
   bool recsnap = false;   // complete_until is kept while a state is being installed (R11)
   bool earlycfg = false;  // members change before the barrier is committed (R7)
-  // And what section 8 of docs/read-leases.md warns of besides.
+  // And what section 8 of docs/internals/read-leases.md warns of besides.
   bool lastindex = false;  // v is the last index of the log (R2)
   bool keptv = false;      // v is kept across a term (R2)
   bool latestage = false;  // pending keys are noted after the answer left (R2)

@@ -1,6 +1,6 @@
-// The lease that a leader granted us (docs/read-leases.md R5.2 to R5.5): until when, on our own
-// clock, this node is known to hold every acknowledged write, once it has applied what it has
-// verified.
+// The lease that a leader granted us (docs/internals/read-leases.md R5.2 to R5.5): until when, on
+// our own clock, this node is known to hold every acknowledged write, once it has applied what it
+// has verified.
 //
 // It counts from our own time as the leader got it (`member_time`), never from the receipt of the
 // grant: a grant may be late.

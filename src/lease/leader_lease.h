@@ -1,6 +1,6 @@
-// What a leader knows of leases: its own, which a majority's echoes carry (docs/read-leases.md R3),
-// those that it granted (R5), and from both the stable index (R6): what every node that serves
-// reads has.
+// What a leader knows of leases: its own, which a majority's echoes carry
+// (docs/internals/read-leases.md R3), those that it granted (R5), and from both the stable index
+// (R6): what every node that serves reads has.
 //
 // A pass: news of members go in as they arrive; then turn(), which looks at the clock once; then
 // the questions, and grants as messages leave.

@@ -1,6 +1,6 @@
 // How long things last, as far as leases care: all of it follows from two parameters of the cluster
-// (docs/read-leases.md section 6, "Defaults"), and the two roundings by which clocks of different
-// rates are allowed for.
+// (docs/internals/read-leases.md section 6, "Defaults"), and the two roundings by which clocks of
+// different rates are allowed for.
 //
 // Values; pure functions.
 #pragma once

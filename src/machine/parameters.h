@@ -1,7 +1,7 @@
 // What all members of a cluster agree on: fixed at its founding, carried in the replicated state.
 //
-// A node whose flags differ takes the cluster's (docs/read-leases.md A4). Everything else about
-// leases and heartbeats follows from these.
+// A node whose flags differ takes the cluster's (docs/internals/read-leases.md A4). Everything else
+// about leases and heartbeats follows from these.
 //
 // They change only with the level: it rises when a record says so.
 //

@@ -1,7 +1,7 @@
 // The system's clocks behind the door that base/clock.h makes.
 //
 // CLOCK_BOOTTIME counts while the machine is suspended: a lease that expired meanwhile is seen to
-// have expired (docs/read-leases.md).
+// have expired (docs/internals/read-leases.md).
 //
 // Thread-safe.
 #pragma once

@@ -103,7 +103,7 @@ TEST(CoreHostile, AJoinerAsksElsewhereIfAStateHasNoPlaceInTheLog) {
   }
 }
 
-// What voters say of their silence spares a new leader a wait (docs/read-leases.md R4.3).
+// What voters say of their silence spares a new leader a wait (docs/internals/read-leases.md R4.3).
 TEST(CoreHostile, AVoteOfAnotherTermOrOfAStrangerCountsForNothing) {
   const auto recovers_at = [](bool told, bool as_member) {
     Hamlet hamlet(3);

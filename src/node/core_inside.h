@@ -318,7 +318,7 @@ class NodeCore::Inside final : public consensus::Transport,
   std::unique_ptr<consensus::Replica> replica_;
   std::unique_ptr<Leases> leases_;  // while there is a replica
 
-  // The pipeline (docs/read-leases.md section 2).
+  // The pipeline (docs/internals/read-leases.md section 2).
   LogIndex stable_;    // sigma
   LogIndex applied_;   // a
   Term applied_term_;  // of the entry there

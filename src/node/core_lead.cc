@@ -68,7 +68,7 @@ void NodeCore::Inside::manage(Instant now) {
   for (const consensus::Server& server : replica_->latest().servers) {
     if (next && next->find(server.id) == nullptr) removed = server.id;
   }
-  // Who is to go may still read under a lease of ours (docs/read-leases.md R7).
+  // Who is to go may still read under a lease of ours (docs/internals/read-leases.md R7).
   if (!leases_->may_remove(now, removed)) next.reset();
   if (!next || !removed) removal_.drop();
   if (!next) return;

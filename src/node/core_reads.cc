@@ -1,4 +1,5 @@
-// What readers of this node must wait for, and those that wait (docs/read-leases.md R2, R8.1).
+// What readers of this node must wait for, and those that wait (docs/internals/read-leases.md R2,
+// R8.1).
 
 #include <algorithm>
 #include <utility>

@@ -72,7 +72,7 @@ NodeStatus NodeCore::Inside::status(Instant now) const {
       status.waiting_for =
           "the cluster of " + seen.front() +
           " to let this node in; if that node is in state no-quorum, it cannot "
-          "before somebody typed `ram recover` (docs/guarantees.md, \"What a crash costs\")";
+          "before somebody typed `ram recover` (docs/operating/quorum-loss.md)";
     }
     if (fetching_.under_way()) status.waiting_for = fetching_.describe();
     return status;

@@ -60,7 +60,8 @@ void NodeCore::Inside::ask_for_state(Instant now, const std::string& source, Log
 }
 
 // The leader that sent this node for a state may have died before it told the others that they have
-// all of that state already. They take the word as if it were late (docs/read-leases.md R10).
+// all of that state already. They take the word as if it were late (docs/internals/read-leases.md
+// R10).
 void NodeCore::Inside::tell_what_is_stable(LogIndex wanted) {
   stable_ = std::max(stable_, wanted);
   for (const consensus::Server& server : replica_->latest().servers) {

@@ -136,7 +136,7 @@ Status NodeCore::Inside::no_majority() {
       "no majority of the voters can be reached; `ram status` shows who is missing");
 }
 
-// ---- our clock (docs/read-leases.md section 7) ----
+// ---- our clock (docs/internals/read-leases.md section 7) ----
 
 void NodeCore::Inside::look_at_clocks(const ClockReading& reading) {
   if (!leases_) return;
@@ -184,8 +184,8 @@ void NodeCore::Inside::on_gap(Sequence, Sequence) {
 void NodeCore::Inside::on_time(Instant now) {
   if (spent()) return;
   founding_.on_time(now);
-  // Leases take no note before the turn: its time is not an early one (docs/read-leases.md section
-  // 7).
+  // Leases take no note before the turn: its time is not an early one
+  // (docs/internals/read-leases.md section 7).
   if (replica_ && now >= replica_->next_deadline()) replica_->on_time(now);
   if (now >= next_call_deadline_) {
     // Who is told that its time is over may call again, with a deadline of its own.

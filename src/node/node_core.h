@@ -5,8 +5,8 @@
 // inputs, then turn(), which does once what is worth doing for all of them together: pack what
 // waits into one record, let what was appended count, make visible what is stable, answer, send.
 //
-// The life of a write and of a read is in docs/architecture.md; the pipeline is received,
-// committed, stable, applied (docs/read-leases.md section 2: last, c, sigma, a).
+// The path of a write and of a read is in docs/internals/architecture.md; the pipeline is received,
+// committed, stable, applied (docs/internals/read-leases.md section 2: last, c, sigma, a).
 //
 // One thread. Callbacks run inside the core's methods; they may call submit(), fence() and
 // wait_applied(), nothing else.

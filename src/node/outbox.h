@@ -2,7 +2,7 @@
 // the news alone for those who would not hear them otherwise.
 //
 // A leader tells what is stable and which round it is in, a member what it has; so that under load
-// no message is sent for the news alone (docs/read-leases.md section 3).
+// no message is sent for the news alone (docs/internals/read-leases.md section 3).
 //
 // One thread.
 #pragma once

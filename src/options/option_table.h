@@ -1,5 +1,5 @@
 // Every option of `ram serve`, a row each: its flags, the check of ranges and the table in
-// docs/limits.md read it.
+// docs/reference/options.md read it.
 //
 // One more option is a field, which has its default, a row in option_table.cc, and the place that
 // uses it. The field is one of NodeOptions where it is about the node, as C++ programs have that,
@@ -66,7 +66,7 @@ std::vector<std::string> option_names();
 // kInvalid: one of them is not in the range that its row has. "NAME: ..."
 Status check_ranges(const ServeOptions& options);
 
-// The rows of the table in docs/limits.md.
+// The rows of the table in docs/reference/options.md.
 std::string ranges_as_markdown();
 
 }  // namespace ram

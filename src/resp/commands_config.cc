@@ -86,7 +86,7 @@ constexpr Parameter kParameters[] = {
            return "normal 0 0 0 slave 0 0 0 pubsub " +
                   std::to_string(front.options().subscriber_unsent_bytes_max) + " 0 0";
          },
-     .fixed = "docs/limits.md has what clients may leave unread"},
+     .fixed = "docs/reference/limits.md has what clients may leave unread"},
     {.name = "databases",
      .value = [](const Front&) { return std::string("16"); },
      .fixed = "SELECT takes any name"},

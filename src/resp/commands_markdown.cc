@@ -79,10 +79,10 @@ What differs:
 
 constexpr std::string_view kPubsubHead =
     R"(What is published at any node is heard at all, in one order, and never before the data that
-was written before it (`docs/guarantees.md`). Nothing is kept for clients that are away. For those
-that are there nothing is skipped: who may have missed something is closed, and so notices. In RESP2
-a client that subscribes to something, or watches keys (`RAM.WATCH`), may only begin and end such,
-and say PING, QUIT and RESET. Keyspace notifications are messages, too, once `CONFIG SET
+was written before it (`docs/concepts/pubsub.md`). Nothing is kept for clients that are away. For
+those that are there nothing is skipped: who may have missed something is closed, and so notices. In
+RESP2 a client that subscribes to something, or watches keys (`RAM.WATCH`), may only begin and end
+such, and say PING, QUIT and RESET. Keyspace notifications are messages, too, once `CONFIG SET
 notify-keyspace-events` has asked for them.
 
 )";

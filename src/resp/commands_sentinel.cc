@@ -8,7 +8,8 @@
 // Members know one address of each other for clients, with TLS or without. Who speaks the other is
 // told of the node that is asked alone, at the address that it came to.
 //
-// Source: redis.io, "Sentinel client spec", and what the libraries named in docs/operating.md read.
+// Source: redis.io, "Sentinel client spec", and what the libraries named in
+// docs/operating/clients.md read.
 #include <algorithm>
 #include <charconv>
 #include <string>
@@ -209,7 +210,8 @@ constexpr uint32_t kAboutUs = kLoading | kStale;
 const Command kRows[] = {
     row("sentinel", "subcommand ...", -2, kContainer, "",
         "What clients of Redis' Sentinel ask, to find a node, and another when that one dies "
-        "(docs/operating.md). Any name of a master will do; `mymaster` is what it is called.",
+        "(docs/operating/clients.md). Any name of a master will do; `mymaster` is what it is "
+        "called.",
         "", {}, "0.2.0"),
     row("sentinel|ckquorum", "name", 3, kAboutUs, "O(n), n: members",
         "Whether a majority of the voters is there.", "a line that begins with OK, or `NOQUORUM`",

@@ -1,5 +1,5 @@
 // Whether a survivor of a cluster that lost its majority may go on from what it has, alone
-// (docs/read-leases.md R11).
+// (docs/internals/read-leases.md R11).
 //
 // Whoever lives where a member did is asked, again and again for a while, what it knows; from the
 // latest answers, and from the silence, follows a reason not to, or none. It cannot tell the dead

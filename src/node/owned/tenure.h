@@ -4,8 +4,8 @@
 // has owners it asks the leader for fences. Say it asked at s, by its own clock, and was answered:
 //
 // - Who answered has heard it at s or later.
-// - Nobody else led when the question came (docs/read-leases.md R8.3). So whoever leads later began
-//   after s, and counts from there.
+// - Nobody else led when the question came (docs/internals/read-leases.md R8.3). So whoever leads
+//   later began after s, and counts from there.
 //
 // Each waits for T by his clock. That is T/(1+epsilon) by ours at least, from s on; and somewhat
 // before it is over our owners are told. An owner that has just begun has nothing yet, and what it

@@ -36,7 +36,7 @@ struct Heading {
 };
 
 // What a leader says to a member with each AppendEntries, InstallSnapshot and Ping
-// (docs/read-leases.md section 3). Times are i64, of the clock of whom they name.
+// (docs/internals/read-leases.md section 3). Times are i64, of the clock of whom they name.
 //    leader-news := sent:i64 round stable granted:u8 (time:i64 length epoch)?
 struct LeaderNews {
   Instant sent{};  // its own clock, not later than the message leaves

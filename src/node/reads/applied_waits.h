@@ -27,7 +27,8 @@ class AppliedWaits {
 
   // Ends what may go on, as `applied` is visible; returns how many.
   size_t on_applied(LogIndex applied);
-  // Who waits for more waits for `last`: there is no more in the log (docs/read-leases.md R8.1).
+  // Who waits for more waits for `last`: there is no more in the log (docs/internals/read-leases.md
+  // R8.1).
   void lower_to(LogIndex last);
   // Takes out who is past its deadline, and lowers `next` to the earliest deadline of the rest.
   void take_late(Instant now, Instant& next, std::vector<Done>& late);

@@ -1,5 +1,5 @@
 // Fences: how a read learns that this node has everything that was acknowledged before it began
-// (docs/read-leases.md R8.3, with the `round` of section 3).
+// (docs/internals/read-leases.md R8.3, with the `round` of section 3).
 //
 // FenceAsker is the reader's side. Reads that wait together share one question, put to the leader
 // after each of them began; its answer is an index, and they go on when that is applied here.
@@ -56,10 +56,10 @@ class FenceAsker {
   void fail_all(const Status& status);
 
   // Adds a read to a question that was put before it began; false: there is none. A mistake
-  // (docs/read-leases.md R8.3), for tests.
+  // (docs/internals/read-leases.md R8.3), for tests.
   bool join(Instant deadline, const Done& done);
-  // Who has an answer does not wait for more than `last`: a mistake (docs/read-leases.md R8.3), for
-  // tests.
+  // Who has an answer does not wait for more than `last`: a mistake (docs/internals/read-leases.md
+  // R8.3), for tests.
   void cut(LogIndex last) { answered_.lower_to(last); }
 
   bool idle() const { return waiting_.empty() && asked_.empty() && answered_.empty(); }

@@ -1,7 +1,7 @@
 // Until when readers see all that was acknowledged, whether or not there is a lease now.
 //
-// While our lease holds, all that was acknowledged is in our log (docs/read-leases.md G2): once
-// what is in it now is visible, so is all that was acknowledged by now.
+// While our lease holds, all that was acknowledged is in our log (docs/internals/read-leases.md
+// G2): once what is in it now is visible, so is all that was acknowledged by now.
 //
 // One thread.
 #pragma once

@@ -1,5 +1,5 @@
-// A node's part in read leases, whatever its role: what of docs/read-leases.md stands between the
-// engine (consensus), the arithmetic (lease) and the readers (ReadGate).
+// A node's part in read leases, whatever its role: what of docs/internals/read-leases.md stands
+// between the engine (consensus), the arithmetic (lease) and the readers (ReadGate).
 //
 // Order within a pass: follow() after each call of the engine, so that a lease ends with its term;
 // turn() once, then what is stable is made visible, then messages leave, with the news from here.

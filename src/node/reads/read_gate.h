@@ -1,6 +1,6 @@
 // What a reader on any thread must know to answer from this node's memory without asking anybody
-// (docs/read-leases.md R8): until when the node is known to have every acknowledged write, which
-// keys wait for an entry that is not visible yet, and what is visible.
+// (docs/internals/read-leases.md R8): until when the node is known to have every acknowledged
+// write, which keys wait for an entry that is not visible yet, and what is visible.
 //
 // A reader takes these in this order, each a step of LocalRead (read_path.h):
 //

@@ -1,5 +1,6 @@
-// One read from this node's own memory, on the caller's thread (docs/read-leases.md R8.1, R8.2), as
-// a sequence of steps: production runs them one after another, the simulator with anything between.
+// One read from this node's own memory, on the caller's thread (docs/internals/read-leases.md R8.1,
+// R8.2), as a sequence of steps: production runs them one after another, the simulator with
+// anything between.
 //
 //   LocalRead read(gate);                      // takes the lease
 //   if (!read.holds(clock.now())) ...          // no lease: ask the leader (NodeCore::fence)

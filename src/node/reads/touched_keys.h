@@ -1,5 +1,5 @@
 // Which keys the entries of the log touch: noted for readers before any message says that we have
-// them (docs/read-leases.md R2).
+// them (docs/internals/read-leases.md R2).
 //
 // One thread.
 #pragma once

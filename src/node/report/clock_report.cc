@@ -47,7 +47,7 @@ void ClockReport::say(Instant now, const lease::ClockFinding& found, Duration le
     case Kind::kWallLeap:
       return log.warning("the wall clock was set ahead by " + in_ms(found.by) +
                          ": in case this machine stood still and no clock of it counted that, the "
-                         "node drops its lease and asks for another (docs/guarantees.md, Timing)");
+                         "node drops its lease and asks for another (docs/concepts/clocks.md)");
     case Kind::kBack:
     case Kind::kStep:
     case Kind::kRate:

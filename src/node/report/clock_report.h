@@ -1,4 +1,4 @@
-// What people are told of this machine's clocks (docs/read-leases.md section 7).
+// What people are told of this machine's clocks (docs/internals/read-leases.md section 7).
 //
 // One thread.
 #pragma once

@@ -1,5 +1,5 @@
 // A whole state on its way from one node to another, in pieces
-// (docs/read-leases.md R10).
+// (docs/internals/read-leases.md R10).
 //
 // The receiver pulls: it names the number up to which it has everything, and the source sends what
 // follows, a window of bytes at most ahead of it, or one piece. That is the back-pressure, and it

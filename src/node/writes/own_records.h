@@ -1,5 +1,5 @@
-// The writes of this incarnation, from the mailbox to their replies (docs/architecture.md, "the
-// life of a write").
+// The writes of this incarnation, from the mailbox to their replies
+// (docs/internals/architecture.md, "the path of a write").
 //
 // A write waits until it is packed into a record; packing numbers it, and from then on it may take
 // effect whatever becomes of us, so that it can end only with its reply or as kUnknownOutcome.
