@@ -1,0 +1,44 @@
+# What the tests of the release artefacts share. They source it.
+
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
+repo=$(cd "$here/../.." && pwd)
+
+fail() {
+  printf '%s\n' "$*" >&2
+  exit 1
+}
+
+skip() {
+  printf 'SKIPPED: %s\n' "$*"
+  exit 0
+}
+
+# Takes the test's arguments. Sets $build, and $scratch to a directory that is removed at exit.
+begin() {
+  local usage="usage: tests/package/${0##*/} BUILD_DIRECTORY"
+  case ${1:-} in
+    -h | --help) printf '%s\n\n' "$usage"; sed -n '2,/^$/s/^# \?//p' "$0"; exit 0 ;;
+    -* | '') echo "$usage" >&2; exit 2 ;;
+  esac
+  (($# == 1)) || { echo "$usage" >&2; exit 2; }
+  build=$(realpath "$1")
+  scratch=$(mktemp -d)
+  trap 'rm -rf "$scratch"' EXIT
+}
+
+# Sets the array $offline to a prefix that runs a command without a network, or skips the test.
+prepare_offline() {
+  offline=(unshare --net)
+  ((EUID == 0)) || offline+=(--map-root-user)
+  "${offline[@]}" true 2>/dev/null || skip 'an offline build needs a network namespace'
+}
+
+# Fails unless folder $1 has the tree's notices, and every licence text that they link to.
+check_notices() {
+  local text texts
+  cmp "$repo/THIRD_PARTY_NOTICES.md" "$1/THIRD_PARTY_NOTICES.md"
+  texts=$(grep -oE 'licenses/[A-Za-z0-9.-]+\.txt' "$repo/THIRD_PARTY_NOTICES.md")
+  for text in licenses/{libraft,GPL-3.0,LGPL-3.0}.txt $texts; do
+    cmp "$repo/$text" "$1/$text"
+  done
+}
