@@ -1,21 +1,25 @@
-# An image of the Debian package, for the machine's own architecture:
+# The same image as the Dockerfile in the root of the tree, from a Debian package that is already
+# built, so without compiling:
 #
-#   packaging/deb && docker build --tag ram --file packaging/Dockerfile build/packages
+#   packaging/deb && docker build --tag ram:local --file packaging/Dockerfile build/packages
 #
-# With --build-arg DEBIAN=13 where the package was built on that. As it stands, a container is a node
-# of its own, and wants to know who may come in:
-#
-#   docker run --publish 6379:6379 --volume /etc/ram:/keys:ro --env RAM_PASSWORD_FILE=/keys/password ram
-#
-# Settings are variables RAM_..., or flags: ram serve --name n1 ... (docs/operating.md). The user ram
-# has to be able to read the files.
+# Add --build-arg DEBIAN=13 if the package was built on Debian 13. See docs/operating/docker.md.
 ARG DEBIAN=12
+
 FROM debian:${DEBIAN}-slim
 COPY ram_*.deb /tmp/
-RUN apt-get update && \
-    apt-get install -y --no-install-recommends systemd-standalone-sysusers /tmp/ram_*.deb && \
+# The user has a fixed id, to which mounted files can be given. A new volume at /run/ram takes over
+# the folder's owner. The slim base would drop /usr/share/doc, which has the third-party notices.
+RUN groupadd --system --gid 999 ram && \
+    useradd --system --uid 999 --gid 999 --home-dir / --shell /usr/sbin/nologin ram && \
+    install -d -o ram -g ram -m 0750 /run/ram && \
+    apt-get update && \
+    apt-get install -y --no-install-recommends \
+      -o 'Dpkg::Options::=--path-include=/usr/share/doc/ram/*' \
+      systemd-standalone-sysusers /tmp/ram_*.deb && \
     rm -rf /var/lib/apt/lists/* /tmp/ram_*.deb
-USER ram
-EXPOSE 6379 7379
+# By number: with runAsNonRoot, Kubernetes refuses an image whose user is a name.
+USER 999:999
+EXPOSE 6379 7379 8080
 ENTRYPOINT ["ram"]
 CMD ["serve", "--listen", "0.0.0.0:6379"]

@@ -1,8 +1,9 @@
 """What operators are given. The systemd unit of the package is one that systemd understands, and
-brings back whom it should. What docs/operating.md tells them to paste, taken out of the page: pods
-start with the StatefulSet's own command line, its probe says who is ready, and its rolling update
-never takes the majority."""
+brings back whom it should. The lines that the manual tells them to paste work. Pods start with the
+command line of deploy/kubernetes.yaml, its probe says which are ready, and its rolling update never
+takes the majority."""
 
+import http.client
 import os
 import pathlib
 import re
@@ -19,7 +20,8 @@ import netns
 import nodes
 
 ROOT = pathlib.Path(os.environ["RAM_SOURCE_DIR"])
-PAGE = (ROOT / "docs/operating.md").read_text("utf-8")
+PAGES = [page.read_text("utf-8")
+         for page in sorted([*ROOT.glob("docs/operating.md"), *ROOT.glob("docs/operating/*.md")])]
 BINARY = str(pathlib.Path(nodes.BINARY).resolve())
 # The page's time-outs are an operator's; here they pass so much faster.
 HASTE = 12
@@ -27,10 +29,10 @@ SEED = 1
 KEY = "0123456789abcdef" * 4  # in both files that the pods have
 
 
-def block(language):
-    """What stands in the page between ```language and ```."""
-    found = re.findall(rf"^```{language}\n(.*?)^```$", PAGE, re.M | re.S)
-    assert len(found) == 1, f"docs/operating.md has {len(found)} blocks of {language}"
+def lines_of_manual(pattern):
+    """The matches of `pattern`, on the one page that has any."""
+    found = [lines for page in PAGES if (lines := re.findall(pattern, page, re.M))]
+    assert len(found) == 1, f"{len(found)} pages of the manual have {pattern}"
     return found[0]
 
 
@@ -45,7 +47,7 @@ def flag(words, name, default):
 
 class Shell(unittest.TestCase):
     def test_clients_find_the_password_also_while_it_is_changed(self):
-        line, = re.findall(r"^export .*REDISCLI_AUTH=.*/etc/ram/password.*$", PAGE, re.M)
+        line, = lines_of_manual(r"^export .*REDISCLI_AUTH=.*/etc/ram/password.*$")
         with tempfile.TemporaryDirectory() as directory:
             pathlib.Path(directory, "password").write_text("# of clients\nnew\nold\n", "utf-8")
             done = subprocess.run(["sh", "-c", line.replace("/etc/ram", directory) +
@@ -72,7 +74,7 @@ class Users(unittest.TestCase):
             nodes.wait_until(lambda: is_ok(*default), "the node is ok")
             with node.connect() as client:
                 client.call("AUTH", KEY)
-                lines = re.findall(r"^> (ACL SETUSER .*)$", PAGE, re.M)
+                lines = lines_of_manual(r"^> (ACL SETUSER .*)$")
                 for line in lines[:4]:
                     self.assertEqual(client.call(*line.split()), b"OK", line)
             self.assertTrue(is_ok(*default))
@@ -148,6 +150,7 @@ class Pod(nodes.Node):
                                 .peer_host, word) for word in words]
         self._command[0] = BINARY
         self._probe = container["readinessProbe"]
+        self._ports = {each["name"]: each["containerPort"] for each in container["ports"]}
         # The volume with the keys.
         [mount] = container["volumeMounts"]
         for name in ("secret", "password"):
@@ -156,8 +159,8 @@ class Pod(nodes.Node):
         def mounted(word):
             return word.replace(mount["mountPath"], str(directory))
         self._command = [mounted(word) for word in self._command]
-        self._environment = {each["name"]: mounted(each["value"])
-                             for each in container["env"] if "value" in each}
+        self._command[:0] = ["env", *(f"{each['name']}={mounted(each['value'])}"
+                                      for each in container["env"] if "value" in each)]
 
     def connect(self):
         client = super().connect()
@@ -165,16 +168,17 @@ class Pod(nodes.Node):
         return client
 
     def is_ready(self):
-        """What the readiness probe says, run in the pod as the kubelet runs it."""
-        environment = {**os.environ, **self._environment,
-                       "PATH": f"{os.path.dirname(BINARY)}:{os.environ['PATH']}"}
+        """What the readiness probe says, asked from outside the pod as the kubelet asks it."""
+        get = self._probe["httpGet"]
+        connection = http.client.HTTPConnection(self.place.client_host, self._ports[get["port"]],
+                                                timeout=self._probe.get("timeoutSeconds", 1))
         try:
-            done = subprocess.run(self._probe["exec"]["command"], preexec_fn=self.place.enter,
-                                  env=environment, stdin=subprocess.DEVNULL,
-                                  timeout=self._probe.get("timeoutSeconds", 1), check=False)
-        except subprocess.TimeoutExpired:
+            connection.request("GET", get["path"])
+            return 200 <= connection.getresponse().status < 400
+        except OSError:
             return False
-        return done.returncode == 0
+        finally:
+            connection.close()
 
     def wait_ready(self):
         nodes.wait_until(self.is_ready, f"{self.name} is ready")
@@ -184,7 +188,7 @@ class StatefulSet(unittest.TestCase):
     """The manifests, and what Kubernetes makes of them."""
 
     def setUp(self):
-        self.manifests = list(yaml.safe_load_all(block("yaml")))
+        self.manifests = list(yaml.safe_load_all((ROOT / "deploy/kubernetes.yaml").read_bytes()))
         self.set = next(each["spec"] for each in self.manifests if each["kind"] == "StatefulSet")
         self.pod = self.set["template"]["spec"]
         self.container = self.pod["containers"][0]

@@ -1,0 +1,97 @@
+# Three ram nodes on Kubernetes. docs/operating/kubernetes.md has the commands, and the reason for
+# each setting. They need the Secret `ram`, with the keys `secret` and `password`.
+
+# Gives each pod a stable name, also before it is ready: peers find each other here.
+apiVersion: v1
+kind: Service
+metadata: {name: ram}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {app: ram}
+  ports:
+    - {name: peers, port: 7379, targetPort: peers}
+    - {name: http, port: 8080, targetPort: http}
+---
+# Clients reach the ready pods here.
+apiVersion: v1
+kind: Service
+metadata: {name: ram-clients}
+spec:
+  selector: {app: ram}
+  ports:
+    - {name: clients, port: 6379, targetPort: clients}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: ram}
+spec:
+  maxUnavailable: 1
+  selector: {matchLabels: {app: ram}}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: {name: ram}
+spec:
+  serviceName: ram
+  replicas: 3
+  # Bootstrapping needs all three pods at once.
+  podManagementPolicy: Parallel
+  selector: {matchLabels: {app: ram}}
+  template:
+    metadata: {labels: {app: ram}}
+    spec:
+      # Longer than --leave-timeout, which is longer than --evict-after.
+      terminationGracePeriodSeconds: 200
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 999
+        runAsGroup: 999
+        fsGroup: 999
+        seccompProfile: {type: RuntimeDefault}
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector: {matchLabels: {app: ram}}
+      containers:
+        - name: ram
+          image: ram:local
+          command: [ram, serve, --name, "$(POD)",
+                    --cluster-secret-file, /run/ram/secret,
+                    --listen, "0.0.0.0:6379", --advertise-client, "$(POD).ram:6379",
+                    --cluster-listen, "0.0.0.0:7379", --advertise, "$(POD).ram:7379",
+                    --join, "ram-0.ram:7379,ram-1.ram:7379,ram-2.ram:7379",
+                    --http-listen, "0.0.0.0:8080",
+                    --max-memory, 512MiB,
+                    --evict-after, 1m, --leave-timeout, 3m]
+          env:
+            - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            # A variable, so that `kubectl exec ram-0 -- ram status` has the password too.
+            - {name: RAM_PASSWORD_FILE, value: /run/ram/password}
+          ports:
+            - {name: clients, containerPort: 6379}
+            - {name: peers, containerPort: 7379}
+            - {name: http, containerPort: 8080}
+          readinessProbe:
+            httpGet: {path: /ready, port: http}
+            periodSeconds: 2
+            timeoutSeconds: 5
+          # Twice --max-memory plus 2 GiB: change them together.
+          resources:
+            requests: {cpu: 500m, memory: 3Gi}
+            limits: {memory: 3Gi}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: keys, mountPath: /run/ram, readOnly: true}
+      volumes:
+        - name: keys
+          # 288 is octal 0440: readable through fsGroup, and not by others.
+          secret: {secretName: ram, defaultMode: 288}

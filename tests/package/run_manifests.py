@@ -1,0 +1,196 @@
+"""Runs the containers of compose.yaml and deploy/kubernetes.yaml as local processes, with their
+commands, variables, users, volumes, host names and probes unchanged. tests/package/manifests calls
+it with the path of the server."""
+
+import base64
+import http.client
+import json
+import os
+import pathlib
+import re
+import secrets
+import shlex
+import shutil
+import subprocess
+import sys
+import time
+import unittest
+
+import yaml
+
+import containers
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+DOCKERFILE = (ROOT / "Dockerfile").read_text("utf-8")
+IMAGE_USER = tuple(map(int, re.search(r"^USER (\d+):(\d+)$", DOCKERFILE, re.M).groups()))
+ENTRYPOINT = json.loads(re.search(r"^ENTRYPOINT (.*)$", DOCKERFILE, re.M)[1])
+PATIENCE = 90
+
+
+def get(container, port, path, password=None, timeout=30):
+    """The status code and the body of an HTTP GET; 0 if nobody answers."""
+    headers = {}
+    if password:
+        login = base64.b64encode(f"default:{password}".encode()).decode()
+        headers["Authorization"] = f"Basic {login}"
+    connection = http.client.HTTPConnection(container.address, port, timeout=timeout)
+    try:
+        connection.request("GET", path, headers=headers)
+        response = connection.getresponse()
+        return response.status, response.read().decode()
+    except OSError:
+        return 0, ""
+    finally:
+        connection.close()
+
+
+def redis(container, port, password, *words):
+    environment = {"PATH": os.environ["PATH"], **({"REDISCLI_AUTH": password} if password else {})}
+    return subprocess.run(["redis-cli", "-h", container.address, "-p", str(port), *words],
+                          env=environment, stdout=subprocess.PIPE, text=True, timeout=30,
+                          check=False).stdout.strip()
+
+
+class Scenario:
+    """What both files must do. A subclass has start(number), is_ready(container), and in setUp
+    sets password, client_port, http_port and grace."""
+
+    def make_volume(self, path, owner):
+        volume = pathlib.Path(path)
+        self.assertEqual(volume.parent, containers.RUN)
+        volume.mkdir(mode=0o750)
+        os.chown(volume, *owner)
+        self.addCleanup(shutil.rmtree, volume)
+        return volume
+
+    def launch(self, container, command):
+        self.addCleanup(container.start(command).kill)
+        return container
+
+    def wait_for(self, container, condition, what):
+        deadline = time.monotonic() + PATIENCE
+        while not condition(container):
+            if container.process.poll() is not None or time.monotonic() > deadline:
+                self.fail(f"{container.host} is not {what}:\n{container.log()}")
+            time.sleep(0.1)
+
+    def ask(self, container, *words):
+        return redis(container, self.client_port, self.password, *words)
+
+    def test_bootstrap_restart_and_crash(self):
+        nodes = [self.start(0)]
+        self.wait_for(nodes[0], lambda node: get(node, self.http_port, "/health")[0] == 200, "up")
+        self.assertFalse(self.is_ready(nodes[0]), "one node of three is ready")
+        nodes += [self.start(1), self.start(2)]
+        for node in nodes:
+            self.wait_for(node, self.is_ready, "ready")
+        self.assertEqual(self.ask(nodes[0], "SET", "color", "green"), "OK")
+        self.assertEqual(self.ask(nodes[2], "GET", "color"), "green")
+        self.assertRegex(redis(nodes[1], self.client_port, None, "GET", "color"), "^NOAUTH")
+
+        for node in nodes:
+            self.assertEqual(get(node, self.http_port, "/metrics")[0], 401)
+            code, metrics = get(node, self.http_port, "/metrics", self.password)
+            self.assertEqual(code, 200)
+            self.assertIn("ram_state{", metrics)
+            self.assertEqual(node.execute(["ram", "status"]), 0)
+            self.assertNotRegex(node.log(), "chmod|RAM_")  # an open file; an unknown variable
+
+        # Each replacement has a new address under the same name.
+        for number in (2, 1, 0):
+            self.assertEqual(nodes[number].stop(self.grace), 0, nodes[number].log())
+            nodes[number] = self.start(number)
+            self.wait_for(nodes[number], self.is_ready, "ready after a restart")
+        nodes[1].kill()
+        nodes[1] = self.start(1)
+        for node in nodes:
+            self.wait_for(node, self.is_ready, "ready after a crash")
+            self.assertEqual(self.ask(node, "GET", "color"), "green")
+
+
+class Compose(Scenario, unittest.TestCase):
+    def setUp(self):
+        text = (ROOT / "compose.yaml").read_text("utf-8")
+        self.assertNotIn("$", re.sub(r"\$\$|#.*", "", text), "no variables are substituted here")
+        services = yaml.safe_load(text.replace("$$", "$"))["services"]
+        keys = services.pop("keys")
+        self.services = list(services.items())
+        first = self.services[0][1]
+        self.client_port, self.http_port = (int(each.split(":")[-1]) for each in first["ports"])
+        self.grace = int(first["stop_grace_period"].removesuffix("s"))
+        self.health_check = first["healthcheck"]
+
+        # A new volume takes over the owner of the image's folder.
+        [mount] = keys["volumes"]
+        path = mount.split(":")[1]
+        self.assertIn(f"install -d -o ram -g ram -m 0750 {path} ", DOCKERFILE)
+        volume = self.make_volume(path, IMAGE_USER)
+        generator = containers.Container(ENGINE, "keys", IMAGE_USER, {})
+        self.assertEqual(generator.execute(keys["entrypoint"] + keys["command"]), 0)
+        self.password = (volume / "password").read_text("ascii").strip()
+        self.assertRegex(self.password, "^[0-9a-f]{64}$")
+        # The next `docker compose up` runs it again, and the password must stay.
+        self.assertEqual(generator.execute(keys["entrypoint"] + keys["command"]), 0)
+
+    def start(self, number):
+        name, service = self.services[number]
+        [(_, path, mode)] = (each.split(":") for each in service["volumes"])
+        self.assertEqual(mode, "ro")
+        container = containers.Container(ENGINE, name, IMAGE_USER, service["environment"], path)
+        return self.launch(container, ENTRYPOINT + shlex.split(service["command"]))
+
+    def is_ready(self, container):
+        kind, *command = self.health_check["test"]
+        self.assertEqual(kind, "CMD")
+        return container.execute(command) == 0
+
+
+class Kubernetes(Scenario, unittest.TestCase):
+    def setUp(self):
+        objects = list(yaml.safe_load_all((ROOT / "deploy/kubernetes.yaml").read_text("utf-8")))
+        [self.set] = (each for each in objects if each["kind"] == "StatefulSet")
+        self.assertEqual(self.set["spec"]["replicas"], 3)
+        pod = self.set["spec"]["template"]["spec"]
+        [self.container] = pod["containers"]
+        security = pod["securityContext"]
+        self.user = security["runAsUser"], security["runAsGroup"]
+        self.assertEqual(self.user, IMAGE_USER)
+        self.grace = pod["terminationGracePeriodSeconds"]
+
+        # The ports that the Services lead to.
+        self.ports = {each["name"]: each["containerPort"] for each in self.container["ports"]}
+        targets = {port["name"]: self.ports[port["targetPort"]] for each in objects
+                   if each["kind"] == "Service" for port in each["spec"]["ports"]}
+        self.client_port, self.http_port = targets["clients"], targets["http"]
+
+        # The files of a Secret belong to root and to fsGroup.
+        [mount], [source] = self.container["volumeMounts"], pod["volumes"]
+        self.assertEqual(mount["name"], source["name"])
+        self.volume = self.make_volume(mount["mountPath"], (0, security["fsGroup"]))
+        self.password = secrets.token_hex(32)
+        for name, text in (("secret", secrets.token_hex(32)), ("password", self.password)):
+            (self.volume / name).write_text(text + "\n", "ascii")
+            (self.volume / name).chmod(source["secret"]["defaultMode"])
+            os.chown(self.volume / name, 0, security["fsGroup"])
+
+    def start(self, number):
+        name = f"{self.set['metadata']['name']}-{number}"
+        fields = {"metadata.name": name}
+        environment = {each["name"]: each["value"] if "value" in each
+                       else fields[each["valueFrom"]["fieldRef"]["fieldPath"]]
+                       for each in self.container["env"]}
+        command = [re.sub(r"\$\((\w+)\)", lambda variable: environment[variable[1]], word)
+                   for word in self.container["command"]]
+        host = f"{name}.{self.set['spec']['serviceName']}"
+        return self.launch(
+            containers.Container(ENGINE, host, self.user, environment, str(self.volume)), command)
+
+    def is_ready(self, container):
+        probe = self.container["readinessProbe"]
+        port, path = self.ports[probe["httpGet"]["port"]], probe["httpGet"]["path"]
+        return 200 <= get(container, port, path, timeout=probe["timeoutSeconds"])[0] < 400
+
+
+if __name__ == "__main__":
+    ENGINE = containers.Engine(sys.argv.pop(1))
+    unittest.main()
