@@ -1,9 +1,30 @@
-# Installs the server. cmake/library.cmake installs the library.
+# Installs the server, the manual, the monitoring files and the third-party notices. They form the
+# component `server`, which is what the tarball contains. cmake/library.cmake installs the library.
 
-install(TARGETS ram RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}")
+# Removes the debug sections, which are most of an installed file. Function names stay, for reading
+# a core dump. Further arguments go to install().
+function(ram_strip_installed file)
+  install(CODE "
+    set(file \"${file}\")
+    cmake_path(ABSOLUTE_PATH file BASE_DIRECTORY \"\${CMAKE_INSTALL_PREFIX}/\")
+    execute_process(COMMAND \"${CMAKE_STRIP}\" --strip-debug \"\$ENV{DESTDIR}\${file}\"
+                    COMMAND_ERROR_IS_FATAL ANY)"
+    ${ARGN})
+endfunction()
 
-# Debug sections are most of `ram` and of the library. Function names stay, for core files.
-install(CODE "
-  file(GLOB files \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}/ram\"
-       \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_LIBDIR}/${ram_package_file}\")
-  execute_process(COMMAND \"${CMAKE_STRIP}\" --strip-debug \${files} COMMAND_ERROR_IS_FATAL ANY)")
+ram_strip_installed("${CMAKE_INSTALL_LIBDIR}/${ram_package_file}")
+install(TARGETS ram RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT server)
+ram_strip_installed("${CMAKE_INSTALL_BINDIR}/ram" COMPONENT server)
+
+# The documents, and the files that they link to, keep their relative paths.
+foreach(file IN ITEMS README.md CHANGELOG.md CONTRIBUTING.md THIRD_PARTY_NOTICES.md
+                      deploy/kubernetes.yaml examples/ram.toml packaging/debian/ram.service)
+  cmake_path(GET file PARENT_PATH directory)
+  install(FILES "${file}" DESTINATION "${CMAKE_INSTALL_DOCDIR}/${directory}" COMPONENT server)
+endforeach()
+install(DIRECTORY docs bench DESTINATION "${CMAKE_INSTALL_DOCDIR}" COMPONENT server
+        FILES_MATCHING PATTERN "*.md")
+install(DIRECTORY licenses monitoring DESTINATION "${CMAKE_INSTALL_DOCDIR}" COMPONENT server)
+
+# The copy for Prometheus to read: minimal systems drop /usr/share/doc.
+install(DIRECTORY monitoring DESTINATION "${CMAKE_INSTALL_DATADIR}/ram" COMPONENT server)
