@@ -20,8 +20,7 @@ import netns
 import nodes
 
 ROOT = pathlib.Path(os.environ["RAM_SOURCE_DIR"])
-PAGES = [page.read_text("utf-8")
-         for page in sorted([*ROOT.glob("docs/operating.md"), *ROOT.glob("docs/operating/*.md")])]
+PAGES = [page.read_text("utf-8") for page in sorted(ROOT.glob("docs/operating/*.md"))]
 BINARY = str(pathlib.Path(nodes.BINARY).resolve())
 # The page's time-outs are an operator's; here they pass so much faster.
 HASTE = 12
