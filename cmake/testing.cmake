@@ -127,7 +127,7 @@ endfunction()
 #
 # Any command as a ctest entry; `python3` is Debian's own, which has Debian's modules. RAM_BINARY,
 # RAM_BUILD_DIR and RAM_SOURCE_DIR are in its environment. A test that cannot run here prints
-# `SKIPPED: why`.
+# `SKIPPED: why`, or `SKIPPED IN PART: why` and goes on.
 function(ram_script_test)
   cmake_parse_arguments(PARSE_ARGV 0 arg "" "NAME;TIMEOUT" "COMMAND;LABELS")
   ram_no_leftovers(ram_script_test "${arg_UNPARSED_ARGUMENTS}")

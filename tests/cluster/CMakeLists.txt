@@ -44,17 +44,17 @@ ram_script_test(NAME cluster_released_build TIMEOUT 3600
   COMMAND nice -n 19 ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/released.py)
 set_tests_properties(cluster_released_build PROPERTIES FIXTURES_SETUP released COST 1000)
 set_tests_properties(cluster_upgrade cluster_security PROPERTIES FIXTURES_REQUIRED released)
-# `./test long`: each of them a quarter of an hour or so, with figures in its log.
+# Steps of `./test long` (scripts/test/long_steps.sh), with figures in their logs.
 foreach(part IN ITEMS sequences hand_off_splits big_state chaos)
-  ram_cluster_test(${part} LABELS long TIMEOUT 5400
+  ram_cluster_test(${part} LABELS long TIMEOUT 3300
     ENVIRONMENT RAM_SEQUENCE_ROUNDS=20 RAM_HAND_OFF_ROUNDS=10 RAM_HAND_OFFS_BETWEEN=100000
                 RAM_BAD_NETWORK_SECONDS=60 RAM_BIG_STATE_ROUNDS=10
                 RAM_CHAOS_ROUNDS=200)
 endforeach()
-ram_cluster_test(leaving_long FILE leaving LABELS long TIMEOUT 5400
+ram_cluster_test(leaving_long FILE leaving LABELS long TIMEOUT 3300
   ENVIRONMENT RAM_RESTART_ROUNDS=20)
-ram_cluster_test(splits_long FILE splits LABELS long TIMEOUT 5400
+ram_cluster_test(splits_long FILE splits LABELS long TIMEOUT 3300
   ENVIRONMENT RAM_SPLIT_ROUNDS=20 RAM_SPLIT_KILLS=80 RAM_SPLIT_OPERATIONS=5000
               RAM_FLAP_SECONDS=240 RAM_FLAP_LONGEST_MS=10000)
-ram_cluster_test(hand_off_long FILE hand_off LABELS long TIMEOUT 5400
+ram_cluster_test(hand_off_long FILE hand_off LABELS long TIMEOUT 3300
   ENVIRONMENT RAM_HAND_OFFS=10000000 RAM_HAND_OFF_ROUNDS=20 RAM_HAND_OFFS_BETWEEN=50000)

@@ -32,7 +32,8 @@ class Unavailable(Exception):
 def _leave():
     """Moves this thread, and what it will start, into a namespace that is made now."""
     if _LIBC.unshare(_CLONE_NEWNET) != 0:
-        raise Unavailable(f"a network namespace cannot be made: {os.strerror(ctypes.get_errno())}")
+        why = os.strerror(ctypes.get_errno()) if os.geteuid() == 0 else "this user is not root"
+        raise Unavailable(f"a network namespace cannot be made: {why}")
 
 
 def _here():

@@ -181,4 +181,6 @@ class Signals(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    if not may_be_first():
+        print("SKIPPED IN PART: a node as process 1 needs a process namespace, and root to make it")
     unittest.main()

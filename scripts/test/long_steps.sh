@@ -1,0 +1,66 @@
+# Sourced by ./test: the steps of `./test long`. Each can run alone, and takes under an hour on two
+# cores.
+
+# The ctest entries cluster_NAME that have the label `long` (tests/cluster/CMakeLists.txt).
+long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long splits_long hand_off_long)
+mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
+long_steps=(plain analyzer seeds-3 seeds-5 seeds-short rare-bugs asan-seeds deb-source image
+  "${platforms[@]}" "${long_cluster_tests[@]}")
+
+long_usage() {
+  cat <<USAGE
+  plain        every source and header compiled alone, without a unity build
+  analyzer     clang-tidy with its static analyzer, over each new file alone
+  seeds-3, seeds-5, seeds-short
+               up to 20,000 seeds with 3 nodes, with 5 nodes, and of short runs
+  rare-bugs    the injected bugs that take thousands of seeds
+  asan-seeds   up to 2,000 seeds under the address sanitizer
+  deb-source   the Debian packages, built from source and checked by lintian
+  image        the container image
+  ${platforms[*]}
+               other platforms (tests/platforms)
+  ${long_cluster_tests[*]}
+               real clusters under faults (tests/cluster)
+USAGE
+}
+
+# Runs up to 20,000 seeds. No seed starts after 50 minutes.
+many_seeds() {
+  build_preset release ram-sim && run_seeds build/release --count 20000 --budget 3000 "$@"
+}
+
+catch_rare_bugs() {
+  local bug
+  for bug in fallback rmnowait wdrift grantold instgrant snaplease lastindex keptv joinfence \
+    cutfallback futuresigma selfinf prevote installv noclear recover-twice; do
+    expect_caught "$bug" 5000 --seconds 10
+  done
+}
+
+sanitized_seeds() {
+  local nodes
+  for nodes in 3 5; do
+    run_seeds build/asan --from 1 --count 1000 --nodes "$nodes" --seconds 10 --budget 1440
+  done
+}
+
+long_step() {
+  case $1 in
+    plain) build_preset plain && tests_passed=1 ;;
+    analyzer) build_preset plain help && run_command scripts/lint.py --analyzer ;;
+    seeds-3) many_seeds --from 1 --nodes 3 --seconds 30 ;;
+    seeds-5) many_seeds --from 1 --nodes 5 --seconds 30 ;;
+    seeds-short) many_seeds --from 10001 --seconds 10 ;;
+    rare-bugs) build_preset release ram-sim && catch_rare_bugs ;;
+    asan-seeds) build_preset asan ram-sim && sanitized_seeds ;;
+    deb-source | image) build_preset release && run_command "tests/package/${1/-/_}" build/release ;;
+    *)
+      if [[ " ${platforms[*]} " == *" $1 "* ]]; then
+        run_command "tests/platforms/$1"
+      else
+        build_preset release && run_ctest build/release -R "^cluster_$1\$"
+      fi
+      ;;
+  esac
+  end
+}

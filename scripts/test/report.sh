@@ -1,0 +1,144 @@
+# Sourced by ./test: how a step runs tests, counts them, and reports. Each step has a subshell of
+# its own, so these variables are its alone.
+
+# Starts step $1.
+begin() {
+  step=$1
+  log=$logs/$step.log
+  why=$logs/$step.why # the part of the log that explains the failures
+  : >"$log"
+  : >"$why"
+  step_start=$SECONDS
+  tests_passed=0 tests_failed=0 seeds_passed=0 seeds_failed=0
+  again=()   # for each failure, the command that repeats it
+  skipped=() # for each test that could not run here, its name and the reason
+}
+
+# Counts a failed test. $1: the command that repeats it. Standard input: what explains it.
+count_failure() {
+  tests_failed=$((tests_failed + 1))
+  again+=("$1")
+  cat >>"$why"
+}
+
+# Prints the step's line, what was skipped, and what failed. $1: what the tests are, if not tests.
+end() {
+  local said='' mark='ok:' failures=$((tests_failed + seeds_failed))
+  local tests=$((tests_passed + tests_failed)) all_seeds=$((seeds_passed + seeds_failed))
+  ((tests == 0)) || said="$tests_passed of $tests ${1:-tests}"
+  ((all_seeds == 0)) || said+="${said:+, }$seeds_passed of $all_seeds seeds"
+  ((${#skipped[@]} == 0)) || said+="${said:+, }${#skipped[@]} skipped"
+  ((failures == 0)) || mark='FAILED:'
+  printf '%s %s, %d s\n' "$mark" "$said" $((SECONDS - step_start))
+  ((${#skipped[@]} == 0)) || printf '          skipped: %s\n' "${skipped[@]}"
+  if ((failures)); then
+    printf '          reason (all of it: %s):\n' "$log"
+    tail -n 60 "$why" | sed 's/^/          | /'
+    printf '          again: %s\n' "${again[@]}"
+  fi
+  echo "$((tests_passed + seeds_passed)) $failures" >"$logs/$step.counts"
+}
+
+# Runs a command as one test. It is skipped if it succeeds and prints `SKIPPED: why`.
+run_command() {
+  local out=$logs/$step.out code=0 start=$SECONDS reasons
+  "$@" >"$out" 2>&1 || code=$?
+  { echo "== $*"; cat "$out"; echo "== exit code $code, $((SECONDS - start)) s"; } >>"$log"
+  mapfile -t reasons < <(sed -n "s|^SKIPPED: |$1: |p" "$out")
+  skipped+=("${reasons[@]}")
+  if ((code)); then
+    count_failure "$*" < <(tail -n 40 "$out")
+  elif ((${#reasons[@]} == 0)); then
+    tests_passed=$((tests_passed + 1))
+  fi
+}
+
+# Configures preset $1, once in each run of ./test.
+configure_preset() {
+  [[ -f $logs/$1.configured ]] || { cmake --preset "$1" && : >"$logs/$1.configured"; }
+}
+
+# Builds targets $2..., or all, of preset $1. Counts only a failure.
+build_preset() {
+  local build=(cmake --build --preset "$1" -j "$jobs" ${2:+--target} "${@:2}")
+  # Locked: a step in the background may want the same directory.
+  (flock 9 && configure_preset "$1" && "${build[@]}" 9>&-) 9>"$logs/$1.lock" >>"$log" 2>&1 && return
+  count_failure "cmake --preset $1 && ${build[*]}" < <(tail -n 40 "$log")
+  return 1
+}
+
+# The thread sanitizer of GCC 12 does not know the addresses that a kernel with more than 28 random
+# bits hands out.
+aslr=()
+if [[ $(cat /proc/sys/vm/mmap_rnd_bits 2>/dev/null || echo 0) -gt 28 ]] &&
+  setarch "$(uname -m)" -R true 2>/dev/null; then
+  aslr=(setarch "$(uname -m)" -R)
+fi
+
+# Runs ctest in build directory $1, with the other arguments.
+run_ctest() {
+  local directory=$1 junit=$PWD/$logs/$step.xml code=0 name before=$tests_failed
+  local failures=$directory/Testing/Temporary/LastTestsFailed.log
+  shift
+  rm -f "$junit" "$failures"
+  "${aslr[@]}" ctest --test-dir "$directory" --output-on-failure --no-tests=error \
+    --output-junit "$junit" --test-output-size-passed 65536 "$@" >>"$log" 2>&1 || code=$?
+  if [[ -f $failures ]]; then
+    while IFS=: read -r _ name; do
+      # The end of what it printed, where tests say what failed.
+      count_failure "ctest --test-dir $directory --output-on-failure -R '^$name\$'" < <(
+        awk -v name="$name" '
+          / Start +[0-9]+: / || /^ *[0-9]+\/[0-9]+ Test +#/ {
+            show = index($0, ": " name " ") && /\*\*\*/
+          }
+          /^[0-9]+% tests passed/ { show = 0 }
+          show' "$log" | tail -n 30
+      )
+    done <"$failures"
+  fi
+  if ((code && tests_failed == before)); then
+    count_failure "ctest --test-dir $directory $*" < <(tail -n 20 "$log")
+  fi
+  [[ -f $junit ]] || return 0
+  tests_passed=$((tests_passed + $(grep -c '<testcase [^>]*status="run"' "$junit" || true)))
+  mapfile -t -O ${#skipped[@]} skipped < <(awk -F '"' '
+    /<testcase / { name = $2 }
+    sub(/^(.*<system-out>)?SKIPPED: /, "") { print name ": " $0 }
+    sub(/^(.*<system-out>)?SKIPPED IN PART: /, "") { print name ", in part: " $0 }' "$junit")
+}
+
+# Runs the simulator of build directory $1, with the other arguments.
+run_seeds() {
+  local program=$1/ram-sim out=$logs/$step.out line before=${#again[@]}
+  shift
+  "${aslr[@]}" "$program" "$@" --jobs "$jobs" >"$out" 2>&1 || true
+  cat "$out" >>"$log"
+  if [[ $(tail -n 1 "$out") =~ ^([0-9]+)\ runs,\ ([0-9]+)\ failed$ ]]; then
+    seeds_passed=$((seeds_passed + BASH_REMATCH[1] - BASH_REMATCH[2]))
+    seeds_failed=$((seeds_failed + BASH_REMATCH[2]))
+    ((BASH_REMATCH[2])) || return 0
+  else
+    echo "no summary from: $program $*" >>"$out"
+    seeds_failed=$((seeds_failed + 1))
+  fi
+  tail -n 30 "$out" >>"$why"
+  while IFS= read -r line; do
+    again+=("$program ${line#*ram-sim }")
+  done < <(grep -E '(^| )ram-sim .*--seed|^--seed' "$out" | head -n 10)
+  ((${#again[@]} > before)) || again+=("$program $* --jobs $jobs")
+}
+
+# The simulator's checkers must catch injected bug $1 within $2 seeds. The other arguments are the
+# simulator's.
+expect_caught() {
+  local arguments=(--mistake "$1" --from 1 --count "$2" "${@:3}" --stop-at-first --jobs "$jobs")
+  local out=$logs/$step.out code=0
+  build/release/ram-sim "${arguments[@]}" >"$out" 2>&1 || code=$?
+  echo "injected bug $1: $(tail -n 1 "$out")" >>"$log"
+  if ((code == 1)) && [[ $(tail -n 1 "$out") =~ \ [1-9][0-9]*\ failed$ ]]; then
+    tests_passed=$((tests_passed + 1))
+  else
+    count_failure "build/release/ram-sim ${arguments[*]}" \
+      <<<"the injected bug $1 was not caught (exit code $code)"
+  fi
+}

@@ -1,0 +1,124 @@
+# Sourced by ./test: the steps that CI runs.
+
+step_tidy() {
+  run_command scripts/tidy.py --self-test
+  run_command scripts/tidy.py
+  end checks
+}
+
+step_build() {
+  build_preset release && tests_passed=1
+  end builds
+}
+
+step_unit() {
+  build_preset release unit_tests && run_ctest build/release -LE 'long|process' -j $((jobs + 1))
+  end
+}
+
+step_process() {
+  # They wait more than they compute.
+  build_preset release && run_ctest build/release -L process -LE long -j $((jobs + 1))
+  end
+}
+
+step_seeds() {
+  local seeds=250 short_seeds=2000 nodes
+  [[ $mode != quick ]] || seeds=20 short_seeds=20
+  if build_preset release ram-sim; then
+    run_seeds build/release --replay-file sim/seeds.txt
+    for nodes in 3 5; do
+      run_seeds build/release --from 1 --count "$seeds" --nodes "$nodes" --seconds 30
+    done
+    # Short ones, for all that goes on while leases and leaders change.
+    run_seeds build/release --from 10001 --count "$short_seeds" --seconds 10
+    catch_injected_bugs
+  fi
+  end 'injected bugs caught'
+}
+
+# What the simulator hardly ever meets is played by hand in sim/plays.
+catch_injected_bugs() {
+  local bug
+  for bug in reads-skip-wait apply-repeats apply-gaps no-f3 no-f10; do
+    expect_caught "$bug" 100
+  done
+  expect_caught no-f2 600
+  # An uninitialised index is sent, so no two runs are the same.
+  expect_caught no-f1 200 --seconds 10 --twice
+  # Read leases (src/lease/faults.h), optimistic transactions (src/machine/attempt.h), and
+  # ephemeral keys (src/node/node_core.h, sim/run.h).
+  for bug in applycommit nopending dropslow sinel attempt-unguarded attempt-apart attempt-unsure \
+    owner-early owner-unaware owner-late; do
+    expect_caught "$bug" 200 --seconds 10
+  done
+  # Pub/sub, watches and recovery (src/node/node_core.h).
+  for bug in message-early change-early; do
+    expect_caught "$bug" 100 --seconds 10
+  done
+  for bug in recover-worse recover-less; do
+    expect_caught "$bug" 2500 --seconds 10
+  done
+  [[ $mode != quick ]] || return 0
+  # Met within some hundred seeds, mostly within fifty.
+  for bug in nowait unbounded recvtime drift norel nodrop regrant leaderfree recsnap latestage \
+    splitread earlyapplied expire-renewed expire-by-clock expire-unseen time-from-uptime; do
+    expect_caught "$bug" 2500 --seconds 10
+  done
+  # These need a subscriber at a node that receives a snapshot.
+  for bug in message-gap change-gap; do
+    expect_caught "$bug" 2000 --seconds 10
+  done
+}
+
+step_asan() {
+  local nodes
+  if build_preset asan unit_tests ram-sim; then
+    run_ctest build/asan -LE 'long|process' -j "$jobs"
+    for nodes in 3 5; do
+      run_seeds build/asan --from 1 --count 25 --nodes "$nodes" --seconds 10
+    done
+  fi
+  end
+}
+
+# No seeds: a simulated cluster is one thread.
+step_tsan() {
+  build_preset tsan unit_tests && run_ctest build/tsan -LE 'long|process' -j "$jobs"
+  end
+}
+
+step_model() {
+  if build_preset release ram_libraft; then
+    timeout 600 docs/model/run quick >>"$log" 2>&1 || true
+    if [[ $(tail -n 1 "$log") =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed$ ]]; then
+      tests_passed=${BASH_REMATCH[1]} tests_failed=${BASH_REMATCH[2]}
+    else
+      tests_failed=1
+    fi
+    again=('docs/model/run quick')
+    tail -n 60 "$log" >"$why"
+  fi
+  end runs
+}
+
+step_package() {
+  local part
+  if build_preset release ram ram_library; then
+    for part in library subproject sources deb tarball source manifests; do
+      run_command "tests/package/$part" build/release
+    done
+  fi
+  end
+}
+
+step_lint() {
+  # For its compile commands; nothing is built.
+  if build_preset plain help; then
+    run_command scripts/lint.py --self-test
+    run_command scripts/lint.py
+    run_command scripts/check_unity.py --self-test
+    run_command scripts/check_unity.py
+  fi
+  end checks
+}
