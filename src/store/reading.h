@@ -45,7 +45,7 @@ class Reading {
   Revision revision() const { return revision_; }
 
   // Null: there is none at this revision.
-  const Table* table(std::string_view name) const {
+  [[gnu::always_inline]] const Table* table(std::string_view name) const {
     const Table* table = store_.find_table(name);
     return table != nullptr && table->exists_at(revision_) ? table : nullptr;
   }
@@ -58,7 +58,7 @@ class Reading {
   }
 
   // Null: absent. Valid while this lives.
-  const Entry* find(const Table& table, Key key) const {
+  const Entry* find(const Table& table, const Key& key) const {
     return table.index_at(revision_).find(key, revision_);
   }
   // Have the memory fetched that find() will look at: where the key is, and some time later that.
