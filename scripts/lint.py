@@ -3,41 +3,38 @@
 
     scripts/lint.py                all new files that git knows or would add
     scripts/lint.py PATH...        these files, new or not
+    scripts/lint.py --analyzer     also with clang's static analyzer, each file alone: slow
     scripts/lint.py --list         only says which files are new
     scripts/lint.py --self-test    what counts as new, and a planted finding of each kind
 
 New is what was added since the commit BASE below; a file that was moved, or split out of another,
 is not. Older files have findings that nobody has looked into, and a change of a line is no reason
-to. clang-tidy takes its checks from .clang-tidy and its command lines from build/release; what it
-found clean is remembered in ~/.cache/ram-lint, as ccache does for the compiler.
+to. clang-tidy takes its checks from .clang-tidy and its command lines from build/plain; what it
+found clean is remembered in ~/.cache/ram-lint.
 """
 
 import argparse
 import concurrent.futures
 import functools
-import hashlib
 import json
 import os
 import re
 import shlex
-import shutil
 import subprocess
 import sys
 import tempfile
 from typing import Callable, Iterable
 
+import clang_tidy
+from compile_commands import PLAIN, PROCESSORS, ROOT, read_targets
+
 BASE = "aa66af550c549ed25bf06963dd2636de678a2883"
-ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 
 CLEAN = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "ram-lint")
 
 CXX = (".h", ".cc")
 FLAKE8 = ["flake8", "--max-line-length=100"]
 MYPY = ["mypy", "--scripts-are-modules", "--strict", "--no-error-summary"]
-# To follow each expectation of a test into GoogleTest takes the analyser four times as long as all
-# the rest; and tests are run under sanitizers anyway.
-SHALLOW = [f"--extra-arg={word}"
-           for word in ("-Xclang", "-analyzer-config", "-Xclang", "mode=shallow")]
 
 # A file of which this much stood in one piece or another of the old tree was moved or split off.
 OLD_SHARE = 0.5
@@ -149,59 +146,8 @@ def complaint(command: list[str], directory: str) -> str:
     return done.stdout.replace(directory + "/", "") or f"{shlex.join(command)}: failed\n"
 
 
-def read_commands(commands: str, scratch: str) -> dict[str, list[str]]:
-    """Copies compile_commands.json without its warnings: those are the compiler's, partly GCC's
-    alone, and what clang-tidy is to look for stands in .clang-tidy. Returns how to preprocess each
-    file, by its full path."""
-    with open(commands, encoding="utf-8") as file:
-        entries = json.load(file)
-    preprocess = {}
-    for entry in entries:
-        words = entry.pop("arguments", None) or shlex.split(entry.pop("command"))
-        entry["arguments"] = [word for word in words if not word.startswith("-W")]
-        path = os.path.join(entry["directory"], entry["file"])
-        output = words.index("-o") if "-o" in words else len(words)
-        preprocess[path] = [*words[:output], *words[output + 2:], "-E"]
-    os.makedirs(scratch, exist_ok=True)
-    with open(os.path.join(scratch, "compile_commands.json"), "w", encoding="utf-8") as file:
-        json.dump(entries, file)
-    return preprocess
-
-
-def tidy(path: str, new: set[str], root: str, scratch: str, clean: str,
-         preprocess: list[str] | None) -> str:
-    """What clang-tidy finds in a source, and in the header of its name if that is new, too. A
-    source that was clean, and sees the same text after preprocessing, is so still, in whichever
-    checkout: `clean` is the folder that remembers them."""
-    own_header = re.sub(r"\.cc$", ".h", path)
-    headers = f"(^|/){re.escape(own_header)}$" if own_header in new - {path} else "^$"
-    command = ["clang-tidy", "--quiet", f"--header-filter={headers}", "-p", scratch, path]
-    if is_test(path):
-        command += SHALLOW
-    mark = None
-    if preprocess:
-        seen = subprocess.run(preprocess, cwd=root, stdout=subprocess.PIPE,
-                              stderr=subprocess.DEVNULL, check=False)
-        # By what program, which names its version; and comments count, as NOLINT is one.
-        text = repr([os.path.realpath(shutil.which(command[0]) or ""), command]).encode()
-        for each in (".clang-tidy", path, own_header):
-            if os.path.exists(os.path.join(root, each)):
-                with open(os.path.join(root, each), "rb") as file:
-                    text += file.read()
-        text = (text + seen.stdout).replace(root.encode(), b"")
-        if seen.returncode == 0:
-            mark = os.path.join(clean, hashlib.sha256(text).hexdigest())
-            if os.path.exists(mark):
-                return ""
-    said = complaint(command, root)
-    if mark and not said:
-        os.makedirs(os.path.dirname(mark), exist_ok=True)
-        with open(mark, "w", encoding="utf-8") as file:
-            file.write(path + "\n")
-    return re.sub(r"(?m)^\d+ warnings? generated\.\n", "", said)
-
-
-def lint(tree: dict[str, str], root: str, commands: str, scratch: str, clean: str) -> str:
+def lint(tree: dict[str, str], root: str, commands: str, scratch: str, clean: str,
+         analyzer: bool) -> str:
     """What is found in the files of `tree`, which lie in `root`."""
     cxx = [path for path in tree if path.endswith(CXX)]
     python = [path for path in tree if path not in cxx]
@@ -214,17 +160,16 @@ def lint(tree: dict[str, str], root: str, commands: str, scratch: str, clean: st
         jobs.append(lambda: complaint([*FLAKE8, *python], root))
     if cxx:
         if not os.path.isfile(commands):
-            return f"{os.path.relpath(commands, root)} is not there; ./test --only build\n"
-        preprocess = read_commands(commands, scratch)
-        new = set(cxx)
-        # Long files first: then no processor is idle at the end.
-        for path in sorted(cxx, key=lambda path: len(tree[path]), reverse=True):
-            if path.endswith(".h") and path[:-2] + ".cc" in new:
-                continue
-            jobs.append(functools.partial(tidy, path, new, root, scratch, clean,
-                                          preprocess.get(os.path.join(root, path))))
-    processors = int(os.environ.get("CMAKE_BUILD_PARALLEL_LEVEL") or os.cpu_count() or 1)
-    with concurrent.futures.ThreadPoolExecutor(processors) as pool:
+            return "build/plain is not configured; cmake --preset plain\n"
+        headers = [path for path in cxx if path.endswith(".h")]
+        batches = clang_tidy.plan(cxx, read_targets(commands, root), alone=analyzer)
+        # Long ones first: then no processor is idle at the end.
+        batches.sort(key=lambda batch: sum(len(tree[path]) for path in batch.paths), reverse=True)
+        for batch in batches:
+            depth = "off" if not analyzer else "shallow" if is_test(batch.paths[0]) else "deep"
+            jobs.append(functools.partial(clang_tidy.check, batch, headers, depth, root, scratch,
+                                          clean))
+    with concurrent.futures.ThreadPoolExecutor(PROCESSORS) as pool:
         return "".join([done.result() for done in [pool.submit(job) for job in jobs]])
 
 
@@ -252,11 +197,18 @@ def self_test() -> int:
     findings = [
         ("clean C++", {"x.cc": good}, ""),
         ("C++ with a finding", {"x.cc": good + "int* none() { return 0; }\n"}, "use-nullptr"),
-        ("a header with a finding", {"x.h": "#pragma once\ninline int* none() { return 0; }\n"},
+        ("a finding in the second file of a batch",
+         {"a.cc": good, "b.cc": "\nint* none() { return 0; }\n"}, "b.cc:2:22: error: use nullptr"),
+        ("a finding of a check that sees the main file only",
+         {"a.cc": good, "b.cc": "namespace n { struct S; }\nusing n::S;\n"}, "unused-using-decls"),
+        ("a finding of the analyzer", {"a.cc": "int f() { int* p = nullptr; return *p; }\n"},
+         "NullDereference"),
+        ("a header with a finding",
+         {"old/o.cc": good, "x.h": "#pragma once\ninline int* none() { return 0; }\n"},
          "use-nullptr"),
         ("a header with a finding, beside its source",
          {"a/x.h": "#pragma once\ninline int* none() { return 0; }\n",
-          "a/x.cc": '#include "x.h"\n'}, "use-nullptr"),
+          "a/x.cc": '#include "a/x.h"\n'}, "use-nullptr"),
         ("clean C++ with a finding in an old header",
          {"old/o.h": "#pragma once\ninline int* none() { return 0; }\n",
           "x.cc": '#include "old/o.h"\n'}, ""),
@@ -278,16 +230,17 @@ def self_test() -> int:
                 with open(os.path.join(root, path), "w", encoding="utf-8") as file:
                     file.write(text)
             with open(os.path.join(root, ".clang-tidy"), "w", encoding="utf-8") as file:
-                file.write("Checks: '-*,modernize-use-nullptr'\nWarningsAsErrors: '*'\n")
+                file.write("Checks: '-*,modernize-use-nullptr,misc-unused-using-decls,"
+                           "clang-analyzer-core*'\nWarningsAsErrors: '*'\n")
             commands = os.path.join(root, "commands.json")
             with open(commands, "w", encoding="utf-8") as file:
                 json.dump([{"directory": root, "file": path,
-                            "command": f"c++ -std=c++20 -Werror -Wlogical-op -o x.o -c {path}"}
+                            "command": f"c++ -std=c++20 -I{root} -Wlogical-op -o x.o -c {path}"}
                            for path in tree], file)
             new = {path: text for path, text in tree.items() if not path.startswith("old/")}
             scratch = os.path.join(root, "scratch")
             clean = os.path.join(root, "clean")
-            said = [lint(new, root, commands, scratch, clean) for _ in range(2)]
+            said = [lint(new, root, commands, scratch, clean, "analyzer" in what) for _ in range(2)]
             remembered = os.path.isdir(clean)
         if (remembered != (wanted == "" and "x.cc" in tree)
                 or any((each == "") != (wanted == "") or wanted not in each for each in said)):
@@ -302,6 +255,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("paths", nargs="*")
+    parser.add_argument("--analyzer", action="store_true")
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--self-test", action="store_true")
     args = parser.parse_args()
@@ -324,9 +278,8 @@ def main() -> int:
     if args.list:
         print("\n".join(new))
         return 0
-    said = lint({path: tree[path] for path in new}, ROOT,
-                os.path.join(ROOT, "build", "release", "compile_commands.json"),
-                os.path.join(ROOT, "build", "lint"), CLEAN)
+    said = lint({path: tree[path] for path in new}, ROOT, PLAIN,
+                os.path.join(ROOT, "build", "lint"), CLEAN, args.analyzer)
     print(said, end="")
     print(f"{len(new)} files" + (", with findings" if said else ""))
     return 1 if said else 0

@@ -105,7 +105,7 @@ step_model() {
 step_package() {
   local part
   if build_preset release ram ram_library; then
-    for part in library subproject sources deb tarball source manifests; do
+    for part in configure library shared subproject deb tarball source manifests; do
       run_command "tests/package/$part" build/release
     done
   fi

@@ -1,0 +1,112 @@
+#!/usr/bin/python3
+"""Checks that a unity build means the same as a plain one.
+
+    scripts/check_unity.py [TARGET]...   all targets of the preset `plain`, or those named
+    scripts/check_unity.py --self-test   a planted finding of each kind
+
+In a unity build a source sees the anonymous namespaces of the sources before it. A name in there
+can hide one from a header, or be the better overload, and the compiler says nothing. So this parses
+all sources of each target as one unit, and reports each use of another source's private name, and
+each name that two sources define.
+"""
+
+import argparse
+import concurrent.futures
+import os
+import re
+import subprocess
+import sys
+import tempfile
+
+from compile_commands import PLAIN, PROCESSORS, ROOT, Target, read_targets
+
+REMEDY = "rename it, or give its file a namespace of its own"
+
+
+def query(sources: list[str]) -> str:
+    """clang-query's commands that find the uses in `sources` of what is private to another."""
+    def uses(source: str) -> tuple[str, str]:
+        here = f'isExpansionInFileMatching("/{source}$")'
+        private = (f'namedDecl(isExpansionInFileMatching("[.]cc$"), unless({here}), '
+                   'anyOf(hasAncestor(namespaceDecl(isAnonymous())), '
+                   'unless(hasExternalFormalLinkage()))).bind("name")')
+        return (f"declRefExpr({here}, to({private}))",
+                f"typeLoc({here}, loc(qualType(hasDeclaration({private}))))")
+    values, types = zip(*map(uses, sources))
+    in_source = 'isExpansionInFileMatching("[.]cc$")'
+    return (f"match declRefExpr({in_source}, anyOf({', '.join(values)}))\n"
+            f"match typeLoc({in_source}, anyOf({', '.join(types)}))\n")
+
+
+def check(target: Target, root: str) -> list[str]:
+    with tempfile.TemporaryDirectory() as scratch:
+        unit, commands = os.path.join(scratch, "unit.cxx"), os.path.join(scratch, "query")
+        with open(unit, "w", encoding="utf-8") as file:
+            file.writelines(f'#include "{os.path.join(root, each)}"\n' for each in target.sources)
+        with open(commands, "w", encoding="utf-8") as file:
+            file.write(query(target.sources))
+        done = subprocess.run(["clang-query", "-f", commands, unit, "--", *target.flags, "-w"],
+                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                              check=False)
+    said = done.stdout.replace(root + "/", "")
+    findings = [f"{line}; {REMEDY}" for line in said.split("\n") if " error: " in line]
+    for match in said.split("\nMatch #")[1:]:
+        places = dict(re.findall(r'(?m)^(?=.*note: "(\w+)" binds here)(\S+?:\d+)', match))
+        findings.append(f"{places.get('root')}: in a unity build this means the name at "
+                        f"{places.get('name')}; {REMEDY}")
+    if len(re.findall(r"(?m)^\d+ match(?:es)?\.$", said)) != 2:
+        findings.append(f"{target.name}: clang-query failed:\n{said[-2000:]}")
+    return sorted(set(findings))
+
+
+def self_test() -> int:
+    """The number of cases that do not come out as they should."""
+    header = "#pragma once\nconstexpr int kMax = 1;\nstruct Row {};\n"
+    cases = [
+        ("names of their own", "constexpr int kOther = 2;", "int b() { return kMax; }", ""),
+        ("a hidden constant", "constexpr int kMax = 2;", "int b() { return kMax; }", "b.cc:3"),
+        ("a hidden type", "struct Row {};", "int b() { return sizeof(Row); }", "b.cc:3"),
+        ("a better overload", "int half(int);", "int half(long); int b() { return half(1); }",
+         "b.cc:3"),
+        ("a name defined twice", "int x = 1;", "namespace { int x = 2; }", "redefinition"),
+    ]
+    failures = 0
+    for what, first, second, wanted in cases:
+        with tempfile.TemporaryDirectory() as root:
+            files = {"h.h": header,
+                     "a.cc": f'#include "h.h"\nnamespace n {{ namespace {{ {first} }} }}',
+                     "b.cc": f'#include "h.h"\nnamespace n {{\n{second}\n}}'}
+            for name, text in files.items():
+                with open(os.path.join(root, name), "w", encoding="utf-8") as file:
+                    file.write(text + "\n")
+            said = "\n".join(check(Target("x", "c++", ["-std=c++20"], ["a.cc", "b.cc"]), root))
+        if (said == "") != (wanted == "") or wanted not in said:
+            failures += 1
+            print(f"self test: {what}: expected {wanted!r}, got {said!r}")
+    print(f"{len(cases) - failures} of {len(cases)} self tests passed")
+    return failures
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("targets", nargs="*")
+    parser.add_argument("--self-test", action="store_true")
+    args = parser.parse_args()
+    if args.self_test:
+        return 1 if self_test() else 0
+    if not os.path.isfile(PLAIN):
+        print("build/plain is not configured; cmake --preset plain")
+        return 1
+    targets = [each for each in read_targets(PLAIN, ROOT)
+               if len(each.sources) > 1 and (not args.targets or each.name in args.targets)]
+    targets.sort(key=lambda each: len(each.sources), reverse=True)
+    with concurrent.futures.ThreadPoolExecutor(PROCESSORS) as pool:
+        findings = [line for lines in pool.map(lambda each: check(each, ROOT), targets)
+                    for line in lines]
+    print(*findings, f"{len(targets)} targets, {len(findings)} findings", sep="\n")
+    return 1 if findings or not targets else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())
