@@ -60,7 +60,7 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(ram_flags INTERFACE
     -Wno-restrict -Wno-error=array-bounds -Wno-error=stringop-overflow -Wno-error=stringop-overread
     -Wno-error=maybe-uninitialized -Wno-error=free-nonheap-object
-    $<$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>:-Wno-array-bounds>)
+    $<$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>:-Wno-array-bounds -Wno-stringop-overflow>)
 endif()
 if(RAM_TEST_SWITCHES)
   target_compile_definitions(ram_flags INTERFACE RAM_TEST_SWITCHES=1)

@@ -66,8 +66,9 @@ def binary():
     # What a compiler cache has of these files is of use wherever they stand.
     environment = {**os.environ, "CCACHE_BASEDIR": str(source), "CCACHE_NOHASHDIR": "1",
                    "CCACHE_SLOPPINESS": "pch_defines,time_macros", "CCACHE_DEPEND": "1"}
+    settings = pathlib.Path(__file__).resolve().with_suffix(".cmake")
     flags = ["-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DRAM_TESTS=OFF",
-             f"-DCMAKE_PROJECT_ram_INCLUDE={pathlib.Path(__file__).resolve().with_suffix('.cmake')}"]
+             f"-DCMAKE_PROJECT_ram_INCLUDE={settings}"]
     if (BUILD / "third_party" / "libraft").is_dir():
         flags.append(f"-DRAM_LIBRAFT_ROOT={(BUILD / 'third_party' / 'libraft').resolve()}")
     _run("cmake", "-S", source, "-B", home / "build", "-G", "Ninja", *flags, env=environment)

@@ -1,0 +1,26 @@
+# What the tests of the library share. They source it after common.sh.
+
+expect_blue() {
+  local said
+  said=$("$@")
+  [[ $said == *'the sky is blue'* ]] || fail "$* printed: $said"
+}
+
+# Copies the project consumer/ to $scratch/$1, configures it with the other arguments, builds it,
+# and runs its program and its plug-in.
+try_consumer() {
+  local project=$scratch/$1
+  cp -r "$here/consumer" "$project"
+  cmake -S "$project" -B "$project/build" -G Ninja "${@:2}" >/dev/null
+  cmake --build "$project/build" -j "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" >"$project/log" ||
+    fail "$(tail -n 40 "$project/log")"
+  expect_blue "$project/build/consumer"
+  expect_blue "$project/build/plugin_host" "$project/build/libplugin.so"
+}
+
+# Sets the array $flags to what pkg-config says of the ram that is installed under $1.
+read_pkg_config() {
+  PKG_CONFIG_PATH=$(dirname "$(find "$1" -name ram.pc)")${PKG_CONFIG_PATH:+:$PKG_CONFIG_PATH}
+  export PKG_CONFIG_PATH
+  read -ra flags <<<"$(pkg-config --cflags --libs ram)"
+}
