@@ -38,6 +38,17 @@ def query(sources: list[str]) -> str:
             f"match typeLoc({in_source}, anyOf({', '.join(types)}))\n")
 
 
+def repeats_alias(use: str, declaration: str, root: str) -> bool:
+    """Whether the declaration is an alias that the using file has, too. The compiler accepts that
+    only for the same type. Both places are FILE:LINE."""
+    def read(place: str) -> str:
+        with open(os.path.join(root, place.split(":")[0]), encoding="utf-8") as file:
+            return file.read()
+    line = read(declaration).split("\n")[int(declaration.split(":")[1]) - 1]
+    alias = re.match(r"using \w+ =", line)
+    return alias is not None and "\n" + alias[0] in read(use)
+
+
 def check(target: Target, root: str) -> list[str]:
     with tempfile.TemporaryDirectory() as scratch:
         unit, commands = os.path.join(scratch, "unit.cxx"), os.path.join(scratch, "query")
@@ -52,8 +63,9 @@ def check(target: Target, root: str) -> list[str]:
     findings = [f"{line}; {REMEDY}" for line in said.split("\n") if " error: " in line]
     for match in said.split("\nMatch #")[1:]:
         places = dict(re.findall(r'(?m)^(?=.*note: "(\w+)" binds here)(\S+?:\d+)', match))
-        findings.append(f"{places.get('root')}: in a unity build this means the name at "
-                        f"{places.get('name')}; {REMEDY}")
+        if not repeats_alias(places["root"], places["name"], root):
+            findings.append(f"{places['root']}: in a unity build this means the name at "
+                            f"{places['name']}; {REMEDY}")
     if len(re.findall(r"(?m)^\d+ match(?:es)?\.$", said)) != 2:
         findings.append(f"{target.name}: clang-query failed:\n{said[-2000:]}")
     return sorted(set(findings))
@@ -66,6 +78,10 @@ def self_test() -> int:
         ("names of their own", "constexpr int kOther = 2;", "int b() { return kMax; }", ""),
         ("a hidden constant", "constexpr int kMax = 2;", "int b() { return kMax; }", "b.cc:3"),
         ("a hidden type", "struct Row {};", "int b() { return sizeof(Row); }", "b.cc:3"),
+        ("a type hidden by an alias", "\nusing Row = int;", "int b() { return sizeof(Row); }",
+         "b.cc:3"),
+        ("the same alias in both", "\nusing Id = int;",
+         "namespace {\nusing Id = int; } Id b() { return 1; }", ""),
         ("a better overload", "int half(int);", "int half(long); int b() { return half(1); }",
          "b.cc:3"),
         ("a name defined twice", "int x = 1;", "namespace { int x = 2; }", "redefinition"),

@@ -30,4 +30,4 @@ ram_test(NAME node
           states/remains_test.cc states/state_transfer_test.cc writes/copies_test.cc
           writes/own_records_test.cc
   OPTIMISED core_states_test.cc membership/founding_test.cc
-  DEPENDS node)
+  DEPENDS node TIMEOUT 180)

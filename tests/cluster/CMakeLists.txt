@@ -41,7 +41,7 @@ endforeach()
 ram_cluster_test(upgrade)
 ram_cluster_test(security)
 ram_script_test(NAME cluster_released_build TIMEOUT 3600
-  COMMAND nice -n 19 ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/released.py)
+  COMMAND nice -n 10 ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/released.py)
 set_tests_properties(cluster_released_build PROPERTIES FIXTURES_SETUP released COST 1000)
 set_tests_properties(cluster_upgrade cluster_security PROPERTIES FIXTURES_REQUIRED released)
 # Steps of `./test long` (scripts/test/long_steps.sh), with figures in their logs.
