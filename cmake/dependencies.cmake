@@ -37,7 +37,14 @@ if(PROJECT_IS_TOP_LEVEL)
   ram_dependency(cli11 DEBIAN libcli11-dev TARGET CLI11::CLI11 FIND CLI11)
   ram_dependency(liblzf DEBIAN liblzf-dev MODULE liblzf)
   ram_dependency(libmicrohttpd DEBIAN libmicrohttpd-dev MODULE libmicrohttpd)
-  ram_dependency(tomlplusplus DEBIAN libtomlplusplus-dev MODULE tomlplusplus)
+  # Built with Meson, toml++ has a pkg-config file; built with CMake, it has only a CMake package.
+  pkg_check_modules(ram_pc_tomlplusplus QUIET tomlplusplus)
+  if(ram_pc_tomlplusplus_FOUND)
+    ram_dependency(tomlplusplus DEBIAN libtomlplusplus-dev MODULE tomlplusplus)
+  else()
+    ram_dependency(tomlplusplus DEBIAN libtomlplusplus-dev
+                   TARGET tomlplusplus::tomlplusplus FIND tomlplusplus)
+  endif()
 endif()
 
 if(ram_missing)
