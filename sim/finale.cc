@@ -11,9 +11,10 @@ namespace ram::sim {
 
 using std::chrono::milliseconds;
 using std::chrono::seconds;
-using Ending = StoreOperation::Ending;
 
 namespace {
+
+using Ending = StoreOperation::Ending;
 
 // After healing everything is well within this time, or the run has failed.
 constexpr Duration kHealMax = seconds(60);

@@ -118,7 +118,7 @@ class Run {
       const bool founds = place->number() < swarm_.founders;
       world_.after(
           founds ? draw(milliseconds(0), spread) : draw(milliseconds(0), swarm_.length / 2),
-          [this, &place] {
+          [&place] {
             if (!place->lives() && place->life() == 0) place->start();
           });
       for (size_t client = 0; client < swarm_.clients; ++client) {

@@ -50,7 +50,7 @@ TEST(LoadCommands, ReadsArraysAndLinesWithEitherEnd) {
       "incr d";
   const std::vector<std::string> expected = {
       "SELECT|0|", "SET|a|\r\n|", std::string("set|b|it is|\0|", 14), "del|c|", "incr|d|"};
-  for (const size_t piece : {1, 2, 3, 1000}) {
+  for (const size_t piece : {1U, 2U, 3U, 1000U}) {
     const Read read = read_all(reader_of(bytes, piece));
     EXPECT_EQ(read.commands, expected) << piece;
     EXPECT_EQ(read.end, Next::kEnd) << piece;

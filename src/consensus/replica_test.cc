@@ -34,7 +34,7 @@ TEST(Replica, ThreeElectALeaderAndReplicate) {
   const LogIndex b = c.submit(1, "b");
   c.settle({1, 2, 3});
   c.beat(1, {1, 2, 3});
-  for (const uint64_t id : {1, 2, 3}) {
+  for (const uint64_t id : {1U, 2U, 3U}) {
     EXPECT_EQ(c[id]->commit(), b);
     EXPECT_EQ(c[id]->verified(), b);
     EXPECT_EQ(c[id]->leader(), NodeId(1));
@@ -71,7 +71,7 @@ void deliver_heartbeats(TestCluster& c) {
       c.give(wire.from.value, wire.to.value, wire.message);
     }
   }
-  for (const uint64_t id : {2, 3}) c.deliver(id, 1);
+  for (const uint64_t id : {2U, 3U}) c.deliver(id, 1);
 }
 
 TEST(Replica, BytesOnTheirWayToAMemberAreBounded) {
@@ -104,7 +104,7 @@ TEST(Replica, HeartbeatsGoBesideALongEntryWhichIsSentOnce) {
   const LogIndex last = c.submit(1, std::string(4'000'000, 'x'));
   for (int i = 0; i < 40; ++i) {  // four election timeouts
     c.wait(50ms);
-    for (const uint64_t id : {1, 2, 3}) c[id]->on_time(c.now);
+    for (const uint64_t id : {1U, 2U, 3U}) c[id]->on_time(c.now);
     deliver_heartbeats(c);
     ASSERT_TRUE(c[1]->is_leader());
     ASSERT_EQ(c[2]->leader_heard(), c.now);
@@ -138,7 +138,7 @@ TEST(Replica, WhatIsLostWithoutAWordIsSentAgainOnceASlowLinkWouldHaveCarriedIt) 
   const Instant lost = c.now;
   while (under_way(c, 2).first == 0) {
     c.wait(50ms);
-    for (const uint64_t id : {1, 2, 3}) c[id]->on_time(c.now);
+    for (const uint64_t id : {1U, 2U, 3U}) c[id]->on_time(c.now);
     deliver_heartbeats(c);
     ASSERT_LT(c.now - lost, 9s);
   }
@@ -214,7 +214,7 @@ TEST(Replica, ALoneVoterLeadsAtOnceAndCommitsAtTheFlush) {
 TEST(Replica, AClusterGrowsFromOneToThree) {
   TestCluster c;
   c.found(1);
-  for (const uint64_t id : {2, 3}) {
+  for (const uint64_t id : {2U, 3U}) {
     c.join(NodeId(id), NodeId(1));
     ASSERT_TRUE(c.change(1, id, Role::kStandby));
     EXPECT_FALSE(c.change(1, id, Role::kVoter));  // one at a time

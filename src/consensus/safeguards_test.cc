@@ -344,7 +344,7 @@ TEST(Safeguards, F7VotesBeforeItKnowsOfItsPromotion) {
     if (c[4]->latest().voters() != 3) return false;
     for (int i = 0; i < 40; ++i) {  // three of four voters are alive, and all three are needed
       uint64_t first = 2;
-      for (const uint64_t id : {3, 4}) {
+      for (const uint64_t id : {3U, 4U}) {
         if (c[id]->next_deadline() < c[first]->next_deadline()) first = id;
       }
       c.fire(first);
@@ -625,7 +625,7 @@ TEST(Safeguards, F15DropsNonsense) {
   }
 
   // From nobody, from ourselves, and a result from who is no member.
-  for (const uint64_t from : {0, 1, 77}) {
+  for (const uint64_t from : {0U, 1U, 77U}) {
     const Replica::Counters before = c[1]->counters();
     c.give(from, 1, result(t, 0, 1));
     EXPECT_EQ(c[1]->counters().guarded[15], before.guarded[15] + 1);

@@ -211,7 +211,7 @@ TEST(StateCodec, AViewIsOfItsMomentWhateverComesAfter) {
 TEST(StateCodec, RepliesAreOfTheMomentWhateverBecomesOfTheirSessions) {
   for (const size_t piece_bytes : {size_t{50}, size_t{5'000}}) {
     Node node;
-    const auto write = [&](NodeId origin, uint64_t first, uint64_t floor, int count) {
+    const auto write = [&](NodeId origin, uint64_t first, uint64_t floor, size_t count) {
       const std::string value(300, 'v');
       const std::vector<std::string> transactions(count,
                                                   Transaction().exchange("k", value).bytes());

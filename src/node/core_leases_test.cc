@@ -187,7 +187,7 @@ TEST(NodeCoreLeases, NodesWhoseClocksAllMisbehaveGoOnUnderOneLeader) {
 // For how long it answered no leader would shorten the new leader's wait for leases of old.
 TEST(NodeCoreLeases, AVoterWhoseClockMisbehavedSaysNothingOfItsSilence) {
   bool elected_by_it = false;
-  for (const size_t after : {1, 2}) {
+  for (const size_t after : {1U, 2U}) {
     Village village(3);
     ASSERT_TRUE(
         village.until([&] { return village.leased(0) && village.leased(1) && village.leased(2); }));

@@ -67,7 +67,7 @@ TEST_F(Levels, OneOldFounderHoldsAllBackAndIsNamed) {
 
 TEST_F(Levels, RiseWhenTheLastOldOneHasGoneAndSomebodySaysSo) {
   start({kOld, kOld, kOld});
-  for (size_t at : {0, 1, 2}) {
+  for (size_t at : {0U, 1U, 2U}) {
     EXPECT_FALSE(raise(2).ok());
     replace(at, kNew);
   }
@@ -88,15 +88,15 @@ TEST_F(Levels, KeysAreInOneOrderFromTheFoundingOn) {
   ASSERT_TRUE(village_->until([&] { return village_->all_ok(); }));
   EXPECT_EQ(village_->order(0), village_->order(1));
   EXPECT_EQ(village_->order(0), village_->order(2));
-  for (size_t of : {0, 1, 2}) EXPECT_FALSE(village_->member(village_->leader(), of).own_order);
+  for (size_t of : {0U, 1U, 2U}) EXPECT_FALSE(village_->member(village_->leader(), of).own_order);
 }
 
 TEST_F(Levels, KeysGetOneOrderAsNodesAreStartedAgain) {
   start({kOld, kOld, kOld});
-  for (size_t at : {0, 1, 2}) replace(at, kNew);
+  for (size_t at : {0U, 1U, 2U}) replace(at, kNew);
   const auto told = [&](size_t of) { return village_->member(village_->leader(), of).own_order; };
   village_->run(1s);
-  for (size_t of : {0, 1, 2}) EXPECT_TRUE(told(of)) << "each has one of its own";
+  for (size_t of : {0U, 1U, 2U}) EXPECT_TRUE(told(of)) << "each has one of its own";
   ASSERT_TRUE(raise(1).ok());
   const size_t leader = village_->leader();
   const size_t one = (leader + 1) % 3, two = (leader + 2) % 3;
@@ -115,7 +115,7 @@ TEST_F(Levels, KeysGetOneOrderAsNodesAreStartedAgain) {
 TEST_F(Levels, RiseByThemselvesWhenNobodyWasOlderForLong) {
   start({kNew, kOld, kNew});
   village_->set_evict_after(1s);
-  for (size_t at : {0, 1, 2}) replace(at, kNew);
+  for (size_t at : {0U, 1U, 2U}) replace(at, kNew);
   EXPECT_TRUE(all_have(kOld));
   EXPECT_TRUE(village_->until([&] { return all_have(kNew); }));
 }

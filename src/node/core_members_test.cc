@@ -110,7 +110,7 @@ TEST_F(NodeCoreMembers, TheLastOfThreeIsAClusterThatServes) {
 
 // Who waits for `ok` and then stops another node must not stop the only voter.
 TEST_F(NodeCoreMembers, NobodyIsOkBeforeTheVoteThatIsDueToIt) {
-  for (const size_t leaver : {0, 2}) village.core(leaver).leave();
+  for (const size_t leaver : {0U, 2U}) village.core(leaver).leave();
   ASSERT_TRUE(village.until([&] { return !village.lives(0) && !village.lives(2); }));
   village.start(0);
   ASSERT_TRUE(village.until([&] { return village.all_there_ok(); }));

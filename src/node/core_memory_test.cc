@@ -101,8 +101,9 @@ TEST_F(Memory, WhatEndsFirstMakesRoom) {
   ASSERT_TRUE(write(0, Transaction().put("stays", value)).ok());
   constexpr size_t kWrites = 2'000;
   for (size_t i = 0; i < kWrites; ++i) {
+    const auto ttl_ms = static_cast<int64_t>(1'000'000 + 1'000 * i);
     const Status status =
-        write(i % 3, Transaction().put_for("k" + std::to_string(i), value, 1'000'000 + 1'000 * i));
+        write(i % 3, Transaction().put_for("k" + std::to_string(i), value, ttl_ms));
     ASSERT_TRUE(status.ok()) << i << ": " << status.message();
   }
   EXPECT_EQ(village.read(1, "stays"), value);
@@ -159,7 +160,7 @@ TEST_F(Memory, NothingGoesWhileThereIsRoom) {
 
 TEST_F(Memory, ALargeValueHasAllTheRoomThatItNeeds) {
   begin(8 * kMiB, WhenFull::kExpireFirst);
-  for (size_t i = 0; i < 600; ++i) {
+  for (int64_t i = 0; i < 600; ++i) {
     ASSERT_TRUE(
         write(0, Transaction().put_for("k" + std::to_string(i), value, 1'000'000 + 1'000 * i))
             .ok());

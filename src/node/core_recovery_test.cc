@@ -184,7 +184,7 @@ TEST(NodeCoreRecoveryOfFive, TwoAtOnceMakeOneCluster) {
   ASSERT_TRUE(village.until(
       [&] { return state(3) == NodeState::kNoQuorum && state(4) == NodeState::kNoQuorum; }));
   size_t ended = 0, recovered = 0;
-  for (const size_t at : {3, 4}) {
+  for (const size_t at : {3U, 4U}) {
     village.core(at).recover(village.now(), true, [&](const Result<std::string>& report) {
       ++ended;
       recovered += report.ok();

@@ -160,7 +160,7 @@ TEST_F(Dump, IsGivenUpWhereTheNodeKeepsTooMuchForIt) {
   fake_node().status.memory_bytes = 100;
   fake_node().status.memory_bytes_max = 200;
   ask("RAM.DUMP START");
-  for (const uint64_t bytes : {100, 150, 151}) {
+  for (const uint64_t bytes : {100U, 150U, 151U}) {
     fake_node().status.memory_bytes = bytes;
     front_->sweep();
     settle();

@@ -4,7 +4,6 @@
 // Field names are a contract with programs: add, never rename.
 #include <algorithm>
 #include <optional>
-#include <ranges>
 #include <string>
 #include <utility>
 #include <variant>
@@ -32,7 +31,8 @@ void write_value(const Value& value, Reply& reply) {
 void write_status(const Seen& seen, Reply& reply) {
   const auto told = [](const Fact& fact) { return !fact.name.empty(); };
   reply.map(static_cast<size_t>(std::ranges::count_if(facts(), told)));
-  for (const Fact& fact : facts() | std::views::filter(told)) {
+  for (const Fact& fact : facts()) {
+    if (!told(fact)) continue;
     reply.bulk(fact.name);
     write_value(fact.get(seen), reply);
   }

@@ -37,7 +37,7 @@ TEST(RedisString, IsWrittenAndReadAsRedisDoes) {
 }
 
 TEST(RedisString, OfAnyLengthComesBack) {
-  for (const size_t size : {20, 21, 63, 64, 16'383, 16'384, 2'000'000}) {
+  for (const size_t size : {20U, 21U, 63U, 64U, 16'383U, 16'384U, 2'000'000U}) {
     std::string value(size, 'a');
     for (size_t i = 0; i < size; i += 7) value[i] = static_cast<char>(i * i / 7);
     EXPECT_EQ(*from_redis(to_redis(value)), value) << size;

@@ -319,14 +319,14 @@ TEST(Store, IsFilledInAnyOrderBeforeItsFirstPublish) {
   StoreSlot slot(std::make_unique<Store>(1));
   auto restored = std::make_unique<Store>(1);
   Table* table = restored->make_table("t");
-  for (uint64_t i : {5, 3, 9, 1}) {
+  for (uint64_t i : {5U, 3U, 9U, 1U}) {
     restored->put(*table, restored->key(name(i)), name(i), Revision(i));
   }
   restored->publish(Revision(12), LogIndex(40));
   slot.replace(std::move(restored));
   const Reading reading(slot);
   EXPECT_EQ(reading.revision(), Revision(12));
-  for (uint64_t i : {5, 3, 9, 1}) {
+  for (uint64_t i : {5U, 3U, 9U, 1U}) {
     EXPECT_EQ(reading.find(*reading.table("t"), reading.store().key(name(i)))->revision(),
               Revision(i));
   }

@@ -63,7 +63,7 @@ TEST(RecordChoice, FollowsRecordsThatComeLater) {
 }
 
 TEST(RecordChoice, KnowsFewRecords) {
-  for (const uint64_t records : {1, 2, 3}) {
+  for (const uint64_t records : {1U, 2U, 3U}) {
     for (const auto popularity :
          {Popularity::kUniform, Popularity::kZipfian, Popularity::kLatest}) {
       EXPECT_EQ(draw(popularity, records).size(), records);

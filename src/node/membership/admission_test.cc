@@ -325,7 +325,7 @@ TEST_F(AdmissionTest, NobodyGetsTheFourthVoteWhileAVoterLags) {
     for (int i = 0; i < 3; ++i) {
       (void)leader().submit(group_->now, SharedBytes(std::string("record")));
       group_->beat();
-      for (const uint64_t id : {2, 3, 4}) more.heard(group_->now, NodeId(id));
+      for (const uint64_t id : {2U, 3U, 4U}) more.heard(group_->now, NodeId(id));
       gets_it |= next().has_value();
     }
     EXPECT_EQ(gets_it, !lags);
