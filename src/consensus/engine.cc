@@ -15,6 +15,7 @@ extern "C" {
 #include <utility>
 #include <variant>
 
+#include "base/aligned_allocation.h"
 #include "base/check.h"
 #include "consensus/engine_values.h"
 
@@ -55,7 +56,7 @@ raft_heap g_heap = {
           return moved;
         },
     .aligned_alloc = [](void*, size_t alignment,
-                        size_t size) { return held(std::aligned_alloc(alignment, size)); },
+                        size_t size) { return held(allocate_aligned(alignment, size)); },
     .aligned_free = [](void*, size_t, void* block) { let_go(block); },
 };
 

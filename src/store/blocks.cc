@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <cstring>
 
+#include "base/aligned_allocation.h"
 #include "base/check.h"
 #include "base/large_pages.h"
 #include "store/upkeep.h"
@@ -51,7 +52,7 @@ void Blocks::release(void* block, size_t bytes) {
 void* Blocks::allocate_line() {
   count(kLineCost);
   return checked(kLineBytes <= kFromSlabsMax ? slabs_.allocate(kLineBytes)
-                                             : std::aligned_alloc(kLineBytes, kLineBytes));
+                                             : allocate_aligned(kLineBytes, kLineBytes));
 }
 
 void Blocks::release_line(void* line) {
@@ -66,7 +67,7 @@ void* Blocks::allocate_array(size_t bytes) {
     prefer_large_pages(mapped, bytes);
     return mapped;
   }
-  void* array = checked(std::aligned_alloc(kLineBytes, bytes));
+  void* array = checked(allocate_aligned(kLineBytes, bytes));
   std::memset(array, 0, bytes);
   return array;
 }
