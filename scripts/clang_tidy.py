@@ -46,7 +46,7 @@ def plan(paths: list[str], targets: list[Target], alone: bool) -> list[Batch]:
             group = target.name
         else:
             target = nearest_target(path, targets)
-            group = f"headers of {target.name}" if path.endswith(".h") else path
+            group = target.name if path.endswith(".h") else path
         groups.setdefault(group, Batch(target, [])).paths.append(path)
     size = 1 if alone else BATCH_FILES
     return [Batch(group.target, group.paths[at:at + size])
