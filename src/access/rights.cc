@@ -87,7 +87,8 @@ Verdict Rights::Selected::check(const Request& request) const {
 
 Verdict Rights::Selected::check_names(const Request& request) const {
   if (!rules.all_keys) {
-    if (request.all_keys) return {Denial::kKey, "*"};
+    constexpr KeyUse kReadsAll{.key = "", .reads = true, .writes = false, .is_prefix = true};
+    if (request.all_keys && !allows_key(rules.keys, kReadsAll)) return {Denial::kKey, "*"};
     for (const KeyUse& use : request.keys) {
       if (!allows_key(rules.keys, use)) return {Denial::kKey, use.key};
     }

@@ -22,6 +22,7 @@
 #include "cli/stop_wish.h"
 #include "cli/verb.h"
 #include "options/units.h"
+#include "resp/dump_format.h"
 
 namespace ram::cli {
 namespace {
@@ -97,6 +98,14 @@ class DumpFile {
   int file_ = -1;  // not open: a file of that name is another's
 };
 
+// Whether the dump that begins with `piece` says, in its second command, that it lacks the users.
+bool lacks_users(std::string_view piece) {
+  std::string mark;
+  resp::append_command(mark, {"ECHO", resp::kDumpWithoutUsers});
+  const size_t second = piece.find('*', 1);
+  return second != std::string_view::npos && piece.substr(second).starts_with(mark);
+}
+
 Status dump(RespClient& node, const DumpFlags& flags) {
   if (flags.stale) {
     if (const auto reads = node.call({"RAM.READS", "stale"}); !reads.ok()) return reads.status();
@@ -111,6 +120,11 @@ Status dump(RespClient& node, const DumpFlags& flags) {
     if (!piece.ok()) return piece.status();
     if (piece->kind == RespValue::Kind::kNull) return file.finish();
     if (Status written = file.write(piece->text); !written.ok()) return written;
+    if (bytes == 0 && lacks_users(piece->text)) {
+      note("dump",
+           "the cluster's users are not in this dump, because this user may not run ACL LIST; to "
+           "include them, grant it +acl|list");
+    }
     bytes += piece->text.size();
     if (progress.due()) progress.show(format_size(bytes));
   }

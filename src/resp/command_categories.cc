@@ -27,7 +27,8 @@ std::vector<string_view> categories_of(const Command& command) {
     if (is_in) categories.push_back(category);
   };
   add("keyspace", in(Group::kGeneric));
-  add("read", command.has(kReadonly) && !in(Group::kScripting));
+  // As in Redis, +@read grants no command that is for administrators.
+  add("read", command.has(kReadonly) && !in(Group::kScripting) && !rules);
   add("write", command.has(kWrite));
   add("string", in(Group::kString));
   add("bitmap", in(Group::kBitmap));

@@ -26,6 +26,12 @@ Client& client_of(Front& front, uint64_t id) {
   return front.connections().at(id)->client();
 }
 
+// A dump shows what ACL LIST shows, so it takes the same right.
+bool may_list_users(Front& front, uint64_t client) {
+  const access::User* const user = front.connections().at(client)->user();
+  return user != nullptr && user->may_run("acl|list", catalogue());
+}
+
 bool another_dumps(const Front& front, uint64_t client) {
   return std::ranges::any_of(front.connections(), [client](const auto& each) {
     const DumpStream* const dump = each.second->client().dump.get();
@@ -44,7 +50,9 @@ void begin_dump(Front& front, uint64_t client, const NodeStatus& node, Reply& re
   if (another_dumps(front, client)) {
     return reply.error("TRYAGAIN another client dumps at this node; ask another node, or wait");
   }
-  client_of(front, client).dump = std::make_unique<DumpStream>(front.node(), front.clock());
+  const DumpStream::Options options{.with_users = may_list_users(front, client)};
+  client_of(front, client).dump =
+      std::make_unique<DumpStream>(front.node(), front.clock(), options);
   reply.ok();
 }
 
@@ -65,6 +73,9 @@ bool next(NodeCall& call, Finish finish, Reply&) {
   finish([front = &call.front, id = call.connection.client().id](Reply& reply) {
     std::unique_ptr<DumpStream>& dump = client_of(*front, id).dump;
     if (dump == nullptr) return reply.error("ERR no dump is under way; RAM.DUMP START begins one");
+    if (dump->has_users() && !dump->is_over() && !may_list_users(*front, id)) {
+      dump->give_up("it contains the users, and this connection may no longer run ACL LIST");
+    }
     const std::optional<std::string> piece = dump->next(kPieceBytes);
     if (piece) return reply.bulk(*piece);
     dump->why_over().empty() ? reply.null() : reply.error("ERR " + dump->why_over());
@@ -121,8 +132,9 @@ const Command kRows[] = {
         "20 s is given up.",
         "bulk; null at the end", next, "0.2.0"),
     row("ram.dump|start", "", 2, kReadonly | kAdmin | kAsksOthers, "O(n), n: tables",
-        "Begins a dump of this moment, for this connection. One at a time at each node.", "OK",
-        start, "0.2.0"),
+        "Begins a dump of this moment, for this connection. One at a time at each node. It "
+        "contains the users only if the connection may run ACL LIST.",
+        "OK", start, "0.2.0"),
     row("ram.in", "table command key [argument [argument ...]]", -4, kWrite | kDenyOom, {3, 3, 1},
         "O(1)",
         "Runs a write of one key in that table, by any name, whichever table the connection is at.",

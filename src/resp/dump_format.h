@@ -17,6 +17,8 @@ namespace ram::resp {
 inline constexpr uint64_t kDumpVersion = 1;
 inline constexpr std::string_view kDumpHead = "ram dump ";
 inline constexpr std::string_view kDumpHeadTime = " of ";
+// The word of an ECHO that follows the head if the cluster has users and the dump leaves them out.
+inline constexpr std::string_view kDumpWithoutUsers = "ram dump without users";
 inline constexpr std::string_view kDumpTail = "ram dump whole, keys: ";
 
 template <class Words>

@@ -41,10 +41,16 @@ std::string end_of(const Ending& ending, WallMs now) {
 
 }  // namespace
 
-DumpStream::DumpStream(Node& node, const Clock& clock)
-    : node_(node), clock_(clock), taken_(std::make_unique<Taken>(node)), asked_at_(clock.now()) {
+DumpStream::DumpStream(Node& node, const Clock& clock, Options options)
+    : node_(node),
+      clock_(clock),
+      options_(options),
+      taken_(std::make_unique<Taken>(node)),
+      asked_at_(clock.now()) {
   taken_->moment.tables([this](std::string_view name) {
-    if (!is_system_table(name) || name == access::kUsersTable) tables_.emplace_back(name);
+    const bool is_users = name == access::kUsersTable;
+    if (is_users ? options_.with_users : !is_system_table(name)) tables_.emplace_back(name);
+    omits_users_ |= is_users && !options_.with_users;
     if (value::is_owned_table(name)) owned_.emplace_back(name);
   });
   // So that the first to be written is "0", then those that Redis has, too, and users last.
@@ -59,6 +65,7 @@ DumpStream::~DumpStream() = default;
 void DumpStream::write_head(std::string& piece) const {
   append_command(piece, {"ECHO", std::string(kDumpHead) + std::to_string(kDumpVersion) +
                                      std::string(kDumpHeadTime) + utc(clock_.wall())});
+  if (omits_users_) append_command(piece, {"ECHO", kDumpWithoutUsers});
 }
 
 std::optional<std::string> DumpStream::next(size_t bytes) {

@@ -22,8 +22,12 @@ namespace ram::resp {
 
 class DumpStream {
  public:
+  struct Options {
+    bool with_users = false;  // and their password hashes
+  };
+
   // Of what `node` has applied now. Both outlive this.
-  DumpStream(Node& node, const Clock& clock);
+  DumpStream(Node& node, const Clock& clock, Options options);
   ~DumpStream();
 
   // Whole commands, some `bytes` of them, or none for now. Nothing: that was all, or why_over()
@@ -31,6 +35,9 @@ class DumpStream {
   std::optional<std::string> next(size_t bytes);
   const std::string& why_over() const { return why_over_; }
   bool is_over() const { return taken_ == nullptr; }
+  bool has_users() const { return options_.with_users; }
+  // Ends the dump early; why_over() then has `why`.
+  void give_up(std::string why);
 
   // Each second or so.
   void look();
@@ -55,10 +62,11 @@ class DumpStream {
   bool is_owned(std::string_view key, const Found& found) const;
   void write_key(std::string_view key, const Found& found, std::string& piece);
   static void write_user(std::string_view name, std::string_view account, std::string& piece);
-  void give_up(std::string why);
 
   Node& node_;
   const Clock& clock_;
+  const Options options_;
+  bool omits_users_ = false;         // the cluster has some
   std::unique_ptr<Taken> taken_;     // null: it is over
   std::vector<std::string> tables_;  // those left, the last one first
   std::vector<std::string> owned_;   // those that say which keys have owners

@@ -10,6 +10,7 @@ import support
 from support import Raw, nodes
 
 NOPERM = b"-NOPERM this user has no permissions to run the 'get' command\r\n"
+OK = b"+OK\r\n"
 NOAUTH = b"-NOAUTH Authentication required.\r\n"
 
 # A failure names the seed; RAM_SEED replays it.
@@ -155,6 +156,85 @@ class PasswordFile(unittest.TestCase):
         code, _, error = self.verb("status", RAM_USER="bob", REDISCLI_AUTH="two")
         self.assertEqual(code, 0, error)
         self.assertEqual(self.verb("leave")[0], 0)
+
+
+class OneNode(unittest.TestCase):
+    """The base of tests that need a node and an administrator's connection to it."""
+
+    def setUp(self):
+        self.nodes = self.enterContext(nodes.Nodes())
+        self.node, self.admin = self.start()
+
+    def start(self, password=None, flags=()):
+        """A new cluster of one, and a connection as `default`. `password` goes into a file."""
+        ports = nodes.free_ports(2)
+        if password:
+            file = self.nodes.directory / f"password-{ports[0]}"
+            file.write_text(password)
+            flags = (*flags, "--password-file", str(file))
+        node = self.nodes.add("n1", *ports, flags=flags).start()
+        nodes.wait_until(lambda: "clients at" in node.log(), "it listens")
+        if "--found-from" in flags:  # loading `default` ends its connections
+            nodes.wait_until(lambda: "founded from" in node.log(), "it has the dump")
+        admin = self.enterContext(Raw(node.client_port))
+        if password:
+            self.assertEqual(admin.ask("AUTH", password), OK)
+        nodes.wait_until(lambda: admin.ask("DBSIZE").startswith(b":"), "it serves")
+        return node, admin
+
+    def user(self, name, rules):
+        """Creates a user whose password is `pw`; returns a connection of it."""
+        self.assertEqual(self.admin.ask("ACL", "SETUSER", name, "on", ">pw", *rules.split()), OK)
+        client = self.enterContext(Raw(self.node.client_port))
+        self.assertEqual(client.ask("AUTH", name, "pw"), OK)
+        return client
+
+    def ram(self, *words, at=None, password=None):
+        """Runs a subcommand of `ram` against a node."""
+        address = f"127.0.0.1:{(at or self.node).client_port}"
+        environment = {"REDISCLI_AUTH": password} if password else {}
+        return subprocess.run([nodes.BINARY, *words, address], env=environment, check=False,
+                              stdin=subprocess.DEVNULL, capture_output=True, timeout=nodes.PATIENCE)
+
+    def assert_refused(self, reply, beginning):
+        self.assertEqual(reply[:len(beginning)], beginning, reply)
+
+
+class RightsToDump(OneNode):
+    def setUp(self):
+        super().setUp()
+        self.admin.ask("SET", "color", "green")
+
+    def dump_as(self, rules):
+        self.user("backup", f"reset on >pw {rules}")
+        return self.ram("dump", "--user", "backup", password="pw")
+
+    def test_a_dump_needs_its_command_and_read_access_to_all_keys(self):
+        for rules in ("~* +@read", "%R~c* +ram.dump", "%W~* +ram.dump", "%R~* db=0 +ram.dump"):
+            done = self.dump_as(rules)
+            self.assertEqual((done.returncode, done.stdout), (1, b""), rules)
+            self.assertIn(b"NOPERM", done.stderr)
+
+    def test_users_are_dumped_only_for_a_user_who_may_list_them(self):
+        done = self.dump_as("%R~* +ram.dump")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn(b"green", done.stdout)
+        self.assertNotIn(b"#", done.stdout)
+        self.assertIn(b"grant it +acl|list", done.stderr)
+        file = self.nodes.directory / "keys.ram"
+        file.write_bytes(done.stdout)
+        _, restored = self.start(flags=("--found-from", str(file)))
+        self.assertEqual(restored.ask("GET", "color"), b"$5\r\ngreen\r\n")
+
+        done = self.dump_as("%R~* +ram.dump +acl|list")
+        self.assertEqual((done.returncode, done.stderr), (0, b""))
+        self.assertIn(b"\n#", done.stdout)
+
+    def test_a_dump_ends_when_its_reader_may_no_longer_list_the_users(self):
+        client = self.user("backup", "%R~* +ram.dump +acl|list")
+        self.assertEqual(client.ask("RAM.DUMP", "START"), OK)
+        self.admin.ask("ACL", "SETUSER", "backup", "-acl")
+        self.assert_refused(client.ask("RAM.DUMP", "NEXT"), b"-ERR the dump was given up")
 
 
 if __name__ == "__main__":
