@@ -70,6 +70,11 @@ bool Users::lets_anybody_in() const {
   return anybody->rules.is_on && anybody->rules.needs_no_password;
 }
 
+bool Users::has_passwords() const {
+  const std::lock_guard lock(mutex_);
+  return !passwords_.empty();
+}
+
 void Users::set_passwords(std::vector<std::string> hashes) {
   const std::lock_guard lock(mutex_);
   passwords_ = std::move(hashes);

@@ -80,6 +80,7 @@ class Users {
   // From now on these are passwords of `default` at this node, whatever the cluster knows of it;
   // while there are any, one is asked for. Hashes (access/password.h).
   void set_passwords(std::vector<std::string> hashes);
+  bool has_passwords() const;
   // Changes with them.
   uint64_t passwords_version() const { return passwords_version_.load(std::memory_order_acquire); }
 

@@ -50,7 +50,8 @@ void begin_dump(Front& front, uint64_t client, const NodeStatus& node, Reply& re
   if (another_dumps(front, client)) {
     return reply.error("TRYAGAIN another client dumps at this node; ask another node, or wait");
   }
-  const DumpStream::Options options{.with_users = may_list_users(front, client)};
+  const DumpStream::Options options{.with_users = may_list_users(front, client),
+                                    .has_password_file = front.guard().users().has_passwords()};
   client_of(front, client).dump =
       std::make_unique<DumpStream>(front.node(), front.clock(), options);
   reply.ok();
@@ -95,6 +96,10 @@ bool in(WriteCall& call, Reply& error) {
   const Command* const command = find_command(words);
   if (command == nullptr) {
     error.error(unknown_command(words));
+    return false;
+  }
+  if (command->name == "acl|setuser") {
+    error.error("ERR the users of a dump are restored by ram load --users");
     return false;
   }
   const auto* const write = std::get_if<WriteHandler>(&command->handler);

@@ -90,12 +90,12 @@ TEST_F(Dump, HasTheUsersLast) {
   const std::vector<std::string> commands = dump(connect());
   ASSERT_GE(commands.size(), 3u);
   const std::string& user = commands[commands.size() - 2];
-  EXPECT_TRUE(user.starts_with("ACL SETUSER bob reset on nopass ")) << user;
+  EXPECT_TRUE(user.starts_with("RAM.IN 0 ACL SETUSER bob reset on nopass ")) << user;
   EXPECT_EQ(commands.back(), "ECHO ram dump whole, keys: 1");
   const std::string before = ask("ACL LIST");
   ask("ACL SETUSER bob reset");
   EXPECT_NE(ask("ACL LIST"), before);
-  EXPECT_EQ(ask(user), "+OK\r\n");
+  EXPECT_EQ(ask(user.substr(user.find("ACL"))), "+OK\r\n");
   EXPECT_EQ(ask("ACL LIST"), before);
 }
 

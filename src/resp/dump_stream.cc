@@ -127,9 +127,14 @@ void DumpStream::write_key(std::string_view key, const Found& found, std::string
   ++keys_;
 }
 
-void DumpStream::write_user(std::string_view name, std::string_view account, std::string& piece) {
-  const std::string rules = access::Account::read(account).rules.text();
-  std::vector<std::string_view> words = {"ACL", "SETUSER", name, "reset"};
+void DumpStream::write_user(std::string_view name, std::string_view account,
+                            std::string& piece) const {
+  access::Rules stored = access::Account::read(account).rules;
+  // The file's passwords stay out: once restored as rules, editing the file would not revoke them.
+  if (name == access::kDefaultUser && options_.has_password_file) stored.needs_no_password = false;
+  const std::string rules = stored.text();
+  // Every version of `ram load` looks behind RAM.IN. Redis refuses it, and so keeps its own users.
+  std::vector<std::string_view> words = {"RAM.IN", "0", "ACL", "SETUSER", name, "reset"};
   for (std::string_view rest = rules; !rest.empty();) {
     words.push_back(rest.substr(0, rest.find(' ')));
     rest.remove_prefix(std::min(words.back().size() + 1, rest.size()));

@@ -23,7 +23,8 @@ namespace ram::resp {
 class DumpStream {
  public:
   struct Options {
-    bool with_users = false;  // and their password hashes
+    bool with_users = false;         // and their password hashes
+    bool has_password_file = false;  // so `default` needs a password, whatever its rules say
   };
 
   // Of what `node` has applied now. Both outlive this.
@@ -61,7 +62,7 @@ class DumpStream {
   bool look_on(std::string& piece);
   bool is_owned(std::string_view key, const Found& found) const;
   void write_key(std::string_view key, const Found& found, std::string& piece);
-  static void write_user(std::string_view name, std::string_view account, std::string& piece);
+  void write_user(std::string_view name, std::string_view account, std::string& piece) const;
 
   Node& node_;
   const Clock& clock_;

@@ -237,5 +237,82 @@ class RightsToDump(OneNode):
         self.assert_refused(client.ask("RAM.DUMP", "NEXT"), b"-ERR the dump was given up")
 
 
+class UsersOfADump(OneNode):
+    """The source's `default` has its password from a file, and rules of its own."""
+
+    def setUp(self):
+        self.nodes = self.enterContext(nodes.Nodes())
+        self.node, self.admin = self.start("old")
+        self.admin.ask("SET", "a", "1")
+        self.assertEqual(self.admin.ask("ACL", "SETUSER", "default", "-flushall"), OK)
+        self.user("reader", "~* +get")
+        self.file = self.nodes.directory / "backup.ram"
+        self.file.write_bytes(self.ram("dump", password="old").stdout)
+
+    def assert_asks_for(self, port, password):
+        with Raw(port) as client:
+            self.assertEqual(client.ask("GET", "a"), NOAUTH)
+            self.assertEqual(client.ask("AUTH", password), OK)
+            self.assertEqual(client.ask("GET", "a"), b"$1\r\n1\r\n")
+
+    def test_redis_keeps_its_users(self):
+        redis = support.RedisServer(self.nodes.directory)
+        self.addCleanup(redis.stop)
+        theirs = self.enterContext(Raw(redis.port))
+        theirs.ask("CONFIG", "SET", "requirepass", "secret")
+        before = theirs.ask("ACL", "LIST")
+        subprocess.run(["redis-cli", "-p", str(redis.port), "-a", "secret", "--pipe"], check=False,
+                       input=self.file.read_bytes(), capture_output=True, timeout=nodes.PATIENCE)
+        self.assert_asks_for(redis.port, "secret")
+        self.assertEqual(theirs.ask("ACL", "LIST"), before)
+
+    def test_a_load_leaves_the_target_its_password(self):
+        released = self.nodes.directory / "released.ram"
+        released.write_text("SET a 1\nACL SETUSER default reset on nopass ~* &* +@all -flushall\n"
+                            "ACL SETUSER reader reset on >pw ~* +get\n")
+        for file in (self.file, released):
+            stored, admin = self.start()
+            admin.ask("ACL", "SETUSER", "default", ">own", "(+flushall)")
+            for target in (stored, self.start("own")[0]):
+                done = self.ram("load", "--users", file, at=target, password="own")
+                self.assertEqual(done.returncode, 0, done.stderr)
+                self.assert_asks_for(target.client_port, "own")
+                with Raw(target.client_port) as client:
+                    self.assert_refused(client.ask("AUTH", "old"), b"-WRONGPASS")
+                    client.ask("AUTH", "own")
+                    self.assert_refused(client.ask("FLUSHALL"), b"-NOPERM")
+                    self.assertEqual(client.ask("AUTH", "reader", "pw"), OK)
+
+    def test_stored_passwords_replace_those_of_the_target(self):
+        self.admin.ask("ACL", "SETUSER", "default", ">stored")
+        self.file.write_bytes(self.ram("dump", password="old").stdout)
+        target, admin = self.start("own")
+        admin.ask("ACL", "SETUSER", "default", ">replaced")
+        done = self.ram("load", "--users", self.file, at=target, password="own")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assert_asks_for(target.client_port, "stored")
+        self.assert_refused(admin.ask("AUTH", "replaced"), b"-WRONGPASS")
+
+    def test_a_target_without_a_password_does_not_stay_open_in_silence(self):
+        target, admin = self.start()
+        done = self.ram("load", "--users", self.file, at=target)
+        self.assertEqual(done.returncode, 1)
+        self.assertIn(b"user default: ERR nobody would be left", done.stderr)
+        admin.ask("ACL", "SETUSER", "root", "on", ">pw", "~*", "+@all")  # as the error advises
+        self.assertEqual(self.ram("load", "--users", self.file, at=target).returncode, 0)
+        self.assertEqual(admin.ask("GET", "a"), NOAUTH)
+
+    def test_a_new_cluster_needs_a_password_file_and_obeys_only_its_own(self):
+        flags = ("--found-from", str(self.file))
+        node, admin = self.start("new", flags)
+        self.assert_asks_for(node.client_port, "new")
+        self.assert_refused(admin.ask("AUTH", "old"), b"-WRONGPASS")
+        node = self.nodes.add("n1", *nodes.free_ports(2), flags=flags).start()
+        nodes.wait_until(lambda: "founded from" in node.log() and "clients at" in node.log(),
+                         "it has the dump")
+        with Raw(node.client_port) as stranger:
+            self.assertEqual(stranger.ask("GET", "a"), NOAUTH)
+
+
 if __name__ == "__main__":
     unittest.main()
