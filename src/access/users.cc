@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "access/password.h"
+#include "base/ascii.h"
 
 namespace ram::access {
 
@@ -73,6 +74,21 @@ bool Users::lets_anybody_in() const {
 bool Users::has_passwords() const {
   const std::lock_guard lock(mutex_);
   return !passwords_.empty();
+}
+
+bool Users::would_revoke_password(std::span<const std::string_view> words,
+                                  const Rules& after) const {
+  const std::lock_guard lock(mutex_);
+  bool resets = false;
+  for (const std::string_view word : words) {
+    if (word.starts_with('<') && is_one_of(hash_of(word.substr(1)), passwords_)) return true;
+    if (word.starts_with('!') && std::ranges::count(passwords_, word.substr(1)) != 0) return true;
+    if (is_word(word, "reset") || is_word(word, "resetpass")) resets = true;
+    if (is_word(word, "nopass")) resets = false;  // asks for every password to be accepted
+  }
+  return resets && !std::ranges::all_of(passwords_, [&after](const std::string& hash) {
+           return is_one_of(hash, after.passwords);
+         });
 }
 
 void Users::set_passwords(std::vector<std::string> hashes) {

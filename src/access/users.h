@@ -22,6 +22,7 @@
 #include <cstdint>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -81,6 +82,9 @@ class Users {
   // while there are any, one is asked for. Hashes (access/password.h).
   void set_passwords(std::vector<std::string> hashes);
   bool has_passwords() const;
+  // Whether `words` of ACL SETUSER default, which result in the rules `after`, ask to revoke one of
+  // them. No rule can do that.
+  bool would_revoke_password(std::span<const std::string_view> words, const Rules& after) const;
   // Changes with them.
   uint64_t passwords_version() const { return passwords_version_.load(std::memory_order_acquire); }
 

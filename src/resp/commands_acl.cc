@@ -65,6 +65,11 @@ constexpr string_view kNobodyLeft =
     "nobody would be left who may change users; first make another one with ACL SETUSER NAME on "
     ">PASSWORD ~* +@all";
 
+constexpr string_view kPasswordOfFile =
+    "nothing was changed: ACL SETUSER cannot revoke a password that 'default' has from "
+    "--password-file. Edit that file on every node, or disable the user with ACL SETUSER default "
+    "off";
+
 bool may_change_users(const access::Users& users, const std::optional<Account>& account) {
   if (!account) return false;
   if (!account->rules.needs_no_password && account->rules.passwords.empty()) return false;
@@ -132,7 +137,12 @@ Status prepare_user(const Change& change, const Moment& moment, Batch& batch) {
     account.rules = access::Rules::of_anybody();
   }
   const std::vector<string_view> rules(change.rules.begin(), change.rules.end());
-  if (Status wrong = account.rules.change(rules, users.catalogue()); !wrong.ok()) return wrong;
+  Status changed = account.rules.change(rules, users.catalogue());
+  // First, because removing a password that only the file has fails as "does not exist".
+  if (name == kDefaultUser && users.would_revoke_password(rules, account.rules)) {
+    return Status::invalid(std::string(kPasswordOfFile));
+  }
+  if (!changed.ok()) return changed;
 
   const std::optional<Account> before = users.account(name, found);
   const bool stays = before && (!before->rules.is_on || account.rules.is_on) &&

@@ -1,5 +1,6 @@
 """Users, their rights and their passwords: real nodes, and redis-server's opinion."""
 
+import hashlib
 import os
 import random
 import signal
@@ -312,6 +313,34 @@ class UsersOfADump(OneNode):
                          "it has the dump")
         with Raw(node.client_port) as stranger:
             self.assertEqual(stranger.ask("GET", "a"), NOAUTH)
+
+
+class RevokingThePasswordOfTheFile(OneNode):
+    def setUp(self):
+        self.nodes = self.enterContext(nodes.Nodes())
+        self.node, self.admin = self.start("old")
+
+    def change(self, rules):
+        return self.admin.ask("ACL", "SETUSER", "default", *rules.split())
+
+    def test_it_is_refused_with_advice_that_works(self):
+        root = self.user("root", "~* +@all")
+        for stored in ("on", ">old"):
+            self.assertEqual(self.change(stored), OK)
+            before = self.admin.ask("ACL", "LIST")
+            for rules in ("resetpass >new", "RESET", "reset on >new ~* +@all", "nopass resetpass",
+                          ">new <old", "!" + hashlib.sha256(b"old").hexdigest()):
+                self.assertRegex(self.change(rules), rb"^-ERR .*--password-file", rules)
+                self.assertEqual(self.admin.ask("ACL", "LIST"), before)
+        self.assertEqual(self.change("off"), OK)
+        self.assert_refused(root.ask("AUTH", "default", "old"), b"-WRONGPASS")
+
+    def test_other_changes_of_passwords_work(self):
+        line = self.admin.ask("ACL", "LIST").decode().split("user default ")[1]
+        for rules in (f"reset {line}", "reset on nopass ~* +@all", ">a <a", ">a", "nopass"):
+            self.assertEqual(self.change(rules), OK, rules)
+        self.assert_refused(self.admin.ask("AUTH", "a"), b"-WRONGPASS")
+        self.assertEqual(self.admin.ask("ACL", "SETUSER", "bob", ">old", "resetpass"), OK)
 
 
 if __name__ == "__main__":
