@@ -13,6 +13,8 @@
 #include "resp/command_table.h"
 #include "resp/fake_cluster.h"
 #include "resp/test_support.h"
+#include "script/program.h"
+#include "value/once_table.h"
 
 namespace ram::resp {
 namespace {
@@ -196,6 +198,22 @@ TEST_F(AccessTest, ATransactionTakesNoRightsToAnotherTable) {
   EXPECT_EQ(ask(app, "SELECT 0\r\nMULTI\r\nSELECT inbox\r\nGET a\r\n"),
             "+OK\r\n+OK\r\n+QUEUED\r\n"
             "-NOPERM this user has no permissions to access this table\r\n");
+}
+
+// During an upgrade, the first try and the retry may reach nodes of different versions.
+TEST_F(AccessTest, OnceSharesTheRowOfATokenWithTheReleasedVersion) {
+  const std::string hash = script::sha1_of("*1\r\n$1\r\n0\r\n*2\r\n$4\r\nINCR\r\n$1\r\na\r\n");
+  set_user("ann on >pw ~* +@all");
+  set_user("bob on >pw ~* +@all");
+  EXPECT_EQ(ask(connect_as("ann pw"), "RAM.ONCE t INCR a\r\n"), ":1\r\n");
+  {
+    const Moment moment = node_->moment();
+    EXPECT_EQ(moment.get(value::kOnceTable, "t").value_or(Found()).value, hash + ":1\r\n");
+  }
+  // As the released version stores a reply; ann's name outlives the first use of the token.
+  ASSERT_TRUE(
+      fake_node().cluster().commit(Batch().put(value::kOnceTable, "t", hash + ":7\r\n")).ok());
+  EXPECT_EQ(ask(connect_as("bob pw"), "RAM.ONCE t INCR a\r\nGET a\r\n"), ":7\r\n$1\r\n1\r\n");
 }
 
 TEST_F(AccessTest, ACertificateNamesItsUser) {

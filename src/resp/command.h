@@ -159,6 +159,7 @@ struct AttemptCall {
   std::vector<Looked>* looked = nullptr;  // gets what they looked for; null: nobody asks
   const Owner* owner = nullptr;           // as WriteCall has it
   const RunScript* run_script = nullptr;  // null: not here
+  std::string_view user = {};             // the name of the user who sent it
 };
 // Writes the reply, which is sent when what was edited has taken effect. Who answers an error has
 // edited nothing.

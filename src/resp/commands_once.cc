@@ -3,6 +3,13 @@
 // Its reply stands in a table of the system's own, under the token that the client chose, and gets
 // there in the same transaction: who comes with the token again, at whichever node, is told the
 // same and changes nothing.
+//
+// Each user has its own tokens. Nodes of version 0.2.0 know only one row for a token, and a retry
+// may reach such a node, or follow a first try there. So the table has three kinds of rows:
+//
+//   the token          the command's hash and its reply, for the first user of the token
+//   user_key(token)    that user's name; missing if 0.2.0 wrote the row, which is then anybody's
+//   own_key(...)       the command's hash and its reply, for each further user of the token
 #include <chrono>
 #include <optional>
 #include <string>
@@ -24,6 +31,39 @@ namespace once_family {
 
 constexpr std::chrono::hours kKeptFor{1};
 constexpr size_t kKeptReplyMax = size_t{64} << 10;
+// So that the name of a reply's user never expires, or is evicted, before the reply.
+constexpr auto kUserKeptFor = kKeptFor + std::chrono::minutes(1);
+// Begins the keys that are not tokens.
+constexpr std::string_view kReserved{"\0ram.once\0", 10};
+
+std::string user_key(std::string_view token) {
+  return std::string(kReserved) + "u" + script::sha1_of(token);
+}
+
+std::string own_key(std::string_view user, std::string_view token) {
+  std::string both;
+  append_command(both, {user, token});
+  return std::string(kReserved) + "r" + script::sha1_of(both);
+}
+
+// Where the reply for a user and a token is kept, or is to be kept.
+struct ReplyRow {
+  std::string key;
+  std::optional<Found> found;
+};
+
+ReplyRow find_reply(const AttemptCall& call, std::string_view token) {
+  ReplyRow own{.key = own_key(call.user, token), .found = std::nullopt};
+  own.found = call.attempt.get(value::kOnceTable, own.key);
+  if (own.found) return own;
+  const std::optional<Found> first = call.attempt.get(value::kOnceTable, token);
+  if (first) {
+    // A name of another revision is left over from an earlier use of the token.
+    const std::optional<Found> user = call.attempt.get(value::kOnceTable, user_key(token));
+    if (user && user->revision == first->revision && user->value != call.user) return own;
+  }
+  return {.key = std::string(token), .found = first};
+}
 
 // So that a token that two commands have by mistake answers neither for the other.
 // A script is the same by its text and by its name: clients go from one to the other.
@@ -71,8 +111,10 @@ void once(AttemptCall& call, Reply& reply) {
   if (token.size() > kKeyBytesMax) {
     return reply.error("ERR a token is at most " + std::to_string(kKeyBytesMax) + " bytes");
   }
+  if (token.starts_with(kReserved)) return reply.error("ERR this token is reserved; use another");
   std::string kept = name_of(call.table, *command, words);
-  if (const std::optional<Found> before = call.attempt.get(value::kOnceTable, token)) {
+  const ReplyRow place = find_reply(call, token);
+  if (const std::optional<Found>& before = place.found) {
     if (!before->value.starts_with(kept)) {
       return reply.error("ERR this token came with another command; each command has its own");
     }
@@ -92,7 +134,10 @@ void once(AttemptCall& call, Reply& reply) {
   const bool did_nothing = answer.starts_with(is_scripted ? "-NOSCRIPT" : "-");
   if (!did_nothing) {
     if (answer.size() <= kKeptReplyMax) kept += answer;
-    call.attempt.put(value::kOnceTable, token, kept, kKeptFor);
+    call.attempt.put(value::kOnceTable, place.key, kept, kKeptFor);
+    if (place.key == token) {
+      call.attempt.put(value::kOnceTable, user_key(token), call.user, kUserKeptFor);
+    }
   }
   reply.raw(answer);
 }
@@ -100,8 +145,8 @@ void once(AttemptCall& call, Reply& reply) {
 const Command kRows[] = {
     row("ram.once", "token command [argument [argument ...]]", -3, kWrite | kDenyOom | kSolo, {},
         "that of the command",
-        "Runs a write of keys, or a script, unless one with this token ran within the last hour. "
-        "So a client "
+        "Runs a write of keys, or a script, unless this user ran one with this token within the "
+        "last hour. So a client "
         "may send it again that had no answer, at any node.",
         "the reply of the command, in the form of RESP2; the second time as it was the first", once,
         "0.2.0"),

@@ -93,7 +93,8 @@ bool Connection::run_on_keys(Execution& execution) {
                      .clock = front_.clock(),
                      .names_events = front_.key_events().any(),
                      .looked = front_.key_events().have_misses() ? &execution.looked : nullptr,
-                     .owner = owner_for(part.command.command())};
+                     .owner = owner_for(part.command.command()),
+                     .user = client_.identity.visitor->name};
     keys_budget_ -= std::min(keys_budget_, call.words.size());
     part.reply.clear();
     Reply to(part.reply, client_.version);

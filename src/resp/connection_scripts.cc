@@ -37,6 +37,7 @@ void run_scripts(Front& front, const Client& client, std::shared_ptr<const Trans
                        .names_events = front.key_events().any(),
                        .asks_for_looks = how.is_tracked || front.key_events().have_misses(),
                        .user = client.identity.visitor->user,
+                       .user_name = client.identity.visitor->name,
                        .owner = how.owner,
                        .client = client.id,
                        .asked = front.clock().now(),

@@ -121,7 +121,8 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job, const Deferred& command,
                      .names_events = job.names_events,
                      .looked = job.asks_for_looks ? &job.replies.looked : nullptr,
                      .owner = job.owner.get(),
-                     .run_script = &run_script};
+                     .run_script = &run_script,
+                     .user = job.user_name};
     Written written;
     reply = reply_on_attempt(command.command(), call, job.version, written);
     if (written.answer != nullptr) {

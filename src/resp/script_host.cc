@@ -89,7 +89,8 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
                    .words = words,
                    .clock = clock_,
                    .names_events = job_->names_events,
-                   .looked = job_->asks_for_looks ? &job_->replies.looked : nullptr};
+                   .looked = job_->asks_for_looks ? &job_->replies.looked : nullptr,
+                   .user = job_->user_name};
   reply += reply_on_attempt(*command, call, to.version());
   job_->replies.lookups += call.lookups;
 }

@@ -82,6 +82,9 @@ struct ScriptJob {
   bool names_events = false;  // as AttemptCall
   bool asks_for_looks = false;
   std::shared_ptr<const access::User> user;
+  // Also known where `user` is null: an EXEC runs again after a conflict, and it may be off by
+  // then.
+  std::string user_name = {};
   // As AttemptCall. Shared: it must not end before what it writes has taken effect, or that stays.
   std::shared_ptr<const Owner> owner = nullptr;
   uint64_t client = 0;  // who sent it

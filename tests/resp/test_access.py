@@ -343,5 +343,45 @@ class RevokingThePasswordOfTheFile(OneNode):
         self.assertEqual(self.admin.ask("ACL", "SETUSER", "bob", ">old", "resetpass"), OK)
 
 
+class TokensOfOnce(OneNode):
+    def test_a_stored_reply_is_only_for_its_user(self):
+        self.admin.ask("SET", "hr:pay", "9000")
+        shop = self.user("shop", "~shop:* +@all")
+        words = ("RAM.ONCE", "t", "EVAL", "return redis.call('get', 'hr:pay')", 0)
+        self.assertEqual(self.admin.ask(*words), b"$4\r\n9000\r\n")
+        self.assert_refused(shop.ask(*words), b"-ERR The user executing the script can't access")
+        self.assertEqual(self.admin.ask(*words), b"$4\r\n9000\r\n")
+
+    def test_each_user_counts_once_however_it_retries(self):
+        def alone(client, words):
+            return client.ask(*words)
+
+        def in_multi(client, words):
+            client.ask("MULTI")
+            client.ask(*words)
+            return client.ask("EXEC").removeprefix(b"*1\r\n")
+
+        def in_script(client, words):
+            return client.ask("EVAL", "return redis.call(unpack(ARGV))", 0, *words)
+
+        def beside_script(client, words):
+            client.ask("MULTI")
+            client.ask("EVAL", "return 0", 0)
+            client.ask(*words)
+            return client.ask("EXEC").removeprefix(b"*2\r\n:0\r\n")
+
+        clients = (self.user("ann", "~* +@all"), self.admin, self.user("bob", "~* +@all"))
+        ways = (alone, in_multi, in_script, beside_script)
+        for first in ways:
+            words = ("RAM.ONCE", first.__name__, "INCR", first.__name__)
+            for way in (first, *ways):
+                self.assertEqual([way(client, words) for client in clients],
+                                 [b":1\r\n", b":2\r\n", b":3\r\n"], (first, way))
+
+    def test_no_token_reaches_the_rows_of_others(self):
+        self.assert_refused(self.admin.ask("RAM.ONCE", b"\0ram.once\0r", "INCR", "a"),
+                            b"-ERR this token is reserved")
+
+
 if __name__ == "__main__":
     unittest.main()
