@@ -201,7 +201,10 @@ TEST_F(ChannelsTest, WhoMayHaveMissedSomethingIsClosed) {
   EXPECT_EQ(say(two, "SUBSCRIBE a"), "*3 subscribe a :1");
   EXPECT_EQ(say(connect(), "PUBLISH a 1"), ":1");
   EXPECT_EQ(heard(two), "*3 message a 1");
-  EXPECT_EQ(say(connect(), "PUBLISH +switch-master 1"), ":1");
+  std::vector<Node::Call> publish;  // clients may not publish there
+  publish.push_back({Batch().publish("+switch-master", "1"), [](const Result<BatchResult>&) {}});
+  node_->commit(std::move(publish), {});
+  settle();
   EXPECT_EQ(heard(sentinels), "*3 message +switch-master 1") << "it subscribed again by itself";
 }
 

@@ -9,6 +9,8 @@
 #include "resp/command_help.h"
 #include "resp/command_table.h"
 #include "resp/front.h"
+#include "resp/master_news.h"
+#include "resp/tracking.h"
 #include "value/key_events.h"
 
 namespace ram::resp {
@@ -28,6 +30,19 @@ bool say(WriteCall& call, Reply& error) {
   (call.batch.*publish)(call.words[1], call.words[2]);
   call.answer = answer_count;
   return true;
+}
+
+// Subscribers act on what they hear there, and cannot tell who sent it.
+bool is_servers_channel(std::string_view channel) {
+  return channel.starts_with("__keyspace@") || channel.starts_with("__keyevent@") ||
+         channel == kInvalidationChannel ||
+         MasterNews::is_known({ChannelKind::kPlain, std::string(channel)});
+}
+
+bool publish(WriteCall& call, Reply& error) {
+  if (!is_servers_channel(call.words[1])) return say<&Batch::publish>(call, error);
+  error.error("ERR only the server publishes on this channel; use another name");
+  return false;
 }
 
 void list(LocalCall& call, ChannelKind kind, Reply& reply) {
@@ -77,7 +92,7 @@ const Command kRows[] = {
         "the others; nothing is kept of it.",
         "integer: how many subscribers it reaches in the whole cluster, as far as this node has "
         "heard",
-        say<&Batch::publish>, "0.2.0"),
+        publish, "0.2.0"),
     row("pubsub", "subcommand ...", -2, kContainer, "",
         "Who subscribes to what, in the whole cluster. Nodes tell each other with their "
         "heartbeats: a tenth of `--failover-after`.",

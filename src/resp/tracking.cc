@@ -29,7 +29,6 @@ constexpr size_t kToldAtOnce = 1'024;
 // Who would have more to forget later, or looks at more at once, is to forget everything.
 constexpr size_t kLateMax = 1'024;
 constexpr size_t kKnownMax = 10'000;
-constexpr std::string_view kInvalidationChannel = "__redis__:invalidate";
 
 std::shared_ptr<Outdated> everything() {
   auto all = std::make_shared<Outdated>();

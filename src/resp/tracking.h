@@ -28,6 +28,9 @@
 
 namespace ram::resp {
 
+// Where clients of RESP2 receive invalidations.
+inline constexpr std::string_view kInvalidationChannel = "__redis__:invalidate";
+
 class Tracking {
  public:
   // Errors on purpose: what looks after clients' caches must notice them.

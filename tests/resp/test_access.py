@@ -383,5 +383,23 @@ class TokensOfOnce(OneNode):
                             b"-ERR this token is reserved")
 
 
+class ChannelsOfTheServer(OneNode):
+    def test_no_client_publishes_on_them(self):
+        listener = self.enterContext(Raw(self.node.client_port))
+        listener.ask("PSUBSCRIBE", "*")
+        refusal = b"ERR only the server publishes"
+        for channel in ("+switch-master", "switch-master", "-sdown", "__redis__:invalidate",
+                        "__keyspace@0__:a", "__keyevent@0__:expired"):
+            words = ("PUBLISH", channel, "forged")
+            self.assertIn(refusal, self.admin.ask(*words))
+            self.assertIn(refusal, self.admin.ask("RAM.ONCE", "t", *words))
+            self.assertIn(refusal, self.admin.ask("EVAL", "redis.call(unpack(ARGV))", 0, *words))
+            for command in (("MULTI",), ("SET", "a", "1"), words):
+                self.admin.ask(*command)
+            self.assertIn(refusal, self.admin.ask("EXEC"))
+        self.assertEqual(self.admin.ask("PUBLISH", "+49170", "hello"), b":1\r\n")
+        self.assertEqual(listener.reply(), support.encode("pmessage", "*", "+49170", "hello"))
+
+
 if __name__ == "__main__":
     unittest.main()
