@@ -78,8 +78,8 @@ Verdict Rights::Selected::check(const Request& request) const {
   if (!allows(request.command, request.first_word)) return {Denial::kCommand, {}};
   if (!rules.all_tables) {
     if (request.all_tables) return {Denial::kTable, "*"};
-    if (request.table && !matches_one(rules.tables, *request.table)) {
-      return {Denial::kTable, *request.table};
+    for (const std::optional<string_view>& table : {request.table, request.destination_table}) {
+      if (table && !matches_one(rules.tables, *table)) return {Denial::kTable, *table};
     }
   }
   return check_names(request);

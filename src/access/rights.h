@@ -26,11 +26,12 @@ struct KeyUse {
 
 // What somebody wants to do.
 struct Request {
-  size_t command = 0;                     // its place in the catalogue
-  std::string_view first_word;            // behind the name
-  std::optional<std::string_view> table;  // that it reads or changes
-  bool all_tables = false;                // it does so with every table
-  bool all_keys = false;                  // it reads them, whatever they are called
+  size_t command = 0;                                 // its place in the catalogue
+  std::string_view first_word;                        // behind the name
+  std::optional<std::string_view> table;              // that it reads or changes
+  std::optional<std::string_view> destination_table;  // a second one, that it writes to
+  bool all_tables = false;                            // it does so with every table
+  bool all_keys = false;                              // it reads them, whatever they are called
   std::span<const KeyUse> keys;
   std::span<const std::string_view> channels;
   bool channels_are_patterns = false;

@@ -1,6 +1,7 @@
 #include "resp/access_request.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "base/ascii.h"
 #include "resp/command_categories.h"
@@ -31,6 +32,15 @@ bool has_word(Words words, size_t from, string_view name) {
                              [name](string_view word) { return is_word(word, name); });
 }
 
+// The table behind the last DB of a COPY, which is the one that counts.
+std::optional<string_view> destination_of_copy(Words words) {
+  std::optional<string_view> table;
+  for (size_t i = 3; i + 1 < words.size(); ++i) {
+    if (is_word(words[i], "DB")) table = words[++i];
+  }
+  return table;
+}
+
 enum class ChannelArguments : uint8_t { kNone, kFirst, kAll, kPatterns };
 
 // What is asked for each request, looked up once for each command.
@@ -39,6 +49,7 @@ struct Facts {
       : uses(key_uses_of(command)),
         is_set(command.name == "set"),
         is_copy(command.name == "copy"),
+        is_move(command.name == "move"),
         is_bitfield(command.name == "bitfield"),
         is_script(runs_script(command)),
         is_watch(command.name == "ram.watch"),
@@ -47,8 +58,7 @@ struct Facts {
         touches_table(command.keys.first != 0 ||
                       ((command.has(kReadonly) || command.has(kWrite)) && !command.has(kLoading))),
         reads_all(command.name.starts_with("ram.dump")),
-        touches_all(reads_all || command.name == "flushall" || command.name == "ram.tables" ||
-                    command.name == "move") {
+        touches_all(reads_all || command.name == "flushall" || command.name == "ram.tables") {
     const string_view name = command.name;
     if (name == "publish" || name == "spublish") channels = ChannelArguments::kFirst;
     if (name == "subscribe" || name == "ssubscribe") channels = ChannelArguments::kAll;
@@ -58,6 +68,7 @@ struct Facts {
   KeyUses uses;
   bool is_set;
   bool is_copy;
+  bool is_move;
   bool is_bitfield;
   bool is_script;
   bool is_watch;
@@ -114,7 +125,9 @@ access::Verdict AccessRequest::check_one(const access::Rights& rights, const Com
   } else if (facts.touches_table) {
     request.table = table;
   }
-  request.all_tables = facts.touches_all || (facts.is_copy && has_word(words, 3, "DB"));
+  if (facts.is_move) request.destination_table = words[2];
+  if (facts.is_copy) request.destination_table = destination_of_copy(words);
+  request.all_tables = facts.touches_all;
   request.all_keys = facts.reads_all;
   keys_.clear();
   if (rights.depend_on_keys()) {

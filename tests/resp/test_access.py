@@ -401,5 +401,20 @@ class ChannelsOfTheServer(OneNode):
         self.assertEqual(listener.reply(), support.encode("pmessage", "*", "+49170", "hello"))
 
 
+class SecondTables(OneNode):
+    def test_move_and_copy_need_the_tables_that_they_name(self):
+        jobs = self.user("jobs", "~* db=jobs,0 +@all")
+        jobs.ask("SET", "j", "1")
+        for line in ("MOVE j other", "COPY j k DB other", "COPY j k DB jobs DB other",
+                     "COPY j k REPLACE db other", "COPY j k DB DB", "RAM.ONCE t MOVE j other"):
+            self.assert_refused(jobs.ask(*line.split()), b"-NOPERM")
+            self.assertIn(b"can't access this table",
+                          jobs.ask("EVAL", "redis.call(unpack(ARGV))", 0, *line.split()))
+        for line in ("COPY j k DB 0", "COPY j k REPLACE DB jobs", "MOVE j jobs"):
+            self.assertEqual(jobs.ask(*line.split()), b":1\r\n", line)
+        outsider = self.user("outsider", "~* db=jobs +@all")  # it is still in table 0
+        self.assert_refused(outsider.ask("MOVE", "k", "jobs"), b"-NOPERM")
+
+
 if __name__ == "__main__":
     unittest.main()
