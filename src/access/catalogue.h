@@ -32,8 +32,8 @@ struct CatalogueRow {
 
 class Catalogue {
  public:
-  // `elsewhere` says of a name in lower case whether Redis has a command that is missing here:
-  // rights to it can be given and taken, as people bring their rules with them.
+  // `elsewhere` says of a name in lower case whether Redis has a command or subcommand that is
+  // missing here: rights to it can be given and taken, as people bring their rules with them.
   Catalogue(std::vector<CatalogueRow> rows, bool (*elsewhere)(std::string_view name));
 
   size_t size() const { return rows_.size(); }

@@ -66,14 +66,13 @@ string_view apply_command(Selector& selector, string_view word, Names names) {
   if (what.empty() || has_blanks(what)) return kSyntax;
   if (what[0] == '@') {
     if (what != "@all" && names != nullptr && category_of(what.substr(1)) == 0) return kUnknown;
-  } else if (names != nullptr && !names->find(what)) {
+  } else if (names != nullptr && !names->find(what) && !names->is_elsewhere(what)) {
     const size_t bar = what.find('|');
     const string_view container = what.substr(0, bar);
     const auto found = names->find(container);
     const bool is_elsewhere = !found && names->is_elsewhere(container);
-    if (bar == string_view::npos || (!found && !is_elsewhere)) {
-      if (!is_elsewhere) return kUnknown;
-    } else if (found) {
+    if (!found && !is_elsewhere) return kUnknown;
+    if (found) {
       // Not a subcommand: the first argument with which alone the command is allowed.
       if (what.find('|', bar + 1) != string_view::npos) return kFirstOfSubcommand;
       if (names->all_of(*found).size() > 1 || rule[0] == '-') return kUnknown;

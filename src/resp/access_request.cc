@@ -92,8 +92,7 @@ const Facts& facts_of(size_t number) {
 }  // namespace
 
 const access::Catalogue& catalogue() {
-  static const access::Catalogue made(catalogue_rows(),
-                                      [](string_view name) { return !why_missing(name).empty(); });
+  static const access::Catalogue made(catalogue_rows(), exists_elsewhere);
   return made;
 }
 

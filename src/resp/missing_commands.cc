@@ -48,6 +48,17 @@ constexpr MissingCommands kMissing[] = {
      .for_scripts = false},
 };
 
+// Further names from COMMAND LIST of Redis 7.0, Redis 8.8 and Valkey 9.1, for ACL rules alone.
+constexpr MissingCommands kOnlyInRules = {
+    .why = {},
+    .names =
+        "ARCOUNT ARDEL ARDELRANGE ARGET ARGETRANGE ARGREP ARINFO ARINSERT ARLASTITEMS ARLEN ARMGET "
+        "ARMSET ARNEXT AROP ARRING ARSCAN ARSEEK ARSET CLIENT|CAPA CLIENT|IMPORT-SOURCE "
+        "CLUSTERSCAN COMMANDLOG DELEX DELIFEQ DIGEST HEXPIRE HEXPIREAT HEXPIRETIME HGETDEL HGETEX "
+        "HOTKEYS HPERSIST HPEXPIRE HPEXPIREAT HPEXPIRETIME HPTTL HSETEX HTTL INCREX MSETEX "
+        "SCRIPT|SHOW TRIMSLOTS VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER "
+        "VRANGE VREM VSETATTR VSIM WAITAOF XACKDEL XCFGSET XDELEX XIDMPRECORD XNACK"};
+
 }  // namespace
 
 std::span<const MissingCommands> missing_commands() {
@@ -66,6 +77,15 @@ const MissingCommands* find_missing(string_view name) {
 string_view why_missing(string_view name) {
   const MissingCommands* const missing = find_missing(name);
   return missing == nullptr ? string_view() : missing->why;
+}
+
+bool exists_elsewhere(string_view name) {
+  // CLUSTER has no subcommands here: all are refused alike.
+  constexpr string_view kOfCluster = "CLUSTER|";
+  bool found =
+      name.size() > kOfCluster.size() && is_word(name.substr(0, kOfCluster.size()), kOfCluster);
+  kOnlyInRules.for_each_name([&](string_view each) { found |= is_word(name, each); });
+  return found || find_missing(name) != nullptr;
 }
 
 }  // namespace ram::resp

@@ -32,4 +32,8 @@ const MissingCommands* find_missing(std::string_view name);
 // Why there is no `name`; empty if nobody would expect it.
 std::string_view why_missing(std::string_view name);
 
+// Whether Redis or Valkey has a command or "container|subcommand" of this name, which ACL rules
+// may therefore name although ram lacks it.
+bool exists_elsewhere(std::string_view name);
+
 }  // namespace ram::resp

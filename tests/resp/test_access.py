@@ -50,6 +50,19 @@ class AsRedis(unittest.TestCase):
             for command in COMMANDS:
                 same("ACL", "DRYRUN", "bob", *command.split())
 
+    def test_rules_may_name_every_command_of_redis(self):
+        redis = support.RedisServer(self.enterContext(support.scratch()))
+        self.addCleanup(redis.stop)
+        (node,) = self.enterContext(nodes.Nodes()).cluster(1)
+        names = self.enterContext(nodes.resp.Client(redis.port)).call("COMMAND", "LIST")
+        ours = self.enterContext(Raw(node.client_port))
+        for name in (*names, b"hexpire", b"client|capa", b"commandlog|get"):
+            for sign in (b"+", b"-"):
+                self.assertEqual(ours.ask("ACL", "SETUSER", "bob", "reset", sign + name), OK, name)
+        ours.ask("ACL", "SETUSER", "bob", "reset", "+client|pause", "+config", "-client|unpause")
+        self.assertIn(b"no permissions", ours.ask("ACL", "DRYRUN", "bob", "CLIENT", "LIST"))
+        self.assertEqual(ours.ask("ACL", "DRYRUN", "bob", "CONFIG", "GET", "x"), OK)
+
 
 class ThreeNodes(unittest.TestCase):
     def setUp(self):
