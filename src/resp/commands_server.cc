@@ -112,7 +112,7 @@ void module_list(LocalCall&, Reply& reply) {
 constexpr uint32_t kAlways = kLoading | kStale;
 
 const Command kRows[] = {
-    row("cluster", "subcommand [argument [argument ...]]", -2, kAlways | kAdmin, "O(1)",
+    row("cluster", "subcommand [argument [argument ...]]", -2, kAlways, "O(1)",
         "Refused: ram is no Redis Cluster, and no key is elsewhere.", "error", cluster),
     row("info", "[section [section ...]]", -1, kAlways, "O(n), n: connections and tables",
         "Facts about the server: server clients memory persistence stats replication cpu "

@@ -429,5 +429,12 @@ class SecondTables(OneNode):
         self.assert_refused(outsider.ask("MOVE", "k", "jobs"), b"-NOPERM")
 
 
+class ProbingForAClusterOfRedis(OneNode):
+    def test_it_needs_no_dangerous_rights(self):
+        client = self.user("app", "+@all -@dangerous")
+        for subcommand in ("SLOTS", "INFO"):
+            self.assertIn(b"cluster support disabled", client.ask("CLUSTER", subcommand))
+
+
 if __name__ == "__main__":
     unittest.main()
