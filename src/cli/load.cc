@@ -205,7 +205,8 @@ class Feed {
 
   // Errors: those of the target.
   Status take(const FileCommand& command) {
-    const resp::Words words = command.words;
+    std::vector<std::string_view> translated;
+    const resp::Words words = translate_acl_line(command.words, translated);
     if (command.number < first_ || is_aside(words[0])) return {};
     if (is_user(words) && !takes_users_) {
       ++users_;

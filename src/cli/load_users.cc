@@ -40,6 +40,13 @@ std::vector<std::string> keeping_default_passwords(const std::vector<std::string
 
 }  // namespace
 
+resp::Words translate_acl_line(resp::Words words, std::vector<std::string_view>& storage) {
+  if (words.size() < 2 || !is_word(words[0], "USER")) return words;
+  storage = {"ACL", "SETUSER", words[1], "reset"};
+  storage.insert(storage.end(), words.begin() + 2, words.end());
+  return storage;
+}
+
 LastUsers::LastUsers(std::string own)
     : own_(own.empty() ? std::string(access::kDefaultUser) : std::move(own)) {}
 

@@ -9,12 +9,17 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/load_target.h"
 #include "resp/command.h"
 
 namespace ram::cli {
+
+// Returns `words`, unless they are a line of Redis' ACL file, `user NAME RULE...`: then the ACL
+// SETUSER that it stands for, which is made in `storage`.
+resp::Words translate_acl_line(resp::Words words, std::vector<std::string_view>& storage);
 
 class LastUsers {
  public:

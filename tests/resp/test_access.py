@@ -436,5 +436,24 @@ class ProbingForAClusterOfRedis(OneNode):
             self.assertIn(b"cluster support disabled", client.ask("CLUSTER", subcommand))
 
 
+class AclFiles(OneNode):
+    def test_the_acl_file_of_redis_is_loaded(self):
+        file = self.nodes.directory / "users.acl"
+        file.write_text("user default off\nuser root on >pw ~* &* +@all -module|load\n\n"
+                        "user app on sanitize-payload >example ~app:* +@read (~b +set)\n")
+        self.user("app", "~* +@all")
+        before = self.admin.ask("ACL", "LIST")
+        self.assertIn(b"--users takes its users, too: 3", self.ram("load", file).stdout)
+        self.assertEqual(self.admin.ask("ACL", "LIST"), before)
+        done = self.ram("load", "--users", file)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        with Raw(self.node.client_port) as app:
+            self.assertEqual(app.ask("GET", "app:1"), NOAUTH)
+            self.assertEqual(app.ask("AUTH", "app", "example"), OK)
+            self.assertEqual(app.ask("GET", "app:1"), b"$-1\r\n")
+            self.assertEqual(app.ask("SET", "b", "1"), OK)
+            self.assert_refused(app.ask("SET", "app:1", "1"), b"-NOPERM")
+
+
 if __name__ == "__main__":
     unittest.main()
