@@ -11,6 +11,31 @@ groups:
           summary: "{{ $labels.instance }} does not answer"
           description: "Start it again; it comes back whole by itself."
 
+      # The series of a node vanish with it, so the rules below see nothing when all nodes are down.
+      # With service discovery even `up` vanishes; the second line stands in for it.
+      - alert: RamClusterDown
+        expr: >-
+          (max by (job) (up{job=~".*ram.*"})
+          or 0 * max by (job) (last_over_time(ram_info[1h]))) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} answers"
+          description: >-
+            If all nodes have stopped, the data is lost: start them from a backup
+            (docs/operating/backup.md). Do not restart a node that still runs.
+
+      - alert: RamClusterReplaced
+        expr: >-
+          count by (job) (count by (job, cluster) (last_over_time(ram_info{cluster!=""}[30m]))) > 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} has a new cluster id: its data may be lost"
+          description: >-
+            Unless this was planned, all nodes restarted and bootstrapped a new cluster, or some
+            formed a second one. Check `ram status` at each node, and restore a backup
+            (docs/operating/backup.md).
+
       - alert: RamNoMajority
         expr: >-
           max by (job) (ram_state{state="no-quorum"}) - max by (job) (ram_state{state="ok"}) == 1

@@ -37,26 +37,53 @@ def prometheus():
     return program if program.exists() else None
 
 
+def series(name, values, job="ram", **labels):
+    """An input of promtool, with a sample each minute."""
+    pairs = ",".join(f'{key}="{value}"' for key, value in {"job": job, **labels}.items())
+    return {"series": f"{name}{{{pairs}}}", "values": values}
+
+
 class Rules(unittest.TestCase):
-    def test_a_majority_is_lost_when_no_node_has_one(self):
-        def test(states, alerts):
-            series = [{"series": f'ram_state{{job="ram",instance="{instance}",state="{state}"}}',
-                       "values": f"{int(state == its)}+0x20"}
-                      for instance, its in enumerate(states) for state in ("ok", "no-quorum")]
-            firing = 'ALERTS{alertname="RamNoMajority",alertstate="firing"%s}'
-            labels = firing % ',job="ram",severity="critical"'
-            return {"interval": "5s", "input_series": series, "promql_expr_test": [
-                {"expr": firing % "", "eval_time": "1m",
-                 "exp_samples": [{"labels": labels, "value": 1}] * alerts}]}
+    def assert_fires(self, inputs, **severities):
+        """After five minutes of `inputs`, exactly these alerts fire."""
+        expected = [{"labels": f'{{alertname="{name}",severity="{severity}"}}', "value": 1}
+                    for name, severity in severities.items()]
+        test = {"interval": "1m", "input_series": inputs, "promql_expr_test": [
+            {"expr": 'max by (alertname, severity) (ALERTS{alertstate="firing"})',
+             "eval_time": "5m", "exp_samples": expected}]}
         with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
-            json.dump({"rule_files": [str(MONITORING / "alerts.yml")], "evaluation_interval": "5s",
-                       "tests": [test(["ok", "ok", "no-quorum"], 0), test(["no-quorum"] * 3, 1)]},
-                      file)
+            json.dump({"rule_files": [str(MONITORING / "alerts.yml")], "evaluation_interval": "15s",
+                       "tests": [test]}, file)
             file.flush()
             promtool = pathlib.Path(prometheus()).with_name("promtool")
             done = subprocess.run([promtool, "test", "rules", file.name], capture_output=True,
                                   text=True, check=False)
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
+
+    def test_a_majority_is_lost_when_no_node_has_one(self):
+        def states(*each):
+            return [series("ram_state", f"1x1 {int(state == its)}x4" if state == "ok"
+                           else f"0x1 {int(state == its)}x4", instance=instance, state=state)
+                    for instance, its in enumerate(each) for state in ("ok", "no-quorum")]
+        self.assert_fires(states("ok", "ok", "no-quorum"))
+        self.assert_fires(states(*["no-quorum"] * 3), RamNoMajority="critical")
+
+    def test_the_loss_of_all_nodes_is_critical(self):
+        def nodes_that_are(*each):
+            return [series("up", values, instance=i) for i, values in enumerate(each)]
+        self.assert_fires(nodes_that_are("1x5", "1 0x4", "1 0x4"), RamNodeDown="warning")
+        self.assert_fires(nodes_that_are(*["1 0x4"] * 3), RamNodeDown="warning",
+                          RamClusterDown="critical")
+        no_longer_discovered = [series(name, "1 1 stale") for name in ("up", "ram_info")]
+        self.assert_fires(no_longer_discovered, RamClusterDown="critical")
+
+    def test_a_new_cluster_in_the_place_of_the_old_one_is_critical(self):
+        def restarted_into(cluster):
+            return [series("up", "1x5"), series("ram_info", "1 1 stale", id=1, cluster="a"),
+                    series("ram_info", "_ _ 1 stale", id=2, cluster=""),
+                    series("ram_info", "_ _ _ 1 1 1", id=2, cluster=cluster)]
+        self.assert_fires(restarted_into("a"))
+        self.assert_fires(restarted_into("b"), RamClusterReplaced="critical")
 
 
 class Monitoring(unittest.TestCase):
