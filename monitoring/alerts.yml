@@ -1,10 +1,13 @@
 # Alerts for Prometheus: name this file under `rule_files`. A job is a cluster: its nodes are the
-# targets (docs/operating/monitoring.md).
+# targets (docs/operating/monitoring.md). A job counts as ram's if it has `ram` as a word in its
+# name, or has had a node that answered within the last day.
 groups:
   - name: ram
     rules:
       - alert: RamNodeDown
-        expr: up{job=~".*ram.*"} == 0
+        expr: >-
+          (up{job=~"(.*[^a-zA-Z])?ram([^a-zA-Z].*)?"}
+          or up and on (job) last_over_time(ram_info[1d])) == 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -12,10 +15,11 @@ groups:
           description: "Start it again; it comes back whole by itself."
 
       # The series of a node vanish with it, so the rules below see nothing when all nodes are down.
-      # With service discovery even `up` vanishes; the second line stands in for it.
+      # With service discovery even `up` vanishes; the last line stands in for it.
       - alert: RamClusterDown
         expr: >-
-          (max by (job) (up{job=~".*ram.*"})
+          (max by (job) (up{job=~"(.*[^a-zA-Z])?ram([^a-zA-Z].*)?"}
+          or up and on (job) last_over_time(ram_info[1d]))
           or 0 * max by (job) (last_over_time(ram_info[1h]))) == 0
         for: 30s
         labels: {severity: critical}
@@ -32,9 +36,9 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has a new cluster id: its data may be lost"
           description: >-
-            Unless this was planned, all nodes restarted and bootstrapped a new cluster, or some
-            formed a second one. Check `ram status` at each node, and restore a backup
-            (docs/operating/backup.md).
+            Unless you ran `ram recover` or restored a backup, all nodes restarted and bootstrapped
+            a new cluster, or some formed a second one. Check `ram status` at each node; if the
+            data is gone, restore a backup (docs/operating/backup.md).
 
       - alert: RamNoMajority
         expr: >-
@@ -47,10 +51,12 @@ groups:
             Bring the network or the paused machines back. If nodes were killed, see
             docs/operating/quorum-loss.md before you start anything.
 
+      # Not for a cluster that is meant to have one node: one voter, and one target.
       - alert: RamNoneMayFail
         expr: >-
-          sum by (job) (ram_member_up{role="voter"})
-          - floor(count by (job) (ram_member_up{role="voter"}) / 2) - 1 < 1
+          ((sum by (job) (ram_member_up{role="voter"})
+          - floor(count by (job) (ram_member_up{role="voter"}) / 2) - 1)
+          and (count by (job) (ram_member_up{role="voter"}) > 1 or count by (job) (up) > 1)) < 1
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -90,11 +96,14 @@ groups:
           summary: "{{ $labels.instance }} saw {{ $value }} elections in a quarter of an hour"
           description: "The network between nodes may be slower than --failover-after allows for."
 
+      # Nodes of version 0.2.0 lack the first metric; for them the limit is two weeks.
       - alert: RamCertificateEnds
-        expr: (ram_certificate_until_timestamp_seconds > 0) - time() < 14 * 86400
+        expr: >-
+          (ram_certificate_expiring
+          or ((ram_certificate_until_timestamp_seconds > 0) - time() < bool 14 * 86400)) == 1
         labels: {severity: warning}
         annotations:
-          summary: "The certificate of {{ $labels.instance }} ends within two weeks, or has ended"
+          summary: "The certificate of {{ $labels.instance }} expires soon, or has expired"
           description: "Put a new one in its place: the node shows it without a restart."
 
       - alert: RamClientsRefused

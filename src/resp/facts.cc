@@ -252,6 +252,12 @@ constexpr Fact kFacts[] = {
              "in milliseconds (in /metrics, seconds). 0: there is none.",
      .of_server =
          [](const Seen& seen) -> Value { return seen.front.options().certificate_until_ms; }},
+    {.name = "certificate_expiring",
+     .help = "1: that certificate has expired, or has less than a tenth of its lifetime left.",
+     .of_server =
+         [](const Seen& seen) -> Value {
+           return uint64_t{seen.front.options().certificate_trouble.empty() ? 0U : 1U};
+         }},
     {.name = "certificate_trouble", .measure = Measure::kText,
      .help = "What is wrong with it, a line for people; empty: nothing.",
      .of_server =

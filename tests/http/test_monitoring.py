@@ -85,6 +85,30 @@ class Rules(unittest.TestCase):
         self.assert_fires(restarted_into("a"))
         self.assert_fires(restarted_into("b"), RamClusterReplaced="critical")
 
+    def test_only_jobs_of_ram_count(self):
+        down = {"RamNodeDown": "warning", "RamClusterDown": "critical"}
+        self.assert_fires([series("up", "0x5", job) for job in ("telegram-bot", "ramp")])
+        self.assert_fires([series("up", "0x5", "monitoring/ram-prod")], **down)
+        self.assert_fires([series("up", "1 0x4", "cache"), series("ram_info", "1 stale", "cache")],
+                          **down)
+
+    def test_a_single_node_is_no_emergency_unless_it_is_the_last_one(self):
+        def cluster(targets, *voters):
+            return [*(series("up", "1x5", instance=i) for i in range(targets)),
+                    *(series("ram_member_up", f"{up}x5", role="voter", member=i)
+                      for i, up in enumerate(voters))]
+        self.assert_fires(cluster(1, 1))
+        self.assert_fires(cluster(3, 1, 1, 1))
+        self.assert_fires(cluster(3, 1), RamNoneMayFail="critical")
+        self.assert_fires(cluster(1, 1, 1, 0), RamNoneMayFail="critical")
+
+    def test_a_certificate_expires_soon_when_its_node_says_so(self):
+        week = series("ram_certificate_until_timestamp_seconds", f"{7 * 86400}x5")
+        self.assert_fires([week, series("ram_certificate_expiring", "0x5")])
+        self.assert_fires([week, series("ram_certificate_expiring", "1x5")],
+                          RamCertificateEnds="warning")
+        self.assert_fires([week], RamCertificateEnds="warning")  # a node of 0.2.0
+
 
 class Monitoring(unittest.TestCase):
     def setUp(self):
@@ -162,11 +186,16 @@ class Monitoring(unittest.TestCase):
             self.wait_for_numbers(asked)
 
         # What was so while the nodes started is pending until the rules are looked at again.
-        nodes.wait_until(lambda: self.alerts() == {"RamCertificateEnds"},
-                         "the certificate's is the only alert")
+        nodes.wait_until(lambda: not self.alerts(), "there is no alert")
         next(node for node in self.cluster if node is not self.leader).kill()
         nodes.wait_until(lambda: {"RamNodeDown", "RamNoneMayFail"} <= self.alerts(),
                          "a dead node is noticed")
+        place = self.nodes.directory
+        subprocess.run(["openssl", "x509", "-in", place / "certificate.pem", "-signkey",
+                        place / "key.pem", "-days", "0", "-out", place / "expired.pem"],
+                       check=True, capture_output=True)
+        (place / "expired.pem").replace(place / "certificate.pem")
+        nodes.wait_until(lambda: "RamCertificateEnds" in self.alerts(), "its expiry is noticed")
 
 
 if __name__ == "__main__":
