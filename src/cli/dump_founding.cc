@@ -299,6 +299,11 @@ DumpFounding::Step DumpFounding::load(uint64_t revision) {
     if (more) {
       const resp::Words words = place.step(commands->words());
       whole = words.size() == 2 && resp::parse_dump_tail(words[1]) == keys;
+      if (is_word(words[0], "ECHO") && words.back() == resp::kDumpWithoutUsers) {
+        say(Severity::kWarning, options_.path +
+                                    " was dumped without the cluster's users, so 'default' has all "
+                                    "rights; create the users again with ACL SETUSER");
+      }
       if (is_word(words[0], "ECHO") || is_word(words[0], "SELECT")) continue;
       if (!add(place.table(), words, edits).empty()) return changed();
       bytes += words[1].size() + words[2].size();

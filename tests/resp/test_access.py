@@ -237,7 +237,8 @@ class RightsToDump(OneNode):
         self.assertIn(b"grant it +acl|list", done.stderr)
         file = self.nodes.directory / "keys.ram"
         file.write_bytes(done.stdout)
-        _, restored = self.start(flags=("--found-from", str(file)))
+        node, restored = self.start(flags=("--found-from", str(file)))
+        self.assertIn("without the cluster's users", node.log())
         self.assertEqual(restored.ask("GET", "color"), b"$5\r\ngreen\r\n")
 
         done = self.dump_as("%R~* +ram.dump +acl|list")
