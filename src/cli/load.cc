@@ -18,6 +18,7 @@
 #include "cli/client_address.h"
 #include "cli/credentials.h"
 #include "cli/flags.h"
+#include "cli/load_deadlines.h"
 #include "cli/load_redis.h"
 #include "cli/load_survey.h"
 #include "cli/load_target.h"
@@ -204,15 +205,18 @@ class Feed {
         last_users_(flags.credentials.user) {}
 
   // Errors: those of the target.
-  Status take(const FileCommand& command) {
+  Status take(const FileCommand& command, bool in_dump) {
     std::vector<std::string_view> translated;
-    const resp::Words words = translate_acl_line(command.words, translated);
-    if (command.number < first_ || is_aside(words[0])) return {};
+    resp::Words words = translate_acl_line(command.words, translated);
+    if (is_aside(words[0])) return {};
+    const std::string why = why_not(command.table, words, command.too_large);
+    // Also of skipped commands, which an earlier run sent. A dump sets each key once.
+    if (why.empty() && !in_dump) words = deadlines_.postpone(command.table, words);
+    if (command.number < first_) return {};
     if (is_user(words) && !takes_users_) {
       ++users_;
       return {};
     }
-    const std::string why = why_not(command.table, words, command.too_large);
     if (why.empty() && last_users_.has(words)) {
       last_users_.keep(words);
       return {};
@@ -224,6 +228,12 @@ class Feed {
     return {};
   }
 
+  // After the last command. Errors: those of the target.
+  Status apply_deadlines() {
+    return deadlines_.apply(target_, [] { return asked_to_stop(); });
+  }
+  bool postpones_deadlines() const { return !deadlines_.empty(); }
+
   const LastUsers& last_users() const { return last_users_; }
   uint64_t users() const { return users_; }  // that nobody asked for
 
@@ -233,6 +243,7 @@ class Feed {
   const uint64_t first_;  // that was asked for
   const uint64_t from_;
   LastUsers last_users_;
+  PostponedDeadlines deadlines_;
   uint64_t users_ = 0;
 };
 
@@ -302,21 +313,30 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   if (Status begun = begin(flags, known, target, from, stream); !begun.ok()) {
     return fail("load", begun);
   }
+  Feed feed(flags, target, from);
   const auto stop = [&](const Status& why) {
     progress.clear();
+    if (feed.postpones_deadlines())
+      note("load", "its keys do not expire until the load is finished");
     return stopped(flags, target, why, stream);
+  };
+  // For input that cannot be loaded to its end. Keys that are in the cluster must still expire.
+  const auto abandon = [&](const Status& why) {
+    if (target.taken() == 0 && from == 1) return refuse(why);
+    if (Status applied = feed.apply_deadlines(); !applied.ok()) return stop(applied);
+    return refuse(why);
   };
   using Next = CommandReader::Next;
   CommandPlace place;
   DumpCheck dump;
   StreamedTransaction held;
-  Feed feed(flags, target, from);
-  const auto take = [&feed](const FileCommand& command) { return feed.take(command); };
+  const auto take = [&](const FileCommand& command) { return feed.take(command, place.in_dump()); };
   Next came;
   while ((came = commands->next()) == Next::kCommand || came == Next::kTooLarge) {
     if (Status wish = asked_to_stop(); !wish.ok()) return stop(wish);
     const resp::Words words = place.step(commands->words());
     if (Status other = dump.step(place, words); !other.ok()) {
+      if (Status applied = feed.apply_deadlines(); !applied.ok()) return stop(applied);
       if (from == 1) (void)target.end();  // there is nothing to go on from
       return refuse(other);
     }
@@ -328,13 +348,14 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
     if (known != nullptr) {
       if (known->counts(place)) taken = take(command);
     } else if (place.number() >= from && is_flush(words[0])) {
-      return refuse(only_from_a_file("it has a " + to_upper(words[0]) +
-                                     ", which would erase what the cluster has"));
+      return abandon(only_from_a_file("it has a " + to_upper(words[0]) +
+                                      ", which would erase what the cluster has"));
     } else if (!place.in_transaction()) {
       taken = held.end(words, take);
       if (taken.ok()) taken = take(command);
     } else if (!held.hold(command)) {
-      return refuse(only_from_a_file("it has a transaction that is too large to wait for its end"));
+      return abandon(
+          only_from_a_file("it has a transaction that is too large to wait for its end"));
     }
     if (!taken.ok()) return stop(taken);
     if (progress.due()) {
@@ -343,9 +364,9 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
                     " commands");
     }
   }
-  const bool malformed = came == Next::kMalformed;
-  if (Status done = malformed ? target.flush() : target.end(); !done.ok()) return stop(done);
-  if (malformed) return refuse(Status::invalid(commands->error()));
+  if (Status applied = feed.apply_deadlines(); !applied.ok()) return stop(applied);
+  if (came == Next::kMalformed) return refuse(Status::invalid(commands->error()));
+  if (Status done = target.end(); !done.ok()) return stop(done);
   if (came == Next::kEnd && place.number() == 0) return refuse(nothing_there());
   Counts left_out = cut_off(came, place);
   Status all = check_end(place, dump);

@@ -133,6 +133,16 @@ bool is_user(resp::Words words) {
   return words.size() > 2 && is_word(words[0], "ACL") && is_word(words[1], "SETUSER");
 }
 
+size_t second_table(resp::Words words) {
+  if (is_word(words[0], "MOVE")) return words.size() == 3 ? 2 : 0;
+  if (!is_word(words[0], "COPY")) return 0;
+  size_t last = 0;
+  for (size_t i = 3; i + 1 < words.size(); ++i) {
+    if (is_word(words[i], "DB")) last = ++i;
+  }
+  return last;
+}
+
 bool Survey::counts(const CommandPlace& place) const {
   if (place.number() <= flushed || place.number() >= until) return false;
   const auto next = discarded.lower_bound(place.number());

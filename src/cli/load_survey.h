@@ -47,6 +47,9 @@ class CommandPlace {
 // ACL SETUSER: somebody who may come in, and no key.
 bool is_user(resp::Words words);
 
+// Which of `words` names the destination table of a MOVE or a COPY ... DB; 0: none does.
+size_t second_table(resp::Words words);
+
 struct Survey {
   static constexpr uint64_t kNone = std::numeric_limits<uint64_t>::max();
 

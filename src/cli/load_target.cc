@@ -146,6 +146,17 @@ Status LoadTarget::write(std::string_view table, resp::Words words, std::string 
     return {};
   }
   reached_ = std::move(place);
+  return enqueue(std::move(write));
+}
+
+Status LoadTarget::amend(std::string_view table, resp::Words words) {
+  Write write{
+      .table = std::string(table), .name = to_upper(words[0]), .bytes = {}, .is_counted = false};
+  resp::append_command(write.bytes, words);
+  return enqueue(std::move(write));
+}
+
+Status LoadTarget::enqueue(Write write) {
   waiting_bytes_ += write.bytes.size();
   waiting_.push_back(std::move(write));
   const bool full = waiting_.size() >= kWritesAtOnce || waiting_bytes_ >= kBytesAtOnce;
@@ -189,6 +200,25 @@ Result<LoadTarget::Counts> LoadTarget::table_sizes() {
     if (fields.size() >= 4) sizes[fields[1].text] = static_cast<uint64_t>(fields[3].integer);
   }
   return sizes;
+}
+
+Result<std::vector<int64_t>> LoadTarget::deadlines(std::string_view table,
+                                                   const std::vector<std::string_view>& keys) {
+  std::string requests;
+  resp::append_command(requests, {"SELECT", table});
+  for (const std::string_view key : keys) resp::append_command(requests, {"PEXPIRETIME", key});
+  Replies replies;
+  const Status asked = insist([&] {
+    const Verdict sent = send(requests, keys.size() + 1, replies);
+    if (sent != Verdict::kDone) return sent;
+    const auto error = std::ranges::find(replies, Kind::kError, &RespValue::kind);
+    if (error == replies.end()) return Verdict::kDone;
+    return judge(*error) == Verdict::kAgain ? Verdict::kAgain : Verdict::kOver;
+  });
+  if (!asked.ok()) return asked;
+  std::vector<int64_t> times;
+  for (size_t i = 1; i < replies.size(); ++i) times.push_back(replies[i].integer);
+  return times;
 }
 
 // ---- the mark ----
@@ -242,7 +272,7 @@ LoadTarget::Verdict LoadTarget::commit(const std::string& next_mark) {
   }
   const std::string& there = replies[get].text;
   if (there == next_mark) {  // an attempt without an answer was applied
-    taken_ += waiting_.size();
+    taken_ += static_cast<uint64_t>(std::ranges::count(waiting_, true, &Write::is_counted));
     return Verdict::kDone;
   }
   if (there != mark_) {
@@ -307,7 +337,7 @@ LoadTarget::Verdict LoadTarget::read_refusal(const Replies& replies,
 void LoadTarget::count(const Write& write, const RespValue& reply) {
   if (reply.kind == Kind::kError) {
     count_not_taken(write.name + ": " + reply.text, 1);
-  } else {
+  } else if (write.is_counted) {
     ++taken_;
   }
 }

@@ -47,11 +47,16 @@ class LoadTarget {
   Status write(std::string_view table, resp::Words words, std::string place);
   // The same for `count` of `what` that cannot be taken.
   void leave_out(const std::string& what, uint64_t count, std::string place);
+  // A write that corrects earlier ones: it leaves the place as it is, and is not among taken().
+  Status amend(std::string_view table, resp::Words words);
   Status flush();
   // Last: the place is forgotten.
   Status end();
   // How many keys each table of the cluster has now.
   Result<Counts> table_sizes();
+  // What PEXPIRETIME answers for each of `keys`.
+  Result<std::vector<int64_t>> deadlines(std::string_view table,
+                                         const std::vector<std::string_view>& keys);
 
   // All before it is in the cluster, or among not_taken().
   std::string place() const { return mark_.substr(0, mark_.find(' ')); }
@@ -64,6 +69,7 @@ class LoadTarget {
     std::string table;
     std::string name;
     std::string bytes;  // as it is sent
+    bool is_counted = true;
   };
   using Replies = std::vector<RespValue>;
   // kAgain: not now; kOver: never. why_ says why.
@@ -76,6 +82,7 @@ class LoadTarget {
   // One command that may be repeated. Ok, and its own error in `reply`, if it was refused for good.
   Status run(std::string_view table, resp::Words words, RespValue& reply);
 
+  Status enqueue(Write write);
   Verdict commit(const std::string& next_mark);
   Verdict read_refusal(const Replies& replies, const std::vector<size_t>& places);
   void count(const Write& write, const RespValue& reply);

@@ -34,7 +34,7 @@ endfunction()
 
 foreach(part IN ITEMS
     misuse crowd addresses names recovery faults leaving splits hand_off
-    operating signals memory output typed probe scans dump settings bench measures owned)
+    operating signals memory output typed probe scans dump load settings bench measures owned)
   ram_cluster_test(${part})
 endforeach()
 # These two run the released version, which is built first.
