@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -21,6 +22,7 @@
 #include "cli/load_deadlines.h"
 #include "cli/load_redis.h"
 #include "cli/load_survey.h"
+#include "cli/load_tables.h"
 #include "cli/load_target.h"
 #include "cli/load_transaction.h"
 #include "cli/load_users.h"
@@ -122,8 +124,16 @@ bool is_aside(std::string_view name) {
   return false;
 }
 
-bool is_flush(std::string_view name) {
-  return is_word(name, "FLUSHALL") || is_word(name, "FLUSHDB");
+bool changes_whole_tables(resp::Words words) {
+  return is_word(words[0], "FLUSHALL") || is_word(words[0], "FLUSHDB") || is_swap(words);
+}
+
+// Whether a command may have an effect that outlasts a flush of the selected table.
+bool outlasts_its_table(const FileCommand& command, const TableHistory& tables) {
+  const auto is = [&command](std::string_view name) { return is_word(command.words[0], name); };
+  if (is("ACL") || is("USER") || is("FUNCTION")) return true;
+  // A script can select any table.
+  return (is("EVAL") || is("EVALSHA") || is("FCALL")) && command.number > tables.last_flush_all();
 }
 
 Status only_from_a_file(const std::string& why) {
@@ -228,6 +238,22 @@ class Feed {
     return {};
   }
 
+  // The same for a command of a file whose tables are known.
+  Status take(FileCommand command, bool in_dump, const TableHistory& tables) {
+    if (changes_whole_tables(command.words)) return flush_temporary_tables(command.number, tables);
+    const auto table = tables.destination(command.table, command.number);
+    if (!table) return outlasts_its_table(command, tables) ? take(command, in_dump) : Status();
+    command.table = *table;
+    const size_t other = second_table(command.words);
+    if (other == 0) return take(command, in_dump);
+    const auto other_table = tables.destination(command.words[other], command.number);
+    if (!other_table) return {};  // a copy that is flushed later
+    std::vector<std::string_view> words(command.words.begin(), command.words.end());
+    words[other] = *other_table;
+    command.words = words;
+    return take(command, in_dump);
+  }
+
   // After the last command. Errors: those of the target.
   Status apply_deadlines() {
     return deadlines_.apply(target_, [] { return asked_to_stop(); });
@@ -238,6 +264,15 @@ class Feed {
   uint64_t users() const { return users_; }  // that nobody asked for
 
  private:
+  Status flush_temporary_tables(uint64_t number, const TableHistory& tables) {
+    if (number < from_) return {};
+    const std::array<std::string_view, 1> flush = {"FLUSHDB"};
+    for (const std::string_view table : tables.flushed_by(number)) {
+      if (Status written = target_.amend(table, flush); !written.ok()) return written;
+    }
+    return {};
+  }
+
   LoadTarget& target_;
   const bool takes_users_;
   const uint64_t first_;  // that was asked for
@@ -324,7 +359,8 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   const auto abandon = [&](const Status& why) {
     if (target.taken() == 0 && from == 1) return refuse(why);
     if (Status applied = feed.apply_deadlines(); !applied.ok()) return stop(applied);
-    return refuse(why);
+    return refuse(Status::invalid(why.message() +
+                                  "; first remove the keys that this load has written so far"));
   };
   using Next = CommandReader::Next;
   CommandPlace place;
@@ -346,10 +382,10 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
                               .too_large = came == Next::kTooLarge};
     Status taken;
     if (known != nullptr) {
-      if (known->counts(place)) taken = take(command);
-    } else if (place.number() >= from && is_flush(words[0])) {
+      if (known->counts(place)) taken = feed.take(command, place.in_dump(), known->tables);
+    } else if (place.number() >= from && changes_whole_tables(words)) {
       return abandon(only_from_a_file("it has a " + to_upper(words[0]) +
-                                      ", which would erase what the cluster has"));
+                                      ", which would also affect the cluster's own keys"));
     } else if (!place.in_transaction()) {
       taken = held.end(words, take);
       if (taken.ok()) taken = take(command);

@@ -7,7 +7,7 @@
 
 #include "base/ascii.h"
 #include "base/limits.h"
-#include "cli/load_survey.h"
+#include "cli/load_tables.h"
 #include "resp/end_words.h"
 #include "resp/founding.h"
 #include "resp/numbers.h"

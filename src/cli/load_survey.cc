@@ -12,6 +12,7 @@
 #include <optional>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "access/password.h"
 #include "base/ascii.h"
@@ -133,22 +134,10 @@ bool is_user(resp::Words words) {
   return words.size() > 2 && is_word(words[0], "ACL") && is_word(words[1], "SETUSER");
 }
 
-size_t second_table(resp::Words words) {
-  if (is_word(words[0], "MOVE")) return words.size() == 3 ? 2 : 0;
-  if (!is_word(words[0], "COPY")) return 0;
-  size_t last = 0;
-  for (size_t i = 3; i + 1 < words.size(); ++i) {
-    if (is_word(words[i], "DB")) last = ++i;
-  }
-  return last;
-}
-
 bool Survey::counts(const CommandPlace& place) const {
-  if (place.number() <= flushed || place.number() >= until) return false;
+  if (place.number() >= until) return false;
   const auto next = discarded.lower_bound(place.number());
-  if (next != discarded.end() && next->second <= place.number()) return false;
-  const auto table = flushed_tables.find(place.table());
-  return table == flushed_tables.end() || place.number() > table->second;
+  return next == discarded.end() || next->second > place.number();
 }
 
 Status DumpCheck::step(const CommandPlace& place, resp::Words words) {
@@ -186,9 +175,8 @@ Result<Survey> survey(CommandReader& commands) {
   Survey survey;
   CommandPlace place;
   DumpCheck dump;
-  // Of the transaction at hand, by table, or of all: what has no EXEC has erased nothing.
-  std::map<std::optional<std::string>, uint64_t> flushes;
-  std::string text;  // what came before, as its hash, and some commands
+  std::vector<TableEvent> events;  // of the open transaction: they count only with its EXEC
+  std::string text;                // what came before, as its hash, and some commands
   for (;;) {
     const Next came = commands.next();
     if (came == Next::kMalformed) return Status::invalid(commands.error());
@@ -199,22 +187,19 @@ Result<Survey> survey(CommandReader& commands) {
     const uint64_t transaction = place.transaction();
     const resp::Words words = place.step(commands.words());
     if (Status known = dump.step(place, words); !known.ok()) return known;
-    if (is_word(words[0], "FLUSHALL")) {
-      flushes[std::nullopt] = place.number();
-    } else if (is_word(words[0], "FLUSHDB")) {
-      flushes[place.table()] = place.number();
+    if (std::optional<TableEvent> event = TableEvent::of(place.number(), place.table(), words)) {
+      events.push_back(std::move(*event));
     } else if (is_word(commands.words()[0], "DISCARD") && transaction != 0) {
       survey.discarded[place.number()] = transaction;
-      flushes.clear();
+      events.clear();
     }
-    if (flushes.empty() || place.in_transaction()) continue;
-    for (const auto& [table, number] : flushes) {
-      (table ? survey.flushed_tables[*table] : survey.flushed) = number;
-    }
-    flushes.clear();
+    if (place.in_transaction()) continue;
+    for (const TableEvent& event : events) survey.tables.record(event);
+    events.clear();
   }
   survey.commands = place.number();
   survey.fingerprint = access::hash_of(text);
+  survey.tables.finish("ram.load." + survey.fingerprint.substr(0, 16) + ".");
   if (place.in_transaction()) survey.until = place.transaction();
   survey.time = dump.time();
   survey.whole = dump.is_whole() && !survey.cut;

@@ -1,8 +1,7 @@
 // What a file of commands is, found out before anything of it is taken: whether it is whole, and
 // from where on it counts.
 //
-// What a FLUSHALL or FLUSHDB of the file erased is not taken at all. So nothing of the file ever
-// erases what the cluster has.
+// A FLUSHALL, FLUSHDB or SWAPDB of the file affects only the file's own keys (load_tables.h).
 #pragma once
 
 #include <cstddef>
@@ -14,6 +13,7 @@
 #include <string_view>
 
 #include "cli/load_commands.h"
+#include "cli/load_tables.h"
 #include "ram/status.h"
 #include "resp/command.h"
 
@@ -47,17 +47,12 @@ class CommandPlace {
 // ACL SETUSER: somebody who may come in, and no key.
 bool is_user(resp::Words words);
 
-// Which of `words` names the destination table of a MOVE or a COPY ... DB; 0: none does.
-size_t second_table(resp::Words words);
-
 struct Survey {
   static constexpr uint64_t kNone = std::numeric_limits<uint64_t>::max();
 
   uint64_t commands = 0;
   std::string fingerprint;  // of all of them
-  // The numbers of the commands up to which all, or all of a table, was erased again.
-  uint64_t flushed = 0;
-  std::map<std::string, uint64_t, std::less<>> flushed_tables;
+  TableHistory tables;
   // The transactions that end with DISCARD: by the number of that, the number of their MULTI.
   std::map<uint64_t, uint64_t> discarded;
   // From there on nothing counts: a transaction that has no end.
@@ -67,7 +62,7 @@ struct Survey {
   std::string time;  // empty: it is none
   bool whole = false;
 
-  // Whether the command at `place` has an effect in the end.
+  // False if the command at `place` is in a transaction that is never executed.
   bool counts(const CommandPlace& place) const;
 };
 

@@ -34,7 +34,8 @@ class LoadSurvey : public testing::Test {
     CommandPlace place;
     while (commands->next() == CommandReader::Next::kCommand) {
       const resp::Words words = place.step(commands->words());
-      if (words[0] == "set" && found->counts(place)) keys += words[1];
+      const bool is_needed = found->tables.destination(place.table(), place.number()).has_value();
+      if (words[0] == "set" && found->counts(place) && is_needed) keys += words[1];
     }
     return keys;
   }

@@ -191,6 +191,55 @@ class Load(unittest.TestCase):
         self.load(data)
         self.assertEqual(content(self.client), {(0, "a"): (b"1", FUTURE)})
 
+    def test_keys_that_leave_a_table_outlast_its_flush(self):
+        self.client.call("RAM.IN", "1", "SET", "mine", "stays")
+        self.load(encoded([
+            "SELECT 1", f"SET price 10 PXAT {FUTURE}", "MOVE price 0", "SET a 1", "COPY a b DB 2",
+            "FLUSHDB", "SELECT 0", "SET left 1", "MOVE left 1", "COPY price price DB 1", "SELECT 1",
+            "FLUSHDB"]))
+        self.assertEqual(content(self.client), {
+            (0, "price"): (b"10", FUTURE), (1, "mine"): (b"stays", -1), (2, "b"): (b"1", -1)})
+        self.assertEqual(len(self.client.call("RAM.TABLES")), 3)
+
+    def test_swapdb_swaps_only_the_keys_of_the_file(self):
+        self.client.call("SET", "mine", "stays")
+        data = encoded(["SET cfg old", "SELECT 1", "SET cfg new", "SWAPDB 0 1", "FLUSHDB",
+                        "MULTI", "SWAPDB 0 2", "DISCARD"])
+        self.assertRegex(self.load(data, piped=True, code=2), "SWAPDB.*save it to a file")
+        self.load(data)
+        self.assertEqual(content(self.client),
+                         {(0, "cfg"): (b"new", -1), (0, "mine"): (b"stays", -1)})
+
+    def test_a_flush_hides_neither_users_nor_scripts(self):
+        said = self.load(b"ACL SETUSER ann on\nEVAL gone 0\nHSET h a 1\nFLUSHALL\n"
+                         b"EVAL anywhere 0\nFLUSHDB\n", "--users", code=1)
+        self.assertRegex(said, "not taken: 1 EVAL [^,]*$")
+        self.assertIn(b"ann", self.client.call("ACL", "USERS"))
+
+    def test_random_histories_of_tables_end_as_in_redis(self):
+        seed = random.randrange(1 << 32)
+        chance = random.Random(seed)
+        lines = []
+        for step in range(5_000):
+            key, (table, other) = f"k{chance.randrange(40)}", chance.sample(TABLES, 2)
+            lines.append(f"SELECT {table}")
+            lines += chance.choices(
+                (random_write(chance, 40), [f"MOVE {key} {other}"], [f"COPY {key} k0 DB {other}"],
+                 [f"SWAPDB {table} {other}"], ["FLUSHDB"], ["MULTI", "FLUSHDB", "EXEC"]),
+                (200, 40, 10, 5, 1, 1))[0]
+            if step == 100:
+                lines.append("FLUSHALL")
+        data = encoded(lines + ["INCR last"])
+        expected = self.read_by_redis(data)
+        for is_resumed in (False, True):
+            self.client.call("FLUSHALL")
+            if is_resumed:
+                self.interrupt(data, 2)
+            self.load(data)
+            self.assertEqual(content(self.client), expected, f"seed {seed}")
+            self.assertEqual(len(self.client.call("RAM.TABLES")),
+                             len({table for table, _ in expected}), f"seed {seed}")
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)
