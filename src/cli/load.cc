@@ -8,6 +8,7 @@
 #include <chrono>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,6 +22,7 @@
 #include "cli/flags.h"
 #include "cli/load_deadlines.h"
 #include "cli/load_redis.h"
+#include "cli/load_redis_check.h"
 #include "cli/load_survey.h"
 #include "cli/load_tables.h"
 #include "cli/load_target.h"
@@ -416,6 +418,25 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
 
 // ---- from Redis ----
 
+// The last step of a copy. Users that cannot be taken are counted in `left_out`.
+void copy_users(const LoadFlags& flags, RespClient& redis, LoadTarget& target, Counts& left_out) {
+  const auto users = users_of_redis(redis);
+  if (!users.ok()) {
+    ++left_out["list of users: " + users.status().message()];
+    return;
+  }
+  LastUsers last(flags.credentials.user);
+  for (const std::vector<std::string>& user : *users) {
+    const std::vector<std::string_view> words(user.begin(), user.end());
+    if (last.has(words)) {
+      last.keep(words);
+    } else if (const Status taken = target.write("0", words, ""); !taken.ok()) {
+      ++left_out["user " + printable(words[2]) + ": " + taken.message()];
+    }
+  }
+  last.take(target, left_out);
+}
+
 int load_redis(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   const Result<RedisUrl> url = parse_redis_url(flags.source);
   if (!url.ok()) return fail("load", url.status());
@@ -423,9 +444,11 @@ int load_redis(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   if (!redis.ok()) return fail("load", redis.status());
   const Result<std::string> name = name_of_redis(*redis, flags.source);
   if (!name.ok()) return fail("load", name.status());
+  std::set<std::string> gaps;
+  if (Status usable = find_gaps(*redis, gaps); !usable.ok()) return fail("load", usable);
   if (Status begun = target.begin(*name, flags.from, ""); !begun.ok()) return fail("load", begun);
 
-  RedisCopy copy(std::move(*redis), target);
+  RedisCopy copy(*redis, target);
   Status copied = copy.run(url->table, [&] {
     if (progress.due()) {
       progress.show(std::to_string(copy.keys()) + " of " + std::to_string(copy.keys_all()) +
@@ -433,9 +456,15 @@ int load_redis(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
     }
     return asked_to_stop();
   });
+  if (copied.ok()) copied = find_gaps(*redis, gaps);  // a replica may have lost its link meanwhile
   if (copied.ok()) copied = target.end();
   progress.clear();
-  return copied.ok() ? end(flags, target, copy.left_out()) : stopped(flags, target, copied);
+  if (!copied.ok()) return stopped(flags, target, copied);
+  Counts left_out = copy.left_out();
+  if (flags.users) copy_users(flags, *redis, target, left_out);
+  const int told = end(flags, target, std::move(left_out));
+  for (const std::string& gap : gaps) note("load", flags.source + " may be incomplete: " + gap);
+  return gaps.empty() || flags.partial ? told : kFailed;
 }
 
 // Whether `source` was meant to be a Redis: there is no such file, and it looks like an address.
@@ -489,7 +518,9 @@ Verb add_load(CLI::App& ram) {
                   "which it stopped")
       ->check(check_not_empty)
       ->type_name("PLACE");
-  app->add_flag("--partial", flags->partial, "Take a dump of which the end is missing");
+  app->add_flag("--partial", flags->partial,
+                "Take a dump of which the end is missing; accept a Redis\n"
+                "that has only a part of the data");
   app->add_flag("--users", flags->users,
                 "Take the users in it, too, in the place of those of the\nsame names");
   app->add_option("--source-password-file", flags->source_password_file,

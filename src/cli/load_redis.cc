@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <sstream>
 #include <utility>
 
 #include "access/password.h"
@@ -9,6 +10,7 @@
 #include "base/host.h"
 #include "base/limits.h"
 #include "resp/dump_format.h"
+#include "resp/numbers.h"
 
 namespace ram::cli {
 namespace {
@@ -32,6 +34,11 @@ uint64_t number_in(std::string_view text, std::string_view before) {
     std::from_chars(begin, text.data() + text.size(), number);
   }
   return number;
+}
+
+// How a place names a table. The tables of ram may have any bytes in their names; a place may not.
+std::string table_in_place(const std::string& table) {
+  return resp::parse_u64(table) ? table : access::hash_of(table).substr(0, 16);
 }
 
 // Nothing: there is none.
@@ -97,16 +104,31 @@ Result<std::string> name_of_redis(RespClient& redis, const std::string& url) {
   return access::hash_of(url + info->text.substr(at, info->text.find('\r', at) - at));
 }
 
+Result<std::vector<std::vector<std::string>>> users_of_redis(RespClient& redis) {
+  const Result<RespValue> listed = redis.call({"ACL", "LIST"});
+  if (!listed.ok()) return listed.status();
+  std::vector<std::vector<std::string>> users;
+  for (const RespValue& line : listed->items) {
+    std::istringstream words(line.text);  // user NAME RULE...
+    std::string word;
+    std::string name;
+    if (!(words >> word >> name)) return unexpected("ACL LIST");
+    users.push_back({"ACL", "SETUSER", name, "reset"});
+    while (words >> word) users.back().push_back(word);
+  }
+  return users;
+}
+
 Status RedisCopy::run(const std::string& table, const std::function<Status()>& seen) {
   const std::string place = target_.place();
   Result<std::vector<std::string>> all = tables();
+  if (!table.empty()) all = std::vector{table};
   if (!all.ok()) return all.status();
-  if (!table.empty()) *all = {table};
   std::string from = place.substr(0, place.find(':'));
   std::string cursor = place.empty() ? "0" : place.substr(std::min(from.size() + 1, place.size()));
   auto next = all->begin();
   if (!place.empty()) {
-    next = std::ranges::find(*all, from);
+    next = std::ranges::find(*all, from, table_in_place);
     if (next == all->end() || cursor.empty()) {
       return Status::invalid("--from: '" + place + "' is no place in this Redis");
     }
@@ -120,6 +142,25 @@ Status RedisCopy::run(const std::string& table, const std::function<Status()>& s
 }
 
 Result<std::vector<std::string>> RedisCopy::tables() {
+  // The INFO of a ram node leaves out the tables that have names.
+  const Result<RespValue> listed = redis_.call({"RAM.TABLES"});
+  if (!listed.ok()) {
+    const bool is_unknown = listed.status().message().find(" answers: ERR") != std::string::npos;
+    return is_unknown ? numbered_tables() : listed.status();
+  }
+  std::vector<std::string> tables;
+  for (const RespValue& table : listed->items) {
+    const std::vector<RespValue>& fields = table.items;  // "name", that, "size", that
+    if (fields.size() < 4) return unexpected("RAM.TABLES");
+    if (fields[1].text == kPlaces) continue;
+    tables.push_back(fields[1].text);
+    all_ += static_cast<uint64_t>(fields[3].integer);
+  }
+  std::ranges::sort(tables);
+  return tables;
+}
+
+Result<std::vector<std::string>> RedisCopy::numbered_tables() {
   const Result<RespValue> info = redis_.call({"INFO", "keyspace"});
   if (!info.ok()) return info.status();
   std::vector<std::string> tables;
@@ -140,7 +181,7 @@ Status RedisCopy::copy_table(const std::string& table, std::string cursor,
     return selected.status();
   }
   do {
-    place_ = table + ":" + cursor;
+    place_ = table_in_place(table) + ":" + cursor;
     // No sooner: who goes on from the place before would count them again.
     for (const auto& [what, count] : std::exchange(left_out_, {})) {
       target_.leave_out(what, count, place_);

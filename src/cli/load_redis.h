@@ -37,9 +37,12 @@ Result<RespClient> connect_to_redis(const RedisUrl& url, const std::string& pass
 // The same as long as it runs: where a scan was is of no use to another process.
 Result<std::string> name_of_redis(RespClient& redis, const std::string& url);
 
+// The server's users, each as the words of an ACL SETUSER that replaces it.
+Result<std::vector<std::vector<std::string>>> users_of_redis(RespClient& redis);
+
 class RedisCopy {
  public:
-  RedisCopy(RespClient redis, LoadTarget& target) : redis_(std::move(redis)), target_(target) {}
+  RedisCopy(RespClient& redis, LoadTarget& target) : redis_(redis), target_(target) {}
 
   // Copies `table`, or all if it is empty, from the place of the target on. `seen` is called now
   // and then, and ends it unless it is ok.
@@ -58,6 +61,7 @@ class RedisCopy {
   };
 
   Result<std::vector<std::string>> tables();
+  Result<std::vector<std::string>> numbered_tables();
   Status copy_table(const std::string& table, std::string cursor,
                     const std::function<Status()>& seen);
   Status copy_keys(const std::string& table, const std::vector<RespValue>& keys);
@@ -66,7 +70,7 @@ class RedisCopy {
   Status count_others(const std::vector<std::string>& names);
   void count_unreadable(const RespValue& refusal);
 
-  RespClient redis_;
+  RespClient& redis_;
   LoadTarget& target_;
   bool has_end_times_ = true;  // PEXPIRETIME, of Redis 7
   std::string place_;          // "TABLE:CURSOR" of the keys at hand

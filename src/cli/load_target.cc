@@ -32,8 +32,6 @@ constexpr std::chrono::milliseconds kPause{100};
 constexpr std::chrono::seconds kMoment{1};
 // For whoever has closed all connections without an answer: what listens there may be no node.
 constexpr std::chrono::milliseconds kPatienceWithStrangers{3'000};
-// Where places are kept. They have no end: a cache would take them first, and forget what is done.
-constexpr std::string_view kPlaces = "ram.load";
 
 bool begins_with_word(std::string_view line, std::initializer_list<std::string_view> words) {
   const std::string_view first = line.substr(0, line.find(' '));

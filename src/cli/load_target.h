@@ -27,6 +27,9 @@
 
 namespace ram::cli {
 
+// Where places are kept. They have no TTL: a cache would evict them first, and forget what is done.
+inline constexpr std::string_view kPlaces = "ram.load";
+
 class LoadTarget {
  public:
   using Connect = std::function<Result<RespClient>()>;

@@ -1,6 +1,7 @@
 """From Redis to ram and back: a running redis-server, its append-only files, redis-cli --pipe."""
 
 import pathlib
+import shutil
 import subprocess
 import unittest
 
@@ -30,6 +31,90 @@ class Migration(unittest.TestCase):
         exit_code, output, error = nodes.run("load", *map(str, words), self.address, timeout=200)
         self.assertEqual(exit_code, code, output + error)
         return output + error
+
+    def start_redis(self, *flags):
+        """Another server, in a directory of its own. Returns a client and its URL."""
+        (port,) = nodes.free_ports(1)
+        directory = self.directory / str(port)
+        directory.mkdir()
+        (directory / "redis.conf").touch()
+        program = shutil.which("redis-server") or self.directory / "redis-server"
+        server = self.enterContext(subprocess.Popen(
+            [program, "redis.conf", "--bind", "127.0.0.1", "--port", str(port), *map(str, flags)],
+            cwd=directory, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL))
+        self.addCleanup(server.kill)
+        client = self.enterContext(redis.Redis(port=port))
+
+        def answers():
+            try:
+                return client.ping()
+            except redis.ConnectionError:
+                return False
+        nodes.wait_until(answers, "redis-server answers")
+        return client, f"redis://127.0.0.1:{port}"
+
+    def test_one_shard_of_a_redis_cluster_is_no_success(self):
+        buses = nodes.free_ports(2)
+        (first, first_url), (second, second_url) = (
+            self.start_redis("--cluster-enabled", "yes", "--cluster-port", bus) for bus in buses)
+        first.execute_command("CLUSTER", "ADDSLOTSRANGE", 0, 8191)
+        second.execute_command("CLUSTER", "ADDSLOTSRANGE", 8192, 16383)
+        first.execute_command("CLUSTER", "MEET", "127.0.0.1", second_url.split(":")[2], buses[1])
+        for shard, key in ((first, "b"), (second, "a")):
+            nodes.wait_until(lambda shard=shard: b"cluster_state:ok" in
+                             shard.execute_command("CLUSTER", "INFO"), "the cluster is up")
+            shard.set(key, "1")
+        self.assertIn(f"also load the other masters: {second_url}\n", self.load(first_url, code=1))
+        self.load("--partial", second_url)
+        self.assertEqual(sorted(self.ram().keys()), [b"a", b"b"])
+
+    def test_a_replica_is_whole_only_with_a_link_to_its_master(self):
+        self.redis().set("a", "1")
+        self.redis().config_set("repl-diskless-sync-delay", 0)
+        (nobody,) = nodes.free_ports(1)
+        replica, url = self.start_redis("--replicaof", "127.0.0.1", nobody)
+        self.assertIn(f"load the master, 127.0.0.1:{nobody}", self.load(url, code=1))
+        replica.execute_command("REPLICAOF", "127.0.0.1", self.server.port)
+        nodes.wait_until(lambda: replica.info()["master_link_status"] == "up", "it has synced")
+        self.load(url)
+        self.assertEqual(self.ram().get("a"), b"1")
+
+    def test_a_sentinel_is_no_source(self):
+        self.assertIn("is a Sentinel", self.load(self.start_redis("--sentinel")[1], code=1))
+        self.assertEqual(self.node.ask("RAM.TABLES"), [])
+
+    def test_copies_the_named_tables_of_another_ram_and_resumes_in_them(self):
+        source = self.nodes.add("source", *nodes.free_ports(2)).start().wait_ok()
+        tables = ("0", "16", "a: b\n", "colors")
+        with source.connect() as client:
+            client.call("RAM.IN", "ram.load", "SET", "of another load", "1")
+            for table in tables:
+                client.call("SELECT", table)
+                client.call("MSET", *(word for i in range(800) for word in (i, table)))
+        url = f"redis://127.0.0.1:{source.client_port}"
+        with Relay(self.node) as relay, subprocess.Popen(
+                [nodes.BINARY, "load", url, relay.address], stderr=subprocess.DEVNULL) as load:
+            try:
+                relay.accept()
+                relay.hold_exec(3)
+            finally:
+                load.kill()
+        self.assertNotIn("3200 writes", self.load(url))
+        self.assertEqual({table[1].decode(): table[3] for table in self.node.ask("RAM.TABLES")},
+                         dict.fromkeys(tables, 800))
+
+    def test_copies_users_only_when_asked(self):
+        self.redis().execute_command("ACL", "SETUSER", "ann", "on", ">secret", "~a*", "+get",
+                                     "(+set ~b*)")
+        url = f"redis://127.0.0.1:{self.server.port}"
+        self.load(url)
+        self.assertEqual(self.node.ask("ACL", "USERS"), [b"default"])
+        self.load("--users", url)
+        with redis.Redis(port=self.node.client_port, username="ann", password="secret") as ann:
+            ann.set("b", ann.get("a") or "1")
+            self.assertRaises(redis.ResponseError, ann.set, "a", "1")
+        self.redis().execute_command("ACL", "SETUSER", "default", "-acl")
+        self.assertRegex(self.load("--users", url, code=1), "list of users: .*NOPERM")
 
     def test_copies_from_a_running_redis(self):
         first, other = self.redis(), self.redis(3)
