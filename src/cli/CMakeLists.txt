@@ -3,8 +3,8 @@ ram_layer(NAME cli
           bench/popularity.cc bench/reply_reader.cc bench/server_usage.cc bench/workload.cc
           bench_verb.cc client_address.cc config_file.cc connection.cc credentials.cc departure.cc
           descriptors.cc dial.cc dump.cc dump_founding.cc environment.cc flags.cc live_options.cc
-          load.cc load_commands.cc load_deadlines.cc load_redis.cc load_redis_check.cc
-          load_survey.cc load_tables.cc load_target.cc load_transaction.cc
+          load.cc load_advice.cc load_commands.cc load_deadlines.cc load_redis.cc
+          load_redis_check.cc load_survey.cc load_tables.cc load_target.cc load_transaction.cc
           load_users.cc log_lines.cc machine_share.cc misuse.cc operations.cc output.cc
           password_file.cc port_check.cc progress.cc resp_client.cc resp_reader.cc serve.cc
           serve_flags.cc status.cc status_report.cc stop_signals.cc stop_wish.cc told_options.cc

@@ -10,13 +10,12 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <system_error>
 #include <utility>
 #include <vector>
 
 #include "access/password.h"
 #include "base/ascii.h"
-#include "cli/flags.h"
+#include "cli/load_advice.h"
 #include "resp/dump_format.h"
 
 namespace ram::cli {
@@ -36,44 +35,10 @@ struct OpenFile {
   const int descriptor;
 };
 
-Status second_way(const std::string& what, const std::string& options) {
-  return Status::invalid(
-      what +
-      ", which redis-server reads; start one on it, and load redis://127.0.0.1:7000 in its " +
-      "place: redis-server --port 7000 " + options);
-}
-
-// As Redis 7 has it: a snapshot, what came after it, and a list of both.
-Status of_many_parts(const std::filesystem::path& directory) {
-  const std::filesystem::path whole = std::filesystem::absolute(directory).lexically_normal();
-  const std::filesystem::path last =
-      whole.has_filename() ? whole : whole.parent_path();  // of "a/b/" too
-  return second_way("this is a part of an append-only file of many parts",
-                    "--appendonly yes --dir " + shell_word(last.parent_path().string()) +
-                        " --appenddirname " + shell_word(last.filename().string()));
-}
-
-bool is_part(const std::filesystem::path& file) {
-  const std::string name = file.filename().string();
-  return name.ends_with(".incr.aof") || name.ends_with(".base.aof") || name.ends_with(".manifest");
-}
-
-Status of_directory(const std::filesystem::path& directory) {
-  std::error_code unreadable;
-  for (const auto& entry : std::filesystem::directory_iterator(directory, unreadable)) {
-    if (is_part(entry.path())) return of_many_parts(directory);
-  }
-  return Status::invalid("this is a directory; name a file in it");
-}
-
 // Ok, or why these are no commands.
-Status check_head(string_view head, const std::filesystem::path& path) {
-  if (head.starts_with("REDIS0") || head.starts_with("VALKEY")) {
-    const std::filesystem::path whole = std::filesystem::absolute(path);
-    return second_way("this is a snapshot of Redis (RDB)",
-                      "--dir " + shell_word(whole.parent_path().string()) + " --dbfilename " +
-                          shell_word(whole.filename().string()));
-  }
+Status check_head(CommandReader& reader, const std::filesystem::path& path) {
+  const string_view head = reader.peek(8);
+  if (is_rdb(head)) return advise_on_rdb(path, reader.peek(kRdbHeadBytes));
   if (head.starts_with("\x1F\x8B")) {
     return Status::invalid("this is compressed; unpack it first, with gunzip");
   }
@@ -93,8 +58,8 @@ Result<CommandReader> open_commands(const std::string& path) {
   if (file->descriptor < 0 || fstat(file->descriptor, &kind) != 0) {
     return Status::invalid(std::string("it cannot be read: ") + std::strerror(errno));
   }
-  if (S_ISDIR(kind.st_mode)) return of_directory(path);
-  if (is_part(path)) return of_many_parts(std::filesystem::absolute(path).parent_path());
+  if (S_ISDIR(kind.st_mode)) return advise_on_directory(path);
+  if (is_aof_part(path)) return advise_on_aof_part(path);
   CommandReader reader([file](std::span<char> to) -> Result<size_t> {
     for (;;) {
       const ssize_t size = read(file->descriptor, to.data(), to.size());
@@ -104,7 +69,7 @@ Result<CommandReader> open_commands(const std::string& path) {
       }
     }
   });
-  if (Status other = check_head(reader.peek(8), path); !other.ok()) return other;
+  if (Status other = check_head(reader, path); !other.ok()) return other;
   return reader;
 }
 

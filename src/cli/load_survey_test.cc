@@ -83,20 +83,10 @@ TEST_F(LoadSurvey, ADumpIsWholeWithItsLastLine) {
 
 TEST_F(LoadSurvey, NamesTheWayForWhatIsNoStreamOfCommands) {
   const auto why = [](const std::string& path) { return open_commands(path).status().message(); };
-  const std::string rdb = why(write("dump.rdb", "REDIS0011 and so on"));
-  EXPECT_NE(rdb.find(" --dir " + directory_.string() + " --dbfilename dump.rdb"), std::string::npos)
-      << rdb;
-  for (const std::string& path :
-       {directory_.string(), directory_.string() + "/", write("a.aof.1.incr.aof", "SET a 1\n")}) {
-    const std::string parts = why(path);
-    EXPECT_NE(parts.find(" --dir " + directory_.parent_path().string() + " --appenddirname " +
-                         directory_.filename().string()),
-              std::string::npos)
-        << parts;
-  }
-  const std::string quoted = why(write("it's mine.rdb", "REDIS0011"));
-  EXPECT_TRUE(quoted.ends_with(" --dbfilename 'it'\\''s mine.rdb'")) << quoted;
-  std::filesystem::remove(directory_ / "a.aof.1.incr.aof");
+  const std::string rdb = why(write("it's mine.rdb", "REDIS0011 and so on"));
+  EXPECT_NE(rdb.find("/it'\\''s mine.rdb' \"$d/dump.rdb\""), std::string::npos) << rdb;
+  const std::string part = write("a.aof.1.incr.aof", "SET a 1\n");
+  EXPECT_NE(why(part).find("a.aof.manifest is not beside it"), std::string::npos);
   EXPECT_EQ(why(directory_), "this is a directory; name a file in it");
   EXPECT_NE(why(write("dump.gz", "\x1F\x8B")).find("gunzip"), std::string::npos);
   EXPECT_NE(why(write("text", "\xFF\xFEs")).find("UTF-16"), std::string::npos);
