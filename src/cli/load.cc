@@ -79,6 +79,7 @@ int end(const LoadFlags& flags, const LoadTarget& target, Counts left_out, uint6
                   (users == 0 ? "" : "; --users takes its users, too: " + std::to_string(users)) +
                   "\n");
   if (left_out.empty()) return told;
+  for (const std::string& example : target.examples()) note("load", example);
   return fail(kFailed, "load", "not taken: " + listed(left_out));
 }
 
@@ -154,6 +155,17 @@ std::string why_not(std::string_view table, resp::Words words, bool too_large) {
   }
   if (!command->has(resp::kWrite) && !is_user(words)) return name + " (no write)";
   return resp::arity_fits(*command, words) ? "" : name + " (wrong number of arguments)";
+}
+
+// The line and the key of a typed command. No other argument is shown: it may be a password.
+std::string origin_of(const FileCommand& command) {
+  if (command.line == 0) return "";
+  std::string origin = "line " + std::to_string(command.line);
+  const resp::Command* const known = resp::find_command(command.words);
+  if (known != nullptr && known->keys.first == 1 && command.words.size() > 1) {
+    origin.append(", key ").append(command.words[1].substr(0, 64));
+  }
+  return origin;
 }
 
 // As `ram dump > FILE` leaves one where no node answered.
@@ -235,8 +247,9 @@ class Feed {
     }
     if (command.number < from_) return {};
     std::string next = std::to_string(command.number + 1);
-    if (why.empty()) return target_.write(command.table, words, std::move(next));
-    target_.leave_out(why, 1, std::move(next));
+    if (why.empty())
+      return target_.write(command.table, words, std::move(next), origin_of(command));
+    target_.leave_out(why, 1, std::move(next), origin_of(command));
     return {};
   }
 
@@ -379,6 +392,7 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
       return refuse(other);
     }
     const FileCommand command{.number = place.number(),
+                              .line = commands->line(),
                               .table = place.table(),
                               .words = words,
                               .too_large = came == Next::kTooLarge};

@@ -11,6 +11,13 @@ constexpr size_t kReadBytes = size_t{256} << 10;
 // As some editors begin a text.
 constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
 
+// Whether `line` is really several, which end with CR alone. A command may have a CR in quotes.
+bool has_bare_returns(std::string_view line, bool is_comment) {
+  if (is_comment) line = line.substr(0, line.find_last_not_of('\r') + 1);
+  const size_t odd = line.find_first_of(is_comment ? "\r" : "\r\"'");
+  return odd < line.size() && line[odd] == '\r';
+}
+
 }  // namespace
 
 std::string_view CommandReader::peek(size_t bytes) {
@@ -28,8 +35,10 @@ CommandReader::Next CommandReader::next() {
     const char first = buffer_[at_];
     if (first == '\n' || first == '\r') {
       ++at_;
+      if (first == '\n') ++lines_ended_;
       continue;
     }
+    if (first == '*') has_arrays_ = true;
     const Next came = first == '*' ? next_array() : next_line();
     if (failed_) return Next::kMalformed;
     // Without words: a note, or nothing but blanks.
@@ -69,30 +78,41 @@ CommandReader::Next CommandReader::next_array() {
 
 CommandReader::Next CommandReader::next_line() {
   const size_t begin = at_;
+  const size_t bytes_max = limits_.command_bytes_max;
+  line_ = ++lines_ended_;
   std::string_view line;
-  if (!take_line(line)) {
-    if (!ended_) return malformed("a line is longer than 64 KiB");
-    // The last one, as editors leave it.
+  bool is_whole = take_line(line, bytes_max);
+  if (!is_whole && ended_) {  // the last one, as editors leave it
     buffer_ += '\n';
-    at_ = begin;
-    if (!take_line(line)) return malformed("a line is longer than 64 KiB");
+    is_whole = take_line(line, bytes_max);
   }
-  if (line.starts_with('#')) return Next::kCommand;
-  if (const size_t odd = line.find_first_of("\r\"'"); odd < line.size() && line[odd] == '\r') {
+  if (!is_whole) return malformed("a line is longer than " + std::to_string(bytes_max) + " bytes");
+  const size_t first = line.find_first_not_of(" \t");
+  const bool is_comment = first < line.size() && line[first] == '#';
+  if (has_bare_returns(line, is_comment)) {
     return malformed("its lines end with \\r alone; save it with \\n there");
   }
-  resp::Parser parser;
+  if (is_comment) return Next::kCommand;
+  resp::Parser parser({.inline_bytes_max = bytes_max});
   const std::span<char> bytes(buffer_.data() + begin, at_ - begin);
-  if (parser.next(bytes) != resp::Parser::Progress::kRequest) return malformed(parser.error());
-  for (const resp::Span word : parser.words()) {
-    words_.emplace_back(bytes.data() + word.offset, word.size);
+  if (parser.next(bytes) != resp::Parser::Progress::kRequest) {
+    return malformed(parser.error() + "; put a word that contains ' between double quotes");
   }
-  return Next::kCommand;
+  if (parser.words().size() > limits_.words_max) return malformed("a command has too many words");
+  bool too_large = false;
+  for (const resp::Span word : parser.words()) {
+    const bool fits = word.size <= limits_.word_bytes_max;
+    too_large = too_large || !fits;
+    words_.emplace_back(bytes.data() + word.offset, fits ? word.size : 0);
+  }
+  return too_large ? Next::kTooLarge : Next::kCommand;
 }
 
 CommandReader::Next CommandReader::malformed(std::string_view what) {
   if (failed_) return Next::kMalformed;
-  error_ = "no command at byte " + std::to_string(bytes()) + ": " + std::string(what);
+  error_ = line() != 0 ? "no command in line " + std::to_string(line())
+                       : "no command at byte " + std::to_string(bytes());
+  error_.append(": ").append(what);
   return Next::kMalformed;
 }
 
@@ -125,14 +145,14 @@ void CommandReader::drop_read() {
   at_ = 0;
 }
 
-bool CommandReader::take_line(std::string_view& line) {
+bool CommandReader::take_line(std::string_view& line, size_t bytes_max) {
   size_t looked = at_;
   size_t end = 0;
   while ((end = buffer_.find('\n', looked)) == std::string::npos) {
     looked = buffer_.size();
-    if (looked - at_ > kInlineBytesMax || !more()) return false;
+    if (looked - at_ > bytes_max || !more()) return false;
   }
-  if (end - at_ > kInlineBytesMax) return false;
+  if (end - at_ > bytes_max) return false;
   line = std::string_view(buffer_).substr(at_, end - at_);
   if (line.ends_with('\r')) line.remove_suffix(1);
   at_ = end + 1;
@@ -142,7 +162,7 @@ bool CommandReader::take_line(std::string_view& line) {
 bool CommandReader::take_number(char mark, size_t& number) {
   const size_t begin = at_;
   std::string_view line;
-  if (!take_line(line)) {
+  if (!take_line(line, kInlineBytesMax)) {
     // Cut within it, for all that can be known.
     if (ended_ && buffer_.size() - begin <= kInlineBytesMax) at_ = buffer_.size();
     return false;

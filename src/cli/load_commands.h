@@ -1,5 +1,6 @@
 // Commands from a file: arrays of bulks, as `ram dump` and an append-only file have them, and
-// lines, as people type them. Lines end with LF or CRLF; those that begin with # are notes.
+// lines, as people type them. Lines end with LF or CRLF; those whose first word begins with # are
+// comments.
 //
 //   file    = command*
 //   command = "*" count EOL, count times "$" size EOL, size bytes, EOL  |  words between blanks EOL
@@ -49,6 +50,8 @@ class CommandReader {
   std::span<const std::string_view> words() const { return words_; }
   // How far it has read, up to the end of the last command.
   uint64_t bytes() const { return bytes_ + at_; }
+  // The line of the last command, from 1. 0: the file has arrays, whose lines mean nothing.
+  uint64_t line() const { return has_arrays_ ? 0 : line_; }
   // One line: what is wrong, and where.
   const std::string& error() const { return error_; }
 
@@ -69,7 +72,7 @@ class CommandReader {
   bool more();
   void drop_read();
   // Moves behind a line, of which `line` has what stands before its end. False: it has no end.
-  bool take_line(std::string_view& line);
+  bool take_line(std::string_view& line, size_t bytes_max);
   // "<mark><digits>", a line.
   bool take_number(char mark, size_t& number);
   bool skip(size_t bytes);
@@ -80,6 +83,9 @@ class CommandReader {
   std::string buffer_;
   size_t at_ = 0;       // what comes next in it
   uint64_t bytes_ = 0;  // dropped before it
+  uint64_t line_ = 0;
+  uint64_t lines_ended_ = 0;
+  bool has_arrays_ = false;
   bool ended_ = false;
   bool failed_ = false;  // the source did; error_ says how
   std::vector<Part> parts_;

@@ -85,9 +85,12 @@ TEST(LoadCommands, SaysWhereSomethingIsNoCommand) {
     CommandReader reader = reader_of("PING\n" + std::string(bytes));
     EXPECT_EQ(reader.next(), Next::kCommand);
     EXPECT_EQ(reader.next(), Next::kMalformed) << bytes;
-    EXPECT_TRUE(reader.error().starts_with("no command at byte ")) << reader.error();
+    EXPECT_TRUE(reader.error().starts_with(*bytes == '*' ? "no command at byte "
+                                                         : "no command in line 2: "))
+        << reader.error();
   }
-  EXPECT_EQ(read_all(reader_of(std::string(70'000, 'a'), 1000)).end, Next::kMalformed);
+  const CommandReader::Limits limits{.command_bytes_max = 60'000};
+  EXPECT_EQ(read_all(reader_of(std::string(70'000, 'a'), 1000, limits)).end, Next::kMalformed);
 }
 
 }  // namespace load_commands_test

@@ -28,6 +28,7 @@ constexpr size_t kBytesAtOnce = size_t{1} << 20;
 // Of what was not taken, which goes with each transaction.
 constexpr size_t kKindsMax = 100;
 constexpr size_t kKindBytesMax = 512;
+constexpr size_t kExamplesMax = 20;
 constexpr std::chrono::milliseconds kPause{100};
 constexpr std::chrono::seconds kMoment{1};
 // For whoever has closed all connections without an answer: what listens there may be no node.
@@ -129,11 +130,13 @@ Status LoadTarget::begin(const std::string& source, const std::string& from,
   return found.kind == Kind::kError ? why_ : Status();
 }
 
-Status LoadTarget::write(std::string_view table, resp::Words words, std::string place) {
+Status LoadTarget::write(std::string_view table, resp::Words words, std::string place,
+                         std::string origin) {
   const resp::Command& command = *resp::find_command(words);
   Write write{.table = std::string(table),
               .name = is_user(words) ? "user " + printable(words[2]) : to_upper(command.name),
-              .bytes = {}};
+              .bytes = {},
+              .origin = std::move(origin)};
   resp::append_command(write.bytes, words);
   if (goes_alone(command, write.bytes.size())) {
     if (Status done = flush(); !done.ok()) return done;
@@ -148,8 +151,11 @@ Status LoadTarget::write(std::string_view table, resp::Words words, std::string 
 }
 
 Status LoadTarget::amend(std::string_view table, resp::Words words) {
-  Write write{
-      .table = std::string(table), .name = to_upper(words[0]), .bytes = {}, .is_counted = false};
+  Write write{.table = std::string(table),
+              .name = to_upper(words[0]),
+              .bytes = {},
+              .origin = {},
+              .is_counted = false};
   resp::append_command(write.bytes, words);
   return enqueue(std::move(write));
 }
@@ -161,8 +167,9 @@ Status LoadTarget::enqueue(Write write) {
   return full ? flush() : Status();
 }
 
-void LoadTarget::leave_out(const std::string& what, uint64_t count, std::string place) {
-  count_not_taken(what, count);
+void LoadTarget::leave_out(const std::string& what, uint64_t count, std::string place,
+                           std::string_view origin) {
+  count_not_taken(what, count, origin);
   reached_ = std::move(place);
 }
 
@@ -242,10 +249,13 @@ void LoadTarget::go_on_from(std::string mark) {
   }
 }
 
-void LoadTarget::count_not_taken(std::string_view what, uint64_t count) {
+void LoadTarget::count_not_taken(std::string_view what, uint64_t count, std::string_view origin) {
   const std::string line = printable(what.substr(0, kKindBytesMax));
   const bool has_room = not_taken_.size() < kKindsMax || not_taken_.contains(line);
   not_taken_[has_room ? line : "of other kinds"] += count;
+  if (!origin.empty() && examples_.size() < kExamplesMax) {
+    examples_.push_back(std::string(origin) + ": " + line);
+  }
 }
 
 // ---- a transaction ----
@@ -334,7 +344,7 @@ LoadTarget::Verdict LoadTarget::read_refusal(const Replies& replies,
 
 void LoadTarget::count(const Write& write, const RespValue& reply) {
   if (reply.kind == Kind::kError) {
-    count_not_taken(write.name + ": " + reply.text, 1);
+    count_not_taken(write.name + ": " + reply.text, 1, write.origin);
   } else if (write.is_counted) {
     ++taken_;
   }

@@ -46,10 +46,13 @@ class LoadTarget {
   // First: `source` tells what is loaded from all else. place() is then `from`; if that is empty,
   // where a load of the same stopped before; else `first`.
   Status begin(const std::string& source, const std::string& from, const std::string& first);
-  // `place`: from where to go on once this is written.
-  Status write(std::string_view table, resp::Words words, std::string place);
+  // `place`: from where to go on once this is written. `origin`: where a person finds the command;
+  // it may be empty.
+  Status write(std::string_view table, resp::Words words, std::string place,
+               std::string origin = {});
   // The same for `count` of `what` that cannot be taken.
-  void leave_out(const std::string& what, uint64_t count, std::string place);
+  void leave_out(const std::string& what, uint64_t count, std::string place,
+                 std::string_view origin = {});
   // A write that corrects earlier ones: it leaves the place as it is, and is not among taken().
   Status amend(std::string_view table, resp::Words words);
   Status flush();
@@ -66,12 +69,15 @@ class LoadTarget {
   uint64_t taken() const { return taken_; }
   // How many were left out or refused, by what they were and why; also before it was stopped.
   const Counts& not_taken() const { return not_taken_; }
+  // A line for each of the first of them that have an origin; only of this run.
+  const std::vector<std::string>& examples() const { return examples_; }
 
  private:
   struct Write {
     std::string table;
     std::string name;
     std::string bytes;  // as it is sent
+    std::string origin;
     bool is_counted = true;
   };
   using Replies = std::vector<RespValue>;
@@ -89,7 +95,7 @@ class LoadTarget {
   Verdict commit(const std::string& next_mark);
   Verdict read_refusal(const Replies& replies, const std::vector<size_t>& places);
   void count(const Write& write, const RespValue& reply);
-  void count_not_taken(std::string_view what, uint64_t count);
+  void count_not_taken(std::string_view what, uint64_t count, std::string_view origin);
   std::string new_mark() const;
   void go_on_from(std::string mark);
 
@@ -108,6 +114,7 @@ class LoadTarget {
   size_t waiting_bytes_ = 0;
   uint64_t taken_ = 0;
   Counts not_taken_;
+  std::vector<std::string> examples_;
 };
 
 }  // namespace ram::cli

@@ -12,6 +12,7 @@ bool StreamedTransaction::hold(const FileCommand& command) {
   for (const std::string_view word : command.words) bytes_ += sizeof(std::string) + word.size();
   if (bytes_ > kClientInputBytesMax) return false;
   held_.push_back({.number = command.number,
+                   .line = command.line,
                    .table = std::string(command.table),
                    .words = {command.words.begin(), command.words.end()},
                    .too_large = command.too_large});
@@ -24,8 +25,11 @@ Status StreamedTransaction::end(resp::Words words, FunctionRef<Status(const File
   if (!is_word(words[0], "EXEC")) return {};
   for (const Held& one : all) {
     const std::vector<std::string_view> views(one.words.begin(), one.words.end());
-    Status taken = take(
-        {.number = one.number, .table = one.table, .words = views, .too_large = one.too_large});
+    Status taken = take({.number = one.number,
+                         .line = one.line,
+                         .table = one.table,
+                         .words = views,
+                         .too_large = one.too_large});
     if (!taken.ok()) return taken;
   }
   return {};

@@ -19,6 +19,7 @@ namespace ram::cli {
 // One of what `ram load` reads.
 struct FileCommand {
   uint64_t number = 0;  // from 1
+  uint64_t line = 0;    // in a typed file; 0: it is none
   std::string_view table;
   resp::Words words;
   bool too_large = false;  // then that is missing in its words
@@ -35,6 +36,7 @@ class StreamedTransaction {
  private:
   struct Held {
     uint64_t number;
+    uint64_t line;
     std::string table;
     std::vector<std::string> words;
     bool too_large;

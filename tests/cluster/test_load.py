@@ -246,6 +246,20 @@ class Load(unittest.TestCase):
             self.assertEqual(len(self.client.call("RAM.TABLES")),
                              len({table for table, _ in expected}), f"seed {seed}")
 
+    def test_a_typed_file_may_have_indented_comments_and_long_lines(self):
+        self.load(b"  # it's a note\r\n\t#\nSET a " + b"v" * 70_000)
+        self.assertEqual(self.client.call("STRLEN", "a"), 70_000)
+
+    def test_faults_of_a_typed_file_are_named_by_their_line(self):
+        self.assertIn("line 4: ", self.load(b"SET a 1\r\n\r\n# b\nSET name O'Brien\n", code=2))
+        self.assertIn("end with \\r alone", self.load(b"# it's\rSET a 1\rSET b 2\r", code=2))
+        for piped in (False, True):
+            said = self.load(b"SET s text\n\nMULTI\nINCR s\nEXEC\nAUTH secret\nSET big " +
+                             b"v" * ((16 << 20) + 1), piped=piped, code=1)
+            self.assertIn("line 4, key s: INCR: ERR", said)
+            self.assertIn("line 6: AUTH", said)
+            self.assertIn("line 7, key big: SET (larger", said)
+
     def follow_advice(self, source):
         """Does what `ram load` says about `source`, on another port. Returns what is loaded."""
         code, _, said = nodes.run("load", str(source), self.address)
