@@ -52,6 +52,7 @@ struct LoadFlags {
   bool partial = false;
   bool users = false;
   std::string source_password_file;
+  std::string source_authorities;
   CredentialFlags credentials;
 };
 
@@ -96,6 +97,7 @@ std::string same_again(const LoadFlags& flags, const std::string& stream) {
   if (flags.partial) add("--partial");
   if (flags.users) add("--users");
   add_value("--source-password-file", flags.source_password_file);
+  add_value("--source-tls-ca", flags.source_authorities);
   add_value("--user", flags.credentials.user);
   add_value("--password-file", flags.credentials.password_file);
   add_value("--tls-ca", flags.credentials.authorities);
@@ -454,13 +456,16 @@ void copy_users(const LoadFlags& flags, RespClient& redis, LoadTarget& target, C
 int load_redis(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   const Result<RedisUrl> url = parse_redis_url(flags.source);
   if (!url.ok()) return fail("load", url.status());
-  Result<RespClient> redis = connect_to_redis(*url, flags.source_password_file, kLoadReplyTimeout);
+  Result<RespClient> redis = connect_to_redis(*url, flags.source_password_file,
+                                              flags.source_authorities, kLoadReplyTimeout);
   if (!redis.ok()) return fail("load", redis.status());
-  const Result<std::string> name = name_of_redis(*redis, flags.source);
+  const Result<RedisName> name = name_of_redis(*redis, flags.source);
   if (!name.ok()) return fail("load", name.status());
   std::set<std::string> gaps;
   if (Status usable = find_gaps(*redis, gaps); !usable.ok()) return fail("load", usable);
-  if (Status begun = target.begin(*name, flags.from, ""); !begun.ok()) return fail("load", begun);
+  const bool starts_over = flags.from.empty() && !name->names_process;
+  const std::string from = starts_over ? std::string(kFirstRedisPlace) : flags.from;
+  if (Status begun = target.begin(name->name, from, ""); !begun.ok()) return fail("load", begun);
 
   RedisCopy copy(*redis, target);
   Status copied = copy.run(url->table, [&] {
@@ -498,8 +503,8 @@ int run_load(const LoadFlags& flags) {
     progress.clear();
     note("load", why + "; trying again");
   });
-  if (flags.source.starts_with("rediss://")) {
-    return fail(kWrongUsage, "load", "TLS to a Redis is not there yet; write redis://HOST:PORT");
+  if (flags.source.starts_with(kRedisScheme) || flags.source.starts_with(kRedisTlsScheme)) {
+    return load_redis(flags, target, progress);
   }
   if (lacks_its_scheme(flags.source)) {
     return fail(kWrongUsage, "load",
@@ -507,8 +512,7 @@ int run_load(const LoadFlags& flags) {
                     "; to copy from the Redis there write " + std::string(kRedisScheme) +
                     printable(flags.source));
   }
-  return flags.source.starts_with(kRedisScheme) ? load_redis(flags, target, progress)
-                                                : load_file(flags, target, progress);
+  return load_file(flags, target, progress);
 }
 
 }  // namespace
@@ -518,7 +522,8 @@ Verb add_load(CLI::App& ram) {
   auto flags = std::make_shared<LoadFlags>();  // shared: with the function that reads it later
   app->add_option("source", flags->source,
                   "A file of Redis commands, - for standard input, or\n"
-                  "redis://[USER@]HOST[:PORT][/TABLE], a running Redis")
+                  "redis://[USER@]HOST[:PORT][/TABLE], a running Redis\n"
+                  "(rediss://... with TLS)")
       ->required()
       ->check(check_not_empty)
       ->type_name("SOURCE");
@@ -539,6 +544,10 @@ Verb add_load(CLI::App& ram) {
                 "Take the users in it, too, in the place of those of the\nsame names");
   app->add_option("--source-password-file", flags->source_password_file,
                   "A file with the password of that Redis")
+      ->check(check_not_empty)
+      ->type_name("FILE");
+  app->add_option("--source-tls-ca", flags->source_authorities,
+                  "The CA of a rediss:// source, a PEM file; default: the\nsystem's")
       ->check(check_not_empty)
       ->type_name("FILE");
   app->footer(

@@ -1,7 +1,10 @@
 #include "cli/load_redis.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <charconv>
+#include <cstdlib>
 #include <sstream>
 #include <utility>
 
@@ -9,6 +12,8 @@
 #include "access/password_file.h"
 #include "base/host.h"
 #include "base/limits.h"
+#include "base/saved_text.h"
+#include "cli/load_redis_check.h"
 #include "resp/dump_format.h"
 #include "resp/numbers.h"
 
@@ -36,24 +41,60 @@ uint64_t number_in(std::string_view text, std::string_view before) {
   return number;
 }
 
+// The server does not know what was asked for, as opposed to denying it or being busy.
+bool is_plain_error(const Status& status) {
+  return status.message().find(" answers: ERR") != std::string::npos;
+}
+
 // How a place names a table. The tables of ram may have any bytes in their names; a place may not.
 std::string table_in_place(const std::string& table) {
   return resp::parse_u64(table) ? table : access::hash_of(table).substr(0, 16);
 }
 
-// Nothing: there is none.
+// Empty: there is none.
 Result<std::string> source_password(const std::string& path) {
+  constexpr size_t kPasswordFileBytesMax = size_t{64} << 10;
   if (path.empty()) return std::string();
   Result<std::vector<std::string>> passwords = access::read_passwords(path);
   if (passwords.ok()) return std::move(passwords->front());
+  // Somebody else chose this password, so it may look like a comment.
+  const Result<std::string> text = read_text_file(path, kPasswordFileBytesMax);
+  std::istringstream lines(text.ok() ? *text : "");
+  std::string last;
+  for (std::string line; std::getline(lines, line);) {
+    if (line.find_first_not_of(" \t") != std::string::npos) last = line;
+  }
+  if (!last.empty()) return last;
   return Status::invalid("--source-password-file: " + passwords.status().message());
+}
+
+Result<std::string> system_authorities() {
+  const char* const named = std::getenv("SSL_CERT_FILE");
+  if (named != nullptr && *named != '\0') return std::string(named);
+  // Those of Debian, Red Hat and Alpine.
+  for (const char* const bundle : {"/etc/ssl/certs/ca-certificates.crt",
+                                   "/etc/pki/tls/certs/ca-bundle.crt", "/etc/ssl/cert.pem"}) {
+    if (::access(bundle, R_OK) == 0) return std::string(bundle);
+  }
+  return Status::invalid("this system has no CA certificates; name them with --source-tls-ca FILE");
+}
+
+// Rewords the failure to connect, whose advice is meant for a ram node.
+Status of_source(const Status& failure) {
+  const std::string& why = failure.message();
+  if (why.starts_with("--tls-ca")) return Status::invalid("--source-" + why.substr(2));
+  return {failure.code(), why.substr(0, why.find("; ")) +
+                              (why.starts_with("no TLS")
+                                   ? "; name the TLS port, and the CA with --source-tls-ca FILE"
+                                   : "; name the address of a Redis that runs")};
 }
 
 }  // namespace
 
 Result<RedisUrl> parse_redis_url(std::string_view url) {
-  url.remove_prefix(kRedisScheme.size());
   RedisUrl parsed;
+  parsed.uses_tls = url.starts_with(kRedisTlsScheme);
+  url.remove_prefix((parsed.uses_tls ? kRedisTlsScheme : kRedisScheme).size());
   if (const size_t at = url.rfind('@'); at != std::string_view::npos) {
     parsed.user = url.substr(0, at);
     url.remove_prefix(at + 1);
@@ -74,16 +115,20 @@ Result<RedisUrl> parse_redis_url(std::string_view url) {
 }
 
 Result<RespClient> connect_to_redis(const RedisUrl& url, const std::string& password_file,
+                                    const std::string& authorities,
                                     std::chrono::milliseconds patience) {
   const Result<std::string> password = source_password(password_file);
   if (!password.ok()) return password.status();
-  Result<RespClient> redis = RespClient::connect(url.address, patience);
-  if (!redis.ok()) {
-    // What follows the cause is how to start a node there.
-    const std::string& why = redis.status().message();
-    return Status(redis.status().code(),
-                  why.substr(0, why.find("; ")) + "; name the address of a Redis that runs");
+  Credentials trust;
+  if (url.uses_tls) {
+    const Result<std::string> file = authorities.empty() ? system_authorities() : authorities;
+    if (!file.ok()) return file.status();
+    trust.authorities = *file;
+  } else if (!authorities.empty()) {
+    return Status::invalid("--source-tls-ca is for TLS; write rediss://HOST:PORT");
   }
+  Result<RespClient> redis = RespClient::connect(url.address, patience, trust);
+  if (!redis.ok()) return of_source(redis.status());
   if (password->empty()) return redis;
   std::vector<std::string_view> words = {"AUTH", *password};
   if (!url.user.empty()) words.insert(words.begin() + 1, url.user);
@@ -91,7 +136,7 @@ Result<RespClient> connect_to_redis(const RedisUrl& url, const std::string& pass
   return redis;
 }
 
-Result<std::string> name_of_redis(RespClient& redis, const std::string& url) {
+Result<RedisName> name_of_redis(RespClient& redis, const std::string& url) {
   constexpr std::string_view kRun = "run_id:";
   const Result<RespValue> info = redis.call({"INFO", "server"});
   if (info.status().message().find("(NOAUTH)") != std::string::npos) {
@@ -99,9 +144,11 @@ Result<std::string> name_of_redis(RespClient& redis, const std::string& url) {
                                " asks for a password (NOAUTH): --source-password-file FILE "
                                "names where it is");
   }
+  if (is_refusal(info.status())) return RedisName{.name = access::hash_of(url)};
   if (!info.ok()) return info.status();
   const size_t at = std::min(info->text.find(kRun), info->text.size());
-  return access::hash_of(url + info->text.substr(at, info->text.find('\r', at) - at));
+  const std::string run = info->text.substr(at, info->text.find('\r', at) - at);
+  return RedisName{.name = access::hash_of(url + run), .names_process = !run.empty()};
 }
 
 Result<std::vector<std::vector<std::string>>> users_of_redis(RespClient& redis) {
@@ -120,7 +167,7 @@ Result<std::vector<std::vector<std::string>>> users_of_redis(RespClient& redis) 
 }
 
 Status RedisCopy::run(const std::string& table, const std::function<Status()>& seen) {
-  const std::string place = target_.place();
+  const std::string place = target_.place() == kFirstRedisPlace ? "" : target_.place();
   Result<std::vector<std::string>> all = tables();
   if (!table.empty()) all = std::vector{table};
   if (!all.ok()) return all.status();
@@ -144,10 +191,8 @@ Status RedisCopy::run(const std::string& table, const std::function<Status()>& s
 Result<std::vector<std::string>> RedisCopy::tables() {
   // The INFO of a ram node leaves out the tables that have names.
   const Result<RespValue> listed = redis_.call({"RAM.TABLES"});
-  if (!listed.ok()) {
-    const bool is_unknown = listed.status().message().find(" answers: ERR") != std::string::npos;
-    return is_unknown ? numbered_tables() : listed.status();
-  }
+  if (is_plain_error(listed.status())) return numbered_tables();
+  if (!listed.ok()) return listed.status();
   std::vector<std::string> tables;
   for (const RespValue& table : listed->items) {
     const std::vector<RespValue>& fields = table.items;  // "name", that, "size", that
@@ -162,6 +207,7 @@ Result<std::vector<std::string>> RedisCopy::tables() {
 
 Result<std::vector<std::string>> RedisCopy::numbered_tables() {
   const Result<RespValue> info = redis_.call({"INFO", "keyspace"});
+  if (is_refusal(info.status())) return selectable_tables();
   if (!info.ok()) return info.status();
   std::vector<std::string> tables;
   std::string_view rest = info->text;
@@ -173,6 +219,19 @@ Result<std::vector<std::string>> RedisCopy::numbered_tables() {
     all_ += number_in(line, "keys=");
   }
   return tables;
+}
+
+Result<std::vector<std::string>> RedisCopy::selectable_tables() {
+  constexpr size_t kDatabasesMax = 1'024;  // a proxy may accept any number
+  std::vector<std::string> tables;
+  while (tables.size() <= kDatabasesMax) {
+    std::string table = std::to_string(tables.size());
+    const Status selected = redis_.call({"SELECT", table}).status();
+    if (is_plain_error(selected) && !tables.empty()) return tables;
+    if (!selected.ok()) return selected;
+    tables.push_back(std::move(table));
+  }
+  return Status::invalid("the source does not tell its databases; name one: redis://HOST:PORT/0");
 }
 
 Status RedisCopy::copy_table(const std::string& table, std::string cursor,

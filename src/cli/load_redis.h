@@ -21,21 +21,33 @@
 
 namespace ram::cli {
 
-// redis://[USER@]HOST[:PORT][/TABLE]
+// redis://[USER@]HOST[:PORT][/TABLE], or rediss://... for TLS.
 struct RedisUrl {
+  bool uses_tls = false;
   std::string user;
   std::string address;  // HOST:PORT
   std::string table;    // empty: all
 };
 inline constexpr std::string_view kRedisScheme = "redis://";
+inline constexpr std::string_view kRedisTlsScheme = "rediss://";
 // Errors: kInvalid, with one line that says what to write.
 Result<RedisUrl> parse_redis_url(std::string_view url);
 
-// With the first password of `password_file`, unless that is empty. `patience`: for each answer.
+// With the first password of `password_file`, unless that is empty. `authorities`: the CA file for
+// TLS; empty: the system's. `patience`: for each answer.
 Result<RespClient> connect_to_redis(const RedisUrl& url, const std::string& password_file,
+                                    const std::string& authorities,
                                     std::chrono::milliseconds patience);
-// The same as long as it runs: where a scan was is of no use to another process.
-Result<std::string> name_of_redis(RespClient& redis, const std::string& url);
+
+struct RedisName {
+  std::string name;
+  // The name changes when the server restarts. Only then can a copy resume, because a cursor of
+  // SCAN is of no use to another process.
+  bool names_process = false;
+};
+Result<RedisName> name_of_redis(RespClient& redis, const std::string& url);
+// The place from which a copy starts over.
+inline constexpr std::string_view kFirstRedisPlace = "start";
 
 // The server's users, each as the words of an ACL SETUSER that replaces it.
 Result<std::vector<std::vector<std::string>>> users_of_redis(RespClient& redis);
@@ -62,6 +74,7 @@ class RedisCopy {
 
   Result<std::vector<std::string>> tables();
   Result<std::vector<std::string>> numbered_tables();
+  Result<std::vector<std::string>> selectable_tables();
   Status copy_table(const std::string& table, std::string cursor,
                     const std::function<Status()>& seen);
   Status copy_keys(const std::string& table, const std::vector<RespValue>& keys);

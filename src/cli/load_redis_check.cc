@@ -57,7 +57,23 @@ void find_other_shards(RespClient& redis, std::set<std::string>& gaps) {
   if (!names.empty()) gaps.insert(gap + ":" + names);
 }
 
+// The fields of INFO that HELLO also has, for a server that does not allow INFO. Empty: none.
+std::string info_from_hello(RespClient& redis) {
+  const Result<RespValue> hello = redis.call({"HELLO", "2"});
+  std::string info;
+  for (size_t i = 0; hello.ok() && i + 1 < hello->items.size(); i += 2) {
+    const std::string& name = hello->items[i].text;
+    if (name == "mode") info += "\nredis_mode:" + hello->items[i + 1].text;
+    if (name == "role") info += "\nrole:" + hello->items[i + 1].text;
+  }
+  return info;
+}
+
 }  // namespace
+
+bool is_refusal(const Status& status) {
+  return status.message().find(" answers: ") != std::string::npos;
+}
 
 std::string_view info_field(std::string_view info, std::string_view name) {
   const std::string label = "\n" + std::string(name) + ":";
@@ -68,9 +84,10 @@ std::string_view info_field(std::string_view info, std::string_view name) {
 }
 
 Status find_gaps(RespClient& redis, std::set<std::string>& gaps) {
-  const Result<RespValue> info = redis.call({"INFO"});
-  if (!info.ok()) return info.status();
-  const auto field = [&info](std::string_view name) { return info_field(info->text, name); };
+  const Result<RespValue> reply = redis.call({"INFO"});
+  if (!reply.ok() && !is_refusal(reply.status())) return reply.status();
+  const std::string info = reply.ok() ? reply->text : info_from_hello(redis);
+  const auto field = [&info](std::string_view name) { return info_field(info, name); };
   // Valkey has another name for the field.
   const std::string_view mode = field(field("redis_mode").empty() ? "server_mode" : "redis_mode");
   if (mode == "sentinel") {
@@ -85,6 +102,11 @@ Status find_gaps(RespClient& redis, std::set<std::string>& gaps) {
         "it is a replica without a link to its master, so its keys may be old or missing; "
         "load the master, " +
         std::string(field("master_host")) + ":" + std::string(field("master_port")));
+  }
+  if (!reply.ok() && field("role") != "master") {
+    gaps.insert(
+        "it refuses INFO, and may be a replica that lacks keys; allow INFO, load the master, or "
+        "pass --partial");
   }
   if (mode == "cluster") find_other_shards(redis, gaps);
   return {};

@@ -116,6 +116,45 @@ class Migration(unittest.TestCase):
         self.redis().execute_command("ACL", "SETUSER", "default", "-acl")
         self.assertRegex(self.load("--users", url, code=1), "list of users: .*NOPERM")
 
+    def test_the_password_of_the_source_may_begin_with_a_hash_sign(self):
+        self.redis().config_set("requirepass", "#abc123")
+        file = self.directory / "password"
+        for text in ("#abc123", "# of Redis\r\n#abc123\r\n\r\n"):
+            file.write_bytes(text.encode())
+            self.load("--source-password-file", file, f"redis://127.0.0.1:{self.server.port}")
+
+    def test_copies_from_a_master_without_info(self):
+        for flags in (("--rename-command", "INFO", ""),
+                      ("--user", "default", "on", "nopass", "~*", "+@all", "-info")):
+            source, url = self.start_redis(*flags)
+            source.mset({"a": "1", "b": "2"})
+            source.move("b", 15)
+            self.assertIn("1 writes", self.load(f"{url}/0"))
+            self.assertIn("2 writes", self.load(url))
+            self.assertEqual(self.ram(15).getdel("b"), b"2")
+            source.execute_command("REPLICAOF", "127.0.0.1", *nodes.free_ports(1))
+            self.assertIn("may be a replica", self.load(url, code=1))
+
+    def test_copies_over_tls_from_a_source_that_is_trusted(self):
+        key, certificate, other = (self.directory / name for name in ("key", "cert", "other"))
+        for file in (other, certificate):
+            support.run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+                        "ec_paramgen_curve:prime256v1", "-nodes", "-subj", "/CN=redis", "-addext",
+                        "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", file)
+        (port,) = nodes.free_ports(1)
+        source, plain = self.start_redis("--tls-port", port, "--tls-cert-file", certificate,
+                                         "--tls-key-file", key, "--tls-auth-clients", "no")
+        source.set("a", "1")
+        url = f"rediss://127.0.0.1:{port}"
+        self.assertIn("--source-tls-ca FILE", self.load("--source-tls-ca", other, url, code=1))
+        self.assertIn("--source-tls-ca: ", self.load("--source-tls-ca", key, url, code=2))
+        self.assertIn("write rediss://", self.load("--source-tls-ca", certificate, plain, code=2))
+        self.assertEqual(self.ram().dbsize(), 0)
+        self.load("--source-tls-ca", certificate, url)
+        self.assertEqual(self.ram().getdel("a"), b"1")
+        support.run("env", f"SSL_CERT_FILE={certificate}", nodes.BINARY, "load", url, self.address)
+        self.assertEqual(self.ram().get("a"), b"1")
+
     def test_copies_from_a_running_redis(self):
         first, other = self.redis(), self.redis(3)
         for i in range(3_000):
