@@ -1,8 +1,9 @@
-# Sourced by ./test: the steps of `./test long`. Each can run alone, and takes under an hour on two
+# Sourced by ./test: the steps of `./test long`. Each can run alone; keep each under an hour on two
 # cores.
 
 # The ctest entries cluster_NAME that have the label `long` (tests/cluster/CMakeLists.txt).
-long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long splits_long hand_off_long)
+long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long splits_long
+  hand_off_long)
 mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
 long_steps=(plain analyzer seeds-3 seeds-5 seeds-short rare-bugs asan-seeds deb-source image
   "${platforms[@]}" "${long_cluster_tests[@]}")
@@ -53,7 +54,12 @@ long_step() {
     seeds-short) many_seeds --from 10001 --seconds 10 ;;
     rare-bugs) build_preset release ram-sim && catch_rare_bugs ;;
     asan-seeds) build_preset asan ram-sim && sanitized_seeds ;;
-    deb-source | image) build_preset release && run_command "tests/package/${1/-/_}" build/release ;;
+    deb-source | image)
+      build_preset release && run_command "tests/package/${1/-/_}" build/release
+      ;;
+    page-sizes | old-kernel)
+      build_preset release ram store_test && run_command "tests/platforms/$1"
+      ;;
     *)
       if [[ " ${platforms[*]} " == *" $1 "* ]]; then
         run_command "tests/platforms/$1"

@@ -113,8 +113,8 @@ step_package() {
 }
 
 step_lint() {
-  # For its compile commands; nothing is built.
-  if build_preset plain help; then
+  # This also writes the compile commands that the scripts read.
+  if build_preset plain header_checks; then
     run_command scripts/lint.py --self-test
     run_command scripts/lint.py
     run_command scripts/check_unity.py --self-test

@@ -228,7 +228,8 @@ class Feed {
         takes_users_(flags.users),
         first_(resp::parse_u64(flags.from).value_or(1)),
         from_(from),
-        last_users_(flags.credentials.user) {}
+        last_users_(flags.credentials.user),
+        deadlines_(target) {}
 
   // Errors: those of the target.
   Status take(const FileCommand& command, bool in_dump) {
@@ -273,7 +274,7 @@ class Feed {
 
   // After the last command. Errors: those of the target.
   Status apply_deadlines() {
-    return deadlines_.apply(target_, [] { return asked_to_stop(); });
+    return deadlines_.apply([] { return asked_to_stop(); });
   }
   bool postpones_deadlines() const { return !deadlines_.empty(); }
 

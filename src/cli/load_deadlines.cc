@@ -8,6 +8,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "cli/load_tables.h"
+#include "cli/output.h"
 #include "resp/end_words.h"
 #include "resp/founding.h"
 #include "resp/numbers.h"
@@ -70,6 +71,15 @@ resp::Words PostponedDeadlines::postpone(std::string_view table, resp::Words wor
   // Zero and less keep their meaning: an error, no TTL, or deletion.
   const int64_t time = resp::parse_i64(words[argument->index]).value_or(0);
   if (time <= 0 || time >= kPostponedMsMax / argument->unit_ms) return words;
+  if (!allowed_) {
+    allowed_ = target_.may_change_deadline(table, words[1]);
+    if (!*allowed_) {
+      note("load",
+           "keys can expire in the middle of this load, and miss its later commands; to prevent "
+           "that, grant this user +pexpiretime +pexpireat");
+    }
+  }
+  if (!*allowed_) return words;
   add(table, words[1]);
   time_ = std::to_string(time + kDeadlineOffsetMs / argument->unit_ms);
   words_.assign(words.begin(), words.end());
@@ -77,14 +87,14 @@ resp::Words PostponedDeadlines::postpone(std::string_view table, resp::Words wor
   return words_;
 }
 
-Status PostponedDeadlines::apply(LoadTarget& target, FunctionRef<Status()> proceed) const {
-  if (Status written = target.flush(); !written.ok()) return written;
+Status PostponedDeadlines::apply(FunctionRef<Status()> proceed) const {
+  if (Status written = target_.flush(); !written.ok()) return written;
   for (const auto& [table, keys] : keys_) {
     for (auto next = keys.begin(); next != keys.end();) {
       if (Status wanted = proceed(); !wanted.ok()) return wanted;
       std::vector<std::string_view> some;
       while (next != keys.end() && some.size() < kDeadlinesAtOnce) some.emplace_back(*next++);
-      if (Status applied = apply_deadlines(target, table, some); !applied.ok()) return applied;
+      if (Status applied = apply_deadlines(target_, table, some); !applied.ok()) return applied;
     }
   }
   return {};

@@ -13,6 +13,7 @@
 
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -27,12 +28,15 @@ namespace ram::cli {
 
 class PostponedDeadlines {
  public:
+  explicit PostponedDeadlines(LoadTarget& target) : target_(target) {}
+
   // Returns the command to send in place of `words`, valid until the next call. Requires: `words`
-  // are a known command with a valid number of arguments.
+  // are a known command with a valid number of arguments. If the user lacks the rights for
+  // apply(), nothing is postponed, and a warning says so.
   resp::Words postpone(std::string_view table, resp::Words words);
-  // Writes what waits in `target`, then gives each key its real deadline, which erases the keys
+  // Writes what waits in the target, then gives each key its real deadline, which erases the keys
   // that have expired. `proceed` is called now and then, and ends it unless it returns ok.
-  Status apply(LoadTarget& target, FunctionRef<Status()> proceed) const;
+  Status apply(FunctionRef<Status()> proceed) const;
 
   bool empty() const { return keys_.empty(); }
 
@@ -44,6 +48,8 @@ class PostponedDeadlines {
   bool has(std::string_view table, std::string_view key) const;
   void add(std::string_view table, std::string_view key);
 
+  LoadTarget& target_;
+  std::optional<bool> allowed_;                    // asked at the first TTL
   std::map<std::string, Keys, std::less<>> keys_;  // by table: those that may have the offset
   std::vector<std::string_view> words_;
   std::string time_;

@@ -192,6 +192,10 @@ Result<std::vector<std::string>> RedisCopy::tables() {
   // The INFO of a ram node leaves out the tables that have names.
   const Result<RespValue> listed = redis_.call({"RAM.TABLES"});
   if (is_plain_error(listed.status())) return numbered_tables();
+  if (is_refusal(listed.status())) {
+    return Status(listed.status().code(),
+                  listed.status().message() + "; to copy one table, add it to the URL, as in /0");
+  }
   if (!listed.ok()) return listed.status();
   std::vector<std::string> tables;
   for (const RespValue& table : listed->items) {

@@ -207,6 +207,15 @@ Result<LoadTarget::Counts> LoadTarget::table_sizes() {
   return sizes;
 }
 
+bool LoadTarget::may_change_deadline(std::string_view table, std::string_view key) {
+  const auto allowed = [&](const std::vector<std::string_view>& words) {
+    RespValue reply;
+    return !begins_with_word(run(table, words, reply).message(), {"NOPERM"});
+  };
+  // GT: no deadline is earlier than this one.
+  return allowed({"PEXPIRETIME", key}) && allowed({"PEXPIREAT", key, "1", "GT"});
+}
+
 Result<std::vector<int64_t>> LoadTarget::deadlines(std::string_view table,
                                                    const std::vector<std::string_view>& keys) {
   std::string requests;

@@ -60,6 +60,8 @@ class LoadTarget {
   Status end();
   // How many keys each table of the cluster has now.
   Result<Counts> table_sizes();
+  // False if the user is denied PEXPIRETIME or PEXPIREAT on that key. Changes nothing.
+  bool may_change_deadline(std::string_view table, std::string_view key);
   // What PEXPIRETIME answers for each of `keys`.
   Result<std::vector<int64_t>> deadlines(std::string_view table,
                                          const std::vector<std::string_view>& keys);

@@ -26,7 +26,8 @@ TEST(ReplicaSim, KeepsRaftsPromisesUnderFaults) {
   for (uint64_t seed = first; seed < end; ++seed) {
     const ReplicaSim::Report report = ReplicaSim(seed).run(kBusy);
     EXPECT_EQ(report.violation, "")
-        << "replay: RAM_SIM_FROM=" << seed << " RAM_SIM_COUNT=1 consensus_replica_sim_test";
+        << "replay: RAM_SIM_FROM=" << seed << " RAM_SIM_COUNT=1 consensus_test"
+        << " --gtest_filter=ReplicaSim.Keeps*";
     sum += report;
   }
   std::cout << sum << '\n';

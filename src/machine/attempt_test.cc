@@ -448,7 +448,8 @@ TEST(Attempt, DoesWhatTheLogDoes) {
   const uint64_t first = given == nullptr ? 1 : std::strtoull(given, nullptr, 10);
   const uint64_t count = given == nullptr ? 300 : 1;
   for (uint64_t seed = first; seed < first + count; ++seed) {
-    ASSERT_EQ(play(seed), "") << "replay: RAM_TEST_SEED=" << seed << " machine_attempt_test";
+    ASSERT_EQ(play(seed), "") << "replay: RAM_TEST_SEED=" << seed
+                              << " machine_test --gtest_filter=Attempt.*";
   }
 }
 

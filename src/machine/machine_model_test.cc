@@ -334,7 +334,7 @@ TEST(MachineModel, RandomTransactionsDoWhatTheModelDoes) {
   for (uint64_t seed = first; seed < first + count; ++seed) {
     const Level level{static_cast<uint8_t>(seed % 2)};
     ASSERT_EQ(play(seed, 120, level), "")
-        << "replay: RAM_TEST_SEED=" << seed << " machine_model_test";
+        << "replay: RAM_TEST_SEED=" << seed << " machine_test --gtest_filter=MachineModel.Random*";
   }
 }
 

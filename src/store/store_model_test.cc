@@ -234,7 +234,7 @@ TEST(StoreModel, AgreesWithAMapAtEveryRevisionThatIsHeld) {
   for (uint64_t seed = first; seed <= last && !::testing::Test::HasFatalFailure(); ++seed) {
     Comparison(seed).run();
     if (::testing::Test::HasFatalFailure()) {
-      ADD_FAILURE() << "to replay: RAM_SEED=" << seed << " store_model_test";
+      ADD_FAILURE() << "to replay: RAM_SEED=" << seed << " store_test --gtest_filter=StoreModel.*";
     }
   }
 }

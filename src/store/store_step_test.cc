@@ -150,7 +150,8 @@ TEST(StoreSteps, NeitherSideMindsWhatTheOtherDoesBetweenItsAccesses) {
   const uint64_t last = one != nullptr ? first : 40;
   for (uint64_t seed = first; seed <= last && !HasFailure(); ++seed) {
     Steps(seed).run();
-    if (HasFailure()) ADD_FAILURE() << "to replay: RAM_SEED=" << seed << " store_step_test";
+    if (HasFailure())
+      ADD_FAILURE() << "to replay: RAM_SEED=" << seed << " store_test --gtest_filter=StoreSteps.*";
   }
 }
 

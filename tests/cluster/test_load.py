@@ -131,6 +131,20 @@ class Load(unittest.TestCase):
         self.assertIn("do not expire until the load is finished", said)
         return said.split("ram load ")[-1].split()[:2]
 
+    def test_a_user_who_may_not_change_deadlines_still_loads_ttls(self):
+        self.client.call("SET", "kept", "1", "PXAT", FUTURE)
+        password = self.nodes.directory / "password"
+        password.write_text("pw\n")
+        for denied in ("-pexpiretime", "-pexpireat", "-lolwut"):
+            self.client.call("ACL", "SETUSER", "loader", "on", ">pw", "~*", "+@all", denied)
+            said = self.load(encoded(["SET kept 2 NX EX 60", f"SET s 1 PXAT {FUTURE}"]),
+                             "--user", "loader", "--password-file", password)
+            self.assertEqual("+pexpiretime +pexpireat" in said, denied != "-lolwut", said)
+            self.assertEqual(content(self.client),
+                             {(0, "kept"): (b"1", FUTURE), (0, "s"): (b"1", FUTURE)})
+            self.client.call("SELECT", 0)
+            self.client.call("DEL", "s")
+
     def test_deadlines_apply_to_the_final_state(self):
         self.client.call("SET", "dumped", "1")
         payload = self.client.call("DUMP", "dumped")

@@ -6,11 +6,11 @@ expect_blue() {
   [[ $said == *'the sky is blue'* ]] || fail "$* printed: $said"
 }
 
-# Copies the project consumer/ to $scratch/$1, configures it with the other arguments, builds it,
-# and runs its program and its plug-in.
+# Copies the project consumer/ to $scratch/$1 unless it is there, configures it with the other
+# arguments, builds it, and runs its program and its plug-in.
 try_consumer() {
   local project=$scratch/$1
-  cp -r "$here/consumer" "$project"
+  [[ -d $project ]] || cp -r "$here/consumer" "$project"
   cmake -S "$project" -B "$project/build" -G Ninja "${@:2}" >/dev/null
   cmake --build "$project/build" -j "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" >"$project/log" ||
     fail "$(tail -n 40 "$project/log")"

@@ -392,6 +392,16 @@ class TokensOfOnce(OneNode):
                 self.assertEqual([way(client, words) for client in clients],
                                  [b":1\r\n", b":2\r\n", b":3\r\n"], (first, way))
 
+    def test_scripts_of_a_pipeline_keep_their_user_when_they_run_one_by_one(self):
+        ann = self.user("ann", "~* +@all")
+        once = ("RAM.ONCE", "t", "INCR", "n")
+        self.assertEqual(ann.ask(*once), b":1\r\n")
+        # The second script exceeds a limit, so the two cannot share a transaction.
+        ann.send(support.encode("EVAL", "return redis.call(unpack(ARGV))", 0, *once) +
+                 support.encode("EVAL", "return string.rep('x', 2^30)", 0))
+        self.assertEqual(ann.reply(), b":1\r\n")
+        self.assertEqual(ann.reply()[:1], b"-")
+
     def test_no_token_reaches_the_rows_of_others(self):
         self.assert_refused(self.admin.ask("RAM.ONCE", b"\0ram.once\0r", "INCR", "a"),
                             b"-ERR this token is reserved")

@@ -1,7 +1,7 @@
 # A project that uses ram: a program, and a plug-in with its host.
 #
-# WAY says how it takes ram: `installed`, `fetch` (FROM a git URL) or `subdirectory` (FROM a folder).
-# It sets no C++ standard, as ram::ram has to bring its own.
+# WAY says how it takes ram: `installed`, `fetch` (FROM a git URL) or `subdirectory` (FROM a
+# folder). It sets no C++ standard, as ram::ram has to bring its own.
 
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
