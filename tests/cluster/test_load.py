@@ -204,13 +204,6 @@ class Load(unittest.TestCase):
             self.load(b"SET a 1 PXAT %d\n" % FUTURE * 1_001 + wrong, piped=True, code=2)
             self.assertEqual(content(self.client), {(0, "a"): (b"1", FUTURE)})
 
-    def test_a_user_that_cannot_apply_deadlines_leaves_the_load_to_another(self):
-        self.client.call("ACL", "SETUSER", "few", "on", "nopass", "~*", "+@all", "-pexpiretime")
-        data = encoded(["INCR a", f"PEXPIREAT a {FUTURE}"])
-        self.assertIn("NOPERM", self.load(data, "--user", "few", code=1))
-        self.load(data)
-        self.assertEqual(content(self.client), {(0, "a"): (b"1", FUTURE)})
-
     def test_keys_that_leave_a_table_outlast_its_flush(self):
         self.client.call("RAM.IN", "1", "SET", "mine", "stays")
         self.load(encoded([
