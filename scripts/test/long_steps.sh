@@ -54,9 +54,8 @@ long_step() {
     seeds-short) many_seeds --from 10001 --seconds 10 ;;
     rare-bugs) build_preset release ram-sim && catch_rare_bugs ;;
     asan-seeds) build_preset asan ram-sim && sanitized_seeds ;;
-    deb-source | image)
-      build_preset release && run_command "tests/package/${1/-/_}" build/release
-      ;;
+    deb-source) run_command tests/package/deb_source build/release ;;
+    image) build_preset release ram ram_library && run_command tests/package/image build/release ;;
     page-sizes | old-kernel)
       build_preset release ram store_test && run_command "tests/platforms/$1"
       ;;

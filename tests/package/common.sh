@@ -21,7 +21,7 @@ begin() {
     -* | '') echo "$usage" >&2; exit 2 ;;
   esac
   (($# == 1)) || { echo "$usage" >&2; exit 2; }
-  build=$(realpath "$1")
+  build=$(realpath -m "$1")
   scratch=$(mktemp -d)
   trap 'rm -rf "$scratch"' EXIT
 }
