@@ -25,7 +25,8 @@ namespace ram {
 // Not OK: `options` say how long a key is to stay, and the call sets no single one.
 Status check_options(const WriteOptions& options);
 
-struct Node::Inside {
+// Hidden: as a member of Node it would be exported from the shared library.
+struct [[gnu::visibility("hidden")]] Node::Inside {
   const HomeProcess home;
   std::unique_ptr<node::Runtime> runtime;
   Duration request_timeout{};
