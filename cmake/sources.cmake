@@ -19,10 +19,21 @@ set(ram_lua_checksum 5a69c124d1aa4b879b4096485f6295981584a4c89432a71e25e95a5d76b
 # Stops with `problem`, and says how to name the source of dependency `name`.
 function(ram_source_error name problem)
   string(TOUPPER "RAM_${name}_SOURCE" variable)
+  if(NOT "${${variable}}" STREQUAL "")
+    string(CONCAT remedy "CMake has stored ${variable}, which hides the environment variable. "
+           "Configure again with another value, or remove it with -U${variable}:\n"
+           "  -D${variable}=${ram_${name}_url}\n")
+  else()
+    string(CONCAT remedy "Name an archive, folder or URL of that release, and build again:\n"
+           "  export ${variable}=${ram_${name}_url}\n")
+  endif()
+  if(name STREQUAL "libraft" AND PROJECT_IS_TOP_LEVEL AND "${RAM_LUA_SOURCE}$ENV{RAM_LUA_SOURCE}"
+     STREQUAL "")
+    string(APPEND remedy "Outside Debian, the server needs Lua's source, too:\n"
+           "  export RAM_LUA_SOURCE=${ram_lua_url}\n")
+  endif()
   message(FATAL_ERROR "ram needs the source of ${ram_${name}_title}, but ${problem}.\n"
-    "Remedy: name an archive, folder or URL of that release, and build again:\n"
-    "  export ${variable}=${ram_${name}_url}\n"
-    "or give CMake -D${variable}=..., which takes precedence.")
+    "${remedy}docs/operating/build.md has the details.")
 endfunction()
 
 # Sets `out` to the SHA-256 of the list that `sha256sum` prints for the pinned files.

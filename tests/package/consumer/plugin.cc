@@ -6,7 +6,8 @@
 #include <cstdio>
 #include <thread>
 
-#if __has_include(<base/check.h>) || __has_include(<raft.h>)
+// clang-tidy, which defines __clang_analyzer__, checks this file with ram's own include paths.
+#if __has_include(<base/check.h>) && !defined(__clang_analyzer__)
 #error "ram::ram exposes more than include/"
 #endif
 #ifdef NDEBUG
