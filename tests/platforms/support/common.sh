@@ -69,14 +69,21 @@ build() {
   cmake --build "$work/build" -j "$jobs" --target ram ram_library ram-sim unit_tests -- -k 0
 }
 
+# Names a suite of unit tests, $1, that check() is not to run, and says why.
+left_out='^$'
+leave_out() {
+  left_out+="|^${1//./[.]}\$"
+  printf 'SKIPPED IN PART: %s: %s\n' "$1" "$2"
+}
+
 # Runs the unit tests, $1 simulator seeds for each cluster size, and three nodes. The other
 # arguments are an emulator's command line. Every part runs, even if an earlier one failed.
 check() {
   local seeds=$1 nodes failed=()
   shift
   step 'unit tests'
-  ctest --test-dir "$work/build" -LE 'process|long' -j "$jobs" --output-on-failure \
-    --no-tests=error || failed+=('unit tests')
+  ctest --test-dir "$work/build" -LE 'process|long' -E "$left_out" -j "$jobs" \
+    --output-on-failure --no-tests=error || failed+=('unit tests')
   for nodes in 3 5; do
     step "simulator, $nodes nodes"
     "$@" "$work/build/ram-sim" --from 1 --count "$seeds" --nodes $nodes --seconds 10 \
