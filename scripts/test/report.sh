@@ -46,6 +46,7 @@ run_command() {
   { echo "== $*"; cat "$out"; echo "== exit code $code, $((SECONDS - start)) s"; } >>"$log"
   mapfile -t reasons < <(sed -n "s|^SKIPPED: |$1: |p" "$out")
   skipped+=("${reasons[@]}")
+  mapfile -t -O ${#skipped[@]} skipped < <(sed -n "s|^SKIPPED IN PART: |$1, in part: |p" "$out")
   if ((code)); then
     count_failure "$*" < <(tail -n 40 "$out")
   elif ((${#reasons[@]} == 0)); then
