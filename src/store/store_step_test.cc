@@ -13,6 +13,7 @@
 
 namespace ram::store {
 namespace {
+namespace store_step_test {
 
 using Contents = std::map<std::string, std::string>;
 
@@ -155,5 +156,6 @@ TEST(StoreSteps, NeitherSideMindsWhatTheOtherDoesBetweenItsAccesses) {
   }
 }
 
+}  // namespace store_step_test
 }  // namespace
 }  // namespace ram::store
