@@ -28,6 +28,7 @@ struct Watched {
   std::string key;
   bool is_prefix = false;  // all keys that begin with it
 
+  // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 takes the implicit 0 for a pointer
   auto operator<=>(const Watched&) const = default;
 };
 
