@@ -32,7 +32,7 @@ if(RAM_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   target_compile_options(ram_flags INTERFACE --param=inline-unit-growth=100)
 endif()
 
-# Larger batches save little more, and make each edit slower to rebuild.
+# An edit rebuilds its whole batch, so batches stay small.
 function(ram_unity target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ${RAM_UNITY} UNITY_BUILD_BATCH_SIZE 16)
 endfunction()

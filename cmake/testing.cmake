@@ -12,7 +12,7 @@ if(RAM_TESTS)
   # Everything that `ctest -LE process` runs.
   add_custom_target(unit_tests)
 
-  # Test code is not optimised, which halves its compile time. The code under test is.
+  # Test code is not optimised, so that it compiles sooner. The code under test is.
   add_library(ram_test_flags INTERFACE)
   target_compile_options(ram_test_flags INTERFACE -O0)
   target_compile_definitions(ram_test_flags INTERFACE RAM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
