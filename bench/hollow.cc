@@ -28,7 +28,7 @@
 #include <vector>
 
 #include "base/check.h"
-#include "resp/parser.h"
+#include "resp/protocol/parser.h"
 
 namespace {
 

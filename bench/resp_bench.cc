@@ -16,10 +16,10 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "resp/fake_node.h"
-#include "resp/front.h"
-#include "resp/parser.h"
-#include "resp/reply.h"
+#include "resp/protocol/parser.h"
+#include "resp/protocol/reply.h"
+#include "resp/session/front.h"
+#include "resp/testing/fake_node.h"
 
 namespace {
 

@@ -114,6 +114,21 @@ function(ram_layer)
   endif()
 endfunction()
 
+# ---- ram_folder ----
+#
+#   ram_folder(SOURCES parser.cc reply.cc [TESTS parser_test.cc])
+#
+# The whole CMakeLists.txt of a folder within a layer. The layer adds the folder as a subdirectory,
+# and finds the files in ram_folder_sources and ram_folder_tests.
+macro(ram_folder)
+  cmake_parse_arguments(folder "" "" "SOURCES;TESTS" ${ARGN})
+  ram_no_leftovers(ram_folder "${folder_UNPARSED_ARGUMENTS}")
+  list(TRANSFORM folder_SOURCES PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/")
+  list(TRANSFORM folder_TESTS PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/")
+  set(ram_folder_sources ${ram_folder_sources} ${folder_SOURCES} PARENT_SCOPE)
+  set(ram_folder_tests ${ram_folder_tests} ${folder_TESTS} PARENT_SCOPE)
+endmacro()
+
 # ---- ram_binary ----
 #
 #   ram_binary(NAME ram SOURCES main.cc [DEPENDS cli] [THIRD_PARTY cli11])

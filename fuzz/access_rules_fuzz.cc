@@ -9,7 +9,7 @@
 #include "access/password_file.h"
 #include "access/rights.h"
 #include "access/rules.h"
-#include "access/test_catalogue.h"
+#include "access/testing/test_catalogue.h"
 
 namespace {
 

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "cli/config_file.h"
+#include "cli/serve/config_file.h"
 #include "options/option_text.h"
 
 namespace {

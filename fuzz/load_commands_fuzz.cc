@@ -10,12 +10,12 @@
 #include <string_view>
 #include <vector>
 
-#include "cli/dump_founding.h"
-#include "cli/load_commands.h"
-#include "cli/load_redis.h"
-#include "cli/load_survey.h"
-#include "cli/resp_reader.h"
-#include "resp/dump_format.h"
+#include "cli/backup/load_commands.h"
+#include "cli/backup/load_redis.h"
+#include "cli/backup/load_survey.h"
+#include "cli/client/resp_reader.h"
+#include "cli/serve/dump_bootstrap.h"
+#include "resp/protocol/dump_format.h"
 
 namespace {
 

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "resp/redis_string.h"
+#include "resp/protocol/redis_string.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ram;

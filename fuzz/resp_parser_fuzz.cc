@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "resp/parser.h"
+#include "resp/protocol/parser.h"
 
 namespace {
 

@@ -48,7 +48,7 @@ LAYERS = {
     "access": {"access", "base", "public"},
     "script": {"script", "base", "status"},
     "resp": {"resp", "access", "script", "net", "tls", "value", "base", "public"},
-    # What the tests of resp have in the place of a node: src/resp/fake_*.
+    # What the tests of resp have in the place of a node: src/resp/testing/fake_*.
     "resp_fake": {"resp_fake", "api", "machine", "value", "store", "changes", "channels", "owners",
                   "base", "public"},
     "http": {"http", "access", "resp", "net", "base", "public"},
@@ -56,6 +56,30 @@ LAYERS = {
     "sim": {"sim", "node", "machine", "value", "store", "changes", "channels", "owners", "lease",
             "consensus", "base", "public"},
     "examples": {"public"},
+}
+
+# The folders of a layer, and which of its other folders each may include. Tests may include all.
+FOLDERS = {
+    "resp/protocol": set(),
+    "resp/registry": {"protocol"},
+    "resp/data": {"registry", "protocol"},
+    "resp/exec": {"data", "registry", "protocol"},
+    "resp/stats": {"registry", "protocol"},
+    "resp/push": {"registry", "protocol"},
+    "resp/session": {"push", "stats", "exec", "data", "registry", "protocol"},
+    "resp/admin": {"session", "push", "stats", "exec", "data", "registry", "protocol"},
+    "cli/common": set(),
+    "cli/client": {"common"},
+    "cli/backup": {"client", "common"},
+    "cli/serve": {"backup", "client", "common"},
+    "cli/admin": {"client", "common"},
+    "cli/bench": {"client", "common"},
+}
+# Folders that still include a folder above them, against the table. Add none.
+UPWARD = {
+    "resp/data": {"push"},
+    "resp/exec": {"admin", "push", "session"},
+    "resp/push": {"session"},
 }
 
 # Headers of others: which layers may include them, and whether only their .cc files may.
@@ -165,7 +189,22 @@ def layer_of(path):
 
 def is_test(path):
     return (path.endswith("_test.cc") or path.startswith(("tests/", "fuzz/", "bench/"))
-            or path.rsplit("/", 1)[-1].startswith(("test_", "fake_")))
+            or "/testing/" in path or path.rsplit("/", 1)[-1].startswith(("test_", "fake_")))
+
+
+def check_folders(path, number, included):
+    """The rules within a layer: FOLDERS, and that test doubles stay out of the product."""
+    if is_test(path):
+        return
+    if "/testing/" in included:
+        yield Finding(path, number, f"{included} is for tests", "only tests may include it")
+        return
+    folder, other = (os.path.dirname(each).removeprefix("src/") for each in (path, included))
+    if folder not in FOLDERS or other == folder or layer_of(path) != layer_of(included):
+        return
+    if os.path.basename(other) not in FOLDERS[folder] | UPWARD.get(folder, set()):
+        yield Finding(path, number, f"{folder} must not include {included}",
+                      f"it may include {', '.join(sorted(FOLDERS[folder])) or 'no other folder'}")
 
 
 def excused(lines, number, rule):
@@ -206,6 +245,7 @@ def check_includes(path, text, files):
         if ours:
             if allowed is None:
                 continue
+            yield from check_folders(path, number, ours)
             other = layer_of(ours)
             if other == "include":
                 is_vocabulary = ours.endswith(("/status.h", "/severity.h", "/version.h"))
@@ -348,7 +388,7 @@ def check_pages(path, text, files):
     for number, line in enumerate(text.split("\n"), 1):
         for name in re.findall(r"[\w./-]+\.md\b" if page
                                else r"\bdocs/[\w./-]*\w|\b[A-Z-]+\.md\b", line):
-            # docs/decisions/0007 is enough of a name, and so is docs/model.
+            # docs/decisions/0007 is enough of a name.
             if not any(each.startswith((name, os.path.normpath(folder + name))) for each in files):
                 yield Finding(path, number, f"{name} is not in the tree", "cite what a reader has")
 
@@ -427,10 +467,14 @@ CASES = [
     ("src/node/n.cc", '#include "node/n.h"\n#include <future>\n', "must not include <future>"),
     ("src/node/test_help.h", HEADER + "#include <thread>\n", "must not include <thread>"),
     ("src/machine/m_test.cc", "#include <thread>\n", None),
-    ("src/resp/fake_node.h", HEADER + '#include "store/a.h"\n', None),
+    ("src/resp/testing/fake_node.h", HEADER + '#include "store/a.h"\n', None),
     ("src/resp/r.cc", '#include "store/a.h"\n', "resp must not include"),
-    ("src/resp/r.cc", '#include "resp/fake_node.h"\n', "resp must not include"),
-    ("src/resp/r_test.cc", '#include "resp/fake_node.h"\n', None),
+    ("src/resp/r.cc", '#include "resp/testing/fake_node.h"\n', "resp must not include"),
+    ("src/resp/r_test.cc", '#include "resp/testing/fake_node.h"\n', None),
+    ("src/resp/data/d.h", HEADER + '#include "resp/protocol/p.h"\n', None),
+    ("src/resp/protocol/p.h", HEADER + '#include "resp/data/d.h"\n', "protocol must not include"),
+    ("src/store/testing/t.h", HEADER + "#include <gtest/gtest.h>\n", None),
+    ("src/store/a.cc", '#include "store/testing/t.h"\n', "is for tests"),
     ("include/ram/r.h", HEADER + "#include <boost/x.hpp>\n", "must not include <boost/"),
     ("src/store/a_test.cc", "#include <gtest/gtest.h>\n", None),
     ("src/store/test_help.h", HEADER + "#include <gtest/gtest.h>\n", None),

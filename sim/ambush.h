@@ -3,7 +3,7 @@
 //
 // A plan is a row of steps, each of which waits for something, for some time at most, and then cuts
 // or mends links. Plans are drawn one after another, with who is hit, how long, and whether both
-// ways or one. What they have in mind are the counterexamples of docs/model: leases that outlast
+// ways or one. What they have in mind are the counterexamples of model/: leases that outlast
 // the leader who granted them, held by nodes that are cut off with it, or without it.
 #pragma once
 

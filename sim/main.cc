@@ -35,7 +35,7 @@ constexpr const char* kHelp =
 
 Exit code: 0 all is well, 1 a run failed, 2 wrong usage.
 
-Mistakes (src/lease/faults.h and docs/model say more; no-f1 is without the engine's safeguard F1):
+Mistakes (src/lease/faults.h and model/ say more; no-f1 is without the engine's safeguard F1):
 )";
 
 std::string mistake_lines() {

@@ -1,4 +1,4 @@
-// A run that is played by hand: the counterexamples of docs/model that chance meets too seldom.
+// A run that is played by hand: the counterexamples of model/ that chance meets too seldom.
 //
 // The nodes, their clocks and their timers are those of any run; who hears whom, which frame is
 // kept back and given later, whose loop stands still, is the script's. What nodes claim is checked

@@ -90,13 +90,13 @@ step_tsan() {
 
 step_model() {
   if build_preset release ram_libraft; then
-    timeout 600 docs/model/run quick >>"$log" 2>&1 || true
+    timeout 600 model/run quick >>"$log" 2>&1 || true
     if [[ $(tail -n 1 "$log") =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed$ ]]; then
       tests_passed=${BASH_REMATCH[1]} tests_failed=${BASH_REMATCH[2]}
     else
       tests_failed=1
     fi
-    again=('docs/model/run quick')
+    again=('model/run quick')
     tail -n 60 "$log" >"$why"
   fi
   end runs

@@ -1,4 +1,4 @@
-// How long a new leader waits for the leases of those before it: counterexamples of docs/model.
+// How long a new leader waits for the leases of those before it: counterexamples of model/.
 #include <gtest/gtest.h>
 
 #include "sim/plays/test_play.h"

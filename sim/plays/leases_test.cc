@@ -1,4 +1,4 @@
-// Who holds a lease, of what, and until when: counterexamples of docs/model.
+// Who holds a lease, of what, and until when: counterexamples of model/.
 #include <gtest/gtest.h>
 
 #include <algorithm>

@@ -1,4 +1,4 @@
-// Members that come and go: counterexamples of docs/model.
+// Members that come and go: counterexamples of model/.
 #include <gtest/gtest.h>
 
 #include <string>

@@ -1,4 +1,4 @@
-// What a read waits for: counterexamples of docs/model.
+// What a read waits for: counterexamples of model/.
 #include <gtest/gtest.h>
 
 #include <memory>

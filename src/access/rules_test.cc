@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "access/test_catalogue.h"
+#include "access/testing/test_catalogue.h"
 #include "base/random.h"
 
 namespace ram::access {

@@ -35,7 +35,8 @@ Ending ending_of(int64_t left, int64_t wall, std::chrono::milliseconds cluster_t
 
 }  // namespace
 
-// A slot, not a runtime: the node that the tests of resp have (resp/fake_cluster.h) has none.
+// A slot, not a runtime: the node that the tests of resp have (resp/testing/fake_cluster.h) has
+// none.
 Moment::Moment(const void* slot) {
   static_assert(sizeof(Inside) <= sizeof inside_);
   static_assert(alignof(Inside) <= 8);

@@ -7,7 +7,7 @@
 
 #include <gtest/gtest.h>
 
-#include "changes/testing.h"
+#include "changes/testing/testing.h"
 
 namespace ram::changes {
 namespace {

@@ -12,7 +12,7 @@
 #include <gtest/gtest.h>
 
 #include "base/limits.h"
-#include "changes/testing.h"
+#include "changes/testing/testing.h"
 
 namespace ram::changes {
 namespace {

@@ -6,9 +6,9 @@
 #include <string>
 #include <vector>
 
-#include "cli/misuse.h"
-#include "cli/output.h"
-#include "cli/verb.h"
+#include "cli/common/output.h"
+#include "cli/common/usage_error.h"
+#include "cli/common/verb.h"
 #include "options/spelling.h"
 #include "ram/version.h"
 

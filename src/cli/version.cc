@@ -1,6 +1,6 @@
 #include <string>
 
-#include "cli/verb.h"
+#include "cli/common/verb.h"
 #include "ram/version.h"
 
 namespace ram::cli {

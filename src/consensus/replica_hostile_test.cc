@@ -9,7 +9,7 @@
 #include "consensus/configuration_codec.h"
 #include "consensus/engine.h"
 #include "consensus/message_codec.h"
-#include "consensus/test_cluster.h"
+#include "consensus/testing/test_cluster.h"
 
 namespace ram::consensus {
 namespace {

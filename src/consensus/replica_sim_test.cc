@@ -1,4 +1,4 @@
-#include "consensus/replica_sim.h"
+#include "consensus/testing/replica_sim.h"
 
 #include <gtest/gtest.h>
 #include <sys/wait.h>

@@ -3,8 +3,8 @@
 #include <chrono>
 #include <utility>
 
-#include "resp/command_table.h"
-#include "resp/front.h"
+#include "resp/registry/command_table.h"
+#include "resp/session/front.h"
 
 namespace ram::http {
 namespace {

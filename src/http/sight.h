@@ -12,10 +12,10 @@
 
 #include "net/clock_boot.h"
 #include "ram/node.h"
-#include "resp/command_stats.h"
-#include "resp/facts.h"
-#include "resp/pulse.h"
+#include "resp/admin/metrics.h"
 #include "resp/server.h"
+#include "resp/stats/command_stats.h"
+#include "resp/stats/rate_history.h"
 
 namespace ram::http {
 

@@ -10,7 +10,7 @@
 #include "http/overview.h"
 #include "http/page.h"
 #include "net/address.h"
-#include "resp/health.h"
+#include "resp/admin/health.h"
 
 namespace ram::http {
 namespace {

@@ -14,9 +14,9 @@
 #include "http/authorization.h"
 #include "http/metrics.h"
 #include "http/visitors.h"
-#include "resp/access_request.h"
-#include "resp/command_table.h"
-#include "resp/fake_node.h"
+#include "resp/registry/access_request.h"
+#include "resp/registry/command_table.h"
+#include "resp/testing/fake_node.h"
 
 namespace ram::http {
 namespace {

@@ -1,5 +1,5 @@
 // Mistakes that tests make on purpose, to see that they are caught: the broken variants of the
-// model (docs/model) under their names there, as far as they are this code's to make.
+// model (model/) under their names there, as far as they are this code's to make.
 #pragma once
 
 namespace ram::lease {

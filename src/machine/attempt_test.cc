@@ -12,7 +12,7 @@
 
 #include "base/random.h"
 #include "base/table_name.h"
-#include "machine/testing.h"
+#include "machine/testing/testing.h"
 #include "store/store_slot.h"
 
 namespace ram::machine {

@@ -8,7 +8,7 @@
 
 #include <gtest/gtest.h>
 
-#include "machine/testing.h"
+#include "machine/testing/testing.h"
 #include "value/owned_rows.h"
 
 namespace ram::machine {

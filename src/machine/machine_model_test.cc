@@ -11,8 +11,8 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "machine/test_model.h"
-#include "machine/testing.h"
+#include "machine/testing/test_model.h"
+#include "machine/testing/testing.h"
 #include "value/owned_rows.h"
 
 namespace ram::machine {

@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "base/table_name.h"
-#include "machine/testing.h"
+#include "machine/testing/testing.h"
 
 namespace ram::machine {
 namespace {

@@ -8,7 +8,7 @@
 
 #include "base/limits.h"
 #include "base/random.h"
-#include "machine/testing.h"
+#include "machine/testing/testing.h"
 
 namespace ram::machine {
 namespace {

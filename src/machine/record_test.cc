@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "machine/testing.h"
+#include "machine/testing/testing.h"
 
 namespace ram::machine {
 namespace {

@@ -12,7 +12,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
-#include "machine/testing.h"
+#include "machine/testing/testing.h"
 
 namespace ram::machine {
 namespace {

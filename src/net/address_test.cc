@@ -5,7 +5,7 @@
 #include "base/random.h"
 #include "net/loop.h"
 #include "net/resolver.h"
-#include "net/test_support.h"
+#include "net/testing/test_support.h"
 
 namespace ram::net {
 namespace {

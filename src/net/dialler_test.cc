@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "net/test_support.h"
+#include "net/testing/test_support.h"
 
 namespace ram::net {
 namespace {

@@ -10,7 +10,7 @@
 #include "base/random.h"
 #include "net/frame.h"
 #include "net/loop.h"
-#include "net/test_support.h"
+#include "net/testing/test_support.h"
 
 namespace ram::net {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "net/inbound.h"
-#include "net/test_support.h"
+#include "net/testing/test_support.h"
 
 namespace ram::net {
 namespace {

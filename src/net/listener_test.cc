@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "base/limits.h"
-#include "base/test_file_limit.h"
-#include "net/test_support.h"
+#include "base/testing/test_file_limit.h"
+#include "net/testing/test_support.h"
 
 namespace ram::net {
 namespace {

@@ -10,7 +10,7 @@
 #include <thread>
 #include <vector>
 
-#include "net/test_support.h"
+#include "net/testing/test_support.h"
 
 namespace ram::net {
 namespace {

@@ -13,7 +13,7 @@
 #include "net/frame.h"
 #include "net/inbound.h"
 #include "net/link.h"
-#include "net/test_support.h"
+#include "net/testing/test_support.h"
 
 namespace ram::net {
 namespace {

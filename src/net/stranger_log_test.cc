@@ -5,7 +5,7 @@
 #include <chrono>
 #include <string>
 
-#include "net/test_support.h"
+#include "net/testing/test_support.h"
 
 namespace ram::net {
 namespace {

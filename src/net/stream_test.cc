@@ -16,7 +16,7 @@
 
 #include "base/random.h"
 #include "net/listener.h"
-#include "net/test_support.h"
+#include "net/testing/test_support.h"
 #include "tls/context.h"
 
 namespace ram::net {

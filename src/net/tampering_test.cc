@@ -15,7 +15,7 @@
 #include "net/inbound.h"
 #include "net/link.h"
 #include "net/peer_security.h"
-#include "net/test_support.h"
+#include "net/testing/test_support.h"
 
 namespace ram::net {
 namespace {

@@ -1,7 +1,7 @@
 // Messages: to who subscribes at any node, after the data that they speak of, once, in one order.
-#include "node/test_village.h"
+#include "node/testing/test_village.h"
 #include "value/key_events.h"
-#include "value/testing.h"
+#include "value/testing/testing.h"
 
 namespace ram::node {
 namespace {

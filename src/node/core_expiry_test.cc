@@ -1,6 +1,6 @@
 // Keys that end: not early, and soon afterwards, on every node.
-#include "node/test_village.h"
-#include "value/testing.h"
+#include "node/testing/test_village.h"
+#include "value/testing/testing.h"
 
 namespace ram::node {
 namespace {

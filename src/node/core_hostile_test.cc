@@ -7,8 +7,8 @@
 
 #include "consensus/entry_log.h"
 #include "machine/record.h"
-#include "node/test_hamlet.h"
-#include "value/testing.h"
+#include "node/testing/test_hamlet.h"
+#include "value/testing/testing.h"
 
 namespace ram::node {
 namespace {

@@ -1,6 +1,6 @@
 // Members of two versions: what they may use together, and when that becomes more.
-#include "node/test_village.h"
-#include "value/testing.h"
+#include "node/testing/test_village.h"
+#include "value/testing/testing.h"
 
 namespace ram::node {
 namespace {

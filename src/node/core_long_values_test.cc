@@ -1,5 +1,5 @@
 // Long values where links carry little: what takes its time is not sent again meanwhile.
-#include "node/test_village.h"
+#include "node/testing/test_village.h"
 
 #include "base/limits.h"
 #include "consensus/entry_log.h"

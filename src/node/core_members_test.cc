@@ -5,8 +5,8 @@
 
 #include "consensus/configuration.h"
 #include "node/peer/member_description.h"
-#include "node/peer/test_frame.h"
-#include "node/test_village.h"
+#include "node/testing/test_frame.h"
+#include "node/testing/test_village.h"
 
 namespace ram::node {
 namespace {

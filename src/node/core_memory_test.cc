@@ -1,7 +1,7 @@
 // How much the data may take, and what happens then.
 #include "node/memory/memory_budget.h"
-#include "node/test_village.h"
-#include "value/testing.h"
+#include "node/testing/test_village.h"
+#include "value/testing/testing.h"
 
 namespace ram::node {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <string>
 
-#include "node/test_hamlet.h"
+#include "node/testing/test_hamlet.h"
 
 namespace ram::node {
 namespace {

@@ -1,9 +1,9 @@
 // Keys that have owners: they go with them, soon, on every node, and no owner is the last to know.
 #include <optional>
 
-#include "node/test_village.h"
+#include "node/testing/test_village.h"
 #include "value/owned_rows.h"
-#include "value/testing.h"
+#include "value/testing/testing.h"
 
 namespace ram::node {
 namespace {

@@ -4,7 +4,7 @@
 #include <string>
 #include <variant>
 
-#include "node/test_hamlet.h"
+#include "node/testing/test_hamlet.h"
 
 namespace ram::node {
 namespace {

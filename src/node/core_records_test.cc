@@ -8,10 +8,10 @@
 #include "base/parcel.h"
 #include "consensus/entry_log.h"
 #include "machine/record.h"
-#include "node/peer/test_frame.h"
-#include "node/test_hamlet.h"
+#include "node/testing/test_frame.h"
+#include "node/testing/test_hamlet.h"
 #include "value/operation.h"
-#include "value/testing.h"
+#include "value/testing/testing.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "node/test_village.h"
+#include "node/testing/test_village.h"
 
 namespace ram::node {
 namespace {

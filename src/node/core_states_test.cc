@@ -6,7 +6,7 @@
 
 #include "base/limits.h"
 #include "consensus/entry_log.h"
-#include "node/test_village.h"
+#include "node/testing/test_village.h"
 
 namespace ram::node {
 namespace {

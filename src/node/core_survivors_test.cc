@@ -8,7 +8,7 @@
 
 #include "consensus/configuration_codec.h"
 #include "consensus/entry_log.h"
-#include "node/test_hamlet.h"
+#include "node/testing/test_hamlet.h"
 
 namespace ram::node {
 namespace {

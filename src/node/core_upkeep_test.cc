@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "consensus/entry_log.h"
-#include "node/test_hamlet.h"
-#include "node/test_village.h"
+#include "node/testing/test_hamlet.h"
+#include "node/testing/test_village.h"
 #include "store/epoch.h"
 
 namespace ram::node {

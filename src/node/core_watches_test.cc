@@ -1,7 +1,7 @@
 // Changes: to who watches at any node, after they are visible, once, in one order; and on from a
 // place at another node.
-#include "node/test_village.h"
-#include "value/testing.h"
+#include "node/testing/test_village.h"
+#include "value/testing/testing.h"
 
 namespace ram::node {
 namespace {

@@ -17,10 +17,10 @@
 #include "net/stream.h"
 #include "net/tally.h"
 #include "net/timer.h"
-#include "resp/facts.h"
-#include "resp/founding.h"
-#include "resp/front.h"
-#include "resp/rejection_log.h"
+#include "resp/admin/metrics.h"
+#include "resp/registry/bootstrap.h"
+#include "resp/session/front.h"
+#include "resp/stats/rejection_log.h"
 #include "tls/live_context.h"
 
 namespace ram::resp {

@@ -16,7 +16,7 @@
 #include <string_view>
 
 #include "ram/node.h"
-#include "resp/options.h"
+#include "resp/session/options.h"
 #include "tls/credentials.h"
 
 namespace ram::resp {

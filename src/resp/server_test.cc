@@ -16,8 +16,8 @@
 #include <thread>
 #include <vector>
 
-#include "resp/fake_node.h"
-#include "resp/test_support.h"
+#include "resp/testing/fake_node.h"
+#include "resp/testing/test_support.h"
 
 namespace ram::resp {
 namespace {

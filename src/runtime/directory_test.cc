@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "net/test_support.h"
+#include "net/testing/test_support.h"
 
 namespace ram::node {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "script/test_support.h"
+#include "script/testing/test_support.h"
 
 namespace ram::script {
 namespace {

@@ -5,7 +5,7 @@
 #include <lua.hpp>
 
 #include "base/random.h"
-#include "script/test_support.h"
+#include "script/testing/test_support.h"
 
 namespace ram::script {
 namespace {

@@ -1,7 +1,7 @@
 // A script ends at its limits, whatever it does: none of these would end in a lifetime.
 #include <gtest/gtest.h>
 
-#include "script/test_support.h"
+#include "script/testing/test_support.h"
 
 namespace ram::script {
 namespace {

@@ -4,7 +4,7 @@
 
 #include <thread>
 
-#include "store/test_support.h"
+#include "store/testing/test_support.h"
 
 namespace ram::store {
 namespace {

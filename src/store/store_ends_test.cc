@@ -10,7 +10,7 @@
 
 #include "base/random.h"
 #include "base/table_name.h"
-#include "store/test_support.h"
+#include "store/testing/test_support.h"
 
 namespace ram::store {
 namespace {

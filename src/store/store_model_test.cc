@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/random.h"
-#include "store/test_support.h"
+#include "store/testing/test_support.h"
 
 namespace ram::store {
 namespace {

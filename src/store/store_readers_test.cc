@@ -7,7 +7,7 @@
 #include <thread>
 
 #include "base/random.h"
-#include "store/test_support.h"
+#include "store/testing/test_support.h"
 
 namespace ram::store {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "base/random.h"
 #include "store/step.h"
-#include "store/test_support.h"
+#include "store/testing/test_support.h"
 
 namespace ram::store {
 namespace {

@@ -5,7 +5,7 @@
 
 #include <gtest/gtest.h>
 
-#include "store/test_support.h"
+#include "store/testing/test_support.h"
 
 namespace ram::store {
 namespace {

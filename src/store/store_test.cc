@@ -6,7 +6,7 @@
 
 #include "base/limits.h"
 #include "base/random.h"
-#include "store/test_support.h"
+#include "store/testing/test_support.h"
 
 namespace ram::store {
 namespace {

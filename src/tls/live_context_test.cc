@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "tls/session.h"
-#include "tls/test_certificates.h"
+#include "tls/testing/test_certificates.h"
 
 namespace ram::tls {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <utility>
 
-#include "tls/test_certificates.h"
+#include "tls/testing/test_certificates.h"
 
 namespace ram::tls {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "value/testing.h"
+#include "value/testing/testing.h"
 
 namespace ram::value {
 namespace {

@@ -7,7 +7,7 @@
 #include <gtest/gtest.h>
 
 #include "value/string.h"
-#include "value/testing.h"
+#include "value/testing/testing.h"
 
 namespace ram::value {
 namespace {

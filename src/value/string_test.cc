@@ -6,7 +6,7 @@
 
 #include "base/limits.h"
 #include "value/key.h"
-#include "value/testing.h"
+#include "value/testing/testing.h"
 
 namespace ram::value {
 namespace {

@@ -8,7 +8,7 @@
 #include "base/table_name.h"
 #include "value/key_events.h"
 #include "value/once_table.h"
-#include "value/testing.h"
+#include "value/testing/testing.h"
 #include "value/zigzag.h"
 
 namespace ram::value {

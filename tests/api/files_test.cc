@@ -8,7 +8,7 @@
 
 #include <string>
 
-#include "base/test_file_limit.h"
+#include "base/testing/test_file_limit.h"
 #include "tests/api/test_cluster.h"
 
 namespace ram {

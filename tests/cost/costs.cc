@@ -30,7 +30,7 @@
 #include "node/peer/peer_message.h"
 #include "node/reads/read_gate.h"
 #include "node/reads/read_path.h"
-#include "resp/parser.h"
+#include "resp/protocol/parser.h"
 #include "store/reading.h"
 #include "store/store.h"
 #include "store/store_slot.h"

@@ -9,8 +9,8 @@
 #include <utility>
 
 #include "cli/bench/server_usage.h"
-#include "cli/resp_client.h"
-#include "cli/stop_wish.h"
+#include "cli/client/resp_client.h"
+#include "cli/common/interrupt.h"
 
 namespace ram::cli {
 namespace {

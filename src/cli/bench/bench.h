@@ -14,7 +14,7 @@
 
 #include "cli/bench/crew.h"
 #include "cli/bench/workload.h"
-#include "cli/credentials.h"
+#include "cli/client/credentials.h"
 #include "ram/status.h"
 
 namespace ram::cli {

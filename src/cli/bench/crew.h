@@ -24,7 +24,7 @@
 #include "cli/bench/popularity.h"
 #include "cli/bench/reply_reader.h"
 #include "cli/bench/workload.h"
-#include "cli/connection.h"
+#include "cli/client/connection.h"
 #include "ram/status.h"
 
 namespace ram::cli {

@@ -8,7 +8,7 @@
 #include <iterator>
 #include <sstream>
 
-#include "cli/client_address.h"
+#include "cli/client/client_address.h"
 
 namespace ram::cli {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <charconv>
 
-#include "resp/parser.h"
+#include "resp/protocol/parser.h"
 
 namespace ram::cli {
 namespace {

@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "value/testing.h"
+#include "value/testing/testing.h"
 
 namespace ram::node {
 namespace {

@@ -1,0 +1,173 @@
+// `ram dump`: all tables as of one moment, as a stream of Redis commands (docs/formats/dump.md).
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <chrono>
+#include <csignal>
+#include <cstdio>
+#include <cstring>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "cli/client/credentials.h"
+#include "cli/client/resp_client.h"
+#include "cli/common/flags.h"
+#include "cli/common/interrupt.h"
+#include "cli/common/progress.h"
+#include "cli/common/verb.h"
+#include "options/units.h"
+#include "resp/protocol/dump_format.h"
+
+namespace ram::cli {
+namespace {
+
+constexpr std::chrono::seconds kDumpTimeout{30};
+
+struct DumpFlags {
+  std::string address = "127.0.0.1:6379";
+  std::string output;  // empty: standard output
+  bool stale = false;
+  CredentialFlags credentials;
+};
+
+Status cannot_write(const std::string& what) {
+  return Status::unavailable("cannot write " + what + ": " + std::strerror(errno));
+}
+
+// Standard output, or a file that has its name only once it is whole.
+class DumpFile {
+ public:
+  explicit DumpFile(std::string name) : name_(std::move(name)) {}
+  ~DumpFile() {
+    if (name_.empty() || file_ < 0) return;
+    close(file_);
+    unlink(part().c_str());
+  }
+  DumpFile(const DumpFile&) = delete;
+
+  Status open() {
+    if (name_.empty()) {
+      file_ = STDOUT_FILENO;
+      return {};
+    }
+    struct stat there {};
+    if (lstat(name_.c_str(), &there) == 0 && !S_ISREG(there.st_mode)) {
+      if (stat(name_.c_str(), &there) == 0 && S_ISDIR(there.st_mode)) {
+        return Status::invalid(name_ + " is a directory; name a file in it");
+      }
+      return Status::invalid(name_ + " is no file that can be replaced; write ram dump > " + name_);
+    }
+    hear_stop_wish();  // from here on there is something to remove
+    // What users keep here is for them alone.
+    file_ = ::open(part().c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, S_IRUSR | S_IWUSR);
+    return file_ < 0 ? cannot_write(part()) : Status();
+  }
+  Status write(std::string_view bytes) const {
+    while (!bytes.empty()) {
+      const ssize_t written = ::write(file_, bytes.data(), bytes.size());
+      if (written >= 0) {
+        bytes.remove_prefix(static_cast<size_t>(written));
+      } else if (errno == EAGAIN) {  // whoever gave it to us does not want to block
+        pollfd wanted{.fd = file_, .events = POLLOUT, .revents = 0};
+        (void)poll(&wanted, 1, -1);
+      } else if (errno != EINTR) {
+        return cannot_write(name_.empty() ? "standard output" : part());
+      }
+    }
+    return {};
+  }
+  Status finish() {
+    if (name_.empty()) return {};
+    if (fsync(file_) != 0 || std::rename(part().c_str(), name_.c_str()) != 0) {
+      return cannot_write(name_);
+    }
+    close(std::exchange(file_, -1));
+    return {};
+  }
+
+ private:
+  std::string part() const { return name_ + ".part"; }
+
+  const std::string name_;
+  int file_ = -1;  // not open: a file of that name is another's
+};
+
+// Whether the dump that begins with `piece` says, in its second command, that it lacks the users.
+bool lacks_users(std::string_view piece) {
+  std::string mark;
+  resp::append_command(mark, {"ECHO", resp::kDumpWithoutUsers});
+  const size_t second = piece.find('*', 1);
+  return second != std::string_view::npos && piece.substr(second).starts_with(mark);
+}
+
+Status dump(RespClient& node, const DumpFlags& flags) {
+  if (flags.stale) {
+    if (const auto reads = node.call({"RAM.READS", "stale"}); !reads.ok()) return reads.status();
+  }
+  if (const auto begun = node.call({"RAM.DUMP", "START"}); !begun.ok()) return begun.status();
+  DumpFile file(flags.output);
+  if (Status opened = file.open(); !opened.ok()) return opened;
+  Progress progress("ram dump");
+  for (size_t bytes = 0;;) {
+    const Result<RespValue> piece = node.call({"RAM.DUMP", "NEXT"});
+    if (stop_wish() != 0) return Status::unavailable("stopped");
+    if (!piece.ok()) return piece.status();
+    if (piece->kind == RespValue::Kind::kNull) return file.finish();
+    if (Status written = file.write(piece->text); !written.ok()) return written;
+    if (bytes == 0 && lacks_users(piece->text)) {
+      note("dump",
+           "the cluster's users are not in this dump, because this user may not run ACL LIST; to "
+           "include them, grant it +acl|list");
+    }
+    bytes += piece->text.size();
+    if (progress.due()) progress.show(format_size(bytes));
+  }
+}
+
+int run_dump(const DumpFlags& flags) {
+  if (flags.output.empty() && isatty(STDOUT_FILENO) != 0) {
+    return fail(kWrongUsage, "dump", "that would fill this terminal; write ram dump > FILE");
+  }
+  const Result<Credentials> credentials = flags.credentials.read();
+  if (!credentials.ok()) return fail("dump", credentials.status());
+  (void)std::signal(SIGPIPE, SIG_IGN);  // it is an error of write() then
+  Result<RespClient> node = RespClient::connect(flags.address, kDumpTimeout, *credentials);
+  if (!node.ok()) return fail("dump", node.status());
+  const Status done = dump(*node, flags);
+  if (stop_wish() != 0) end_as_wished();
+  return done.ok() ? kDone : fail(kFailed, "dump", done.message());
+}
+
+}  // namespace
+
+Verb add_dump(CLI::App& ram) {
+  CLI::App* app = ram.add_subcommand("dump", "Write all tables, as of one moment, to a file");
+  auto flags = std::make_shared<DumpFlags>();  // shared: with the function that reads it later
+  app->add_option("address", flags->address, "Client address (--listen) of any node of the cluster")
+      ->type_name("HOST:PORT")
+      ->capture_default_str();
+  add_credentials(*app, flags->credentials);
+  app->add_option("--output", flags->output,
+                  "Write there, and not to standard output: the file\n"
+                  "has its name only once it is whole")
+      ->check(check_not_empty)
+      ->type_name("FILE");
+  app->add_flag("--stale", flags->stale,
+                "What that node has, perhaps old, also where the cluster\nhas lost its majority");
+  app->footer(
+      "What is written meanwhile is not in it. It is a stream of Redis commands, which others can\n"
+      "read, too; its last line says that it is whole.\n\n"
+      "Examples:\n"
+      "  ram dump > backup.ram\n"
+      "  ram dump 10.0.0.1:6379 --output backup.ram\n"
+      "  ram load backup.ram 10.0.0.1:6379");
+  return {app, [flags] { return run_dump(*flags); }};
+}
+
+}  // namespace ram::cli

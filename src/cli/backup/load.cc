@@ -1,0 +1,568 @@
+// `ram load`: takes a stream of Redis commands, or copies from a running Redis.
+
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "access/password.h"
+#include "base/ascii.h"
+#include "base/text.h"
+#include "cli/backup/load_deadlines.h"
+#include "cli/backup/load_redis.h"
+#include "cli/backup/load_redis_check.h"
+#include "cli/backup/load_survey.h"
+#include "cli/backup/load_tables.h"
+#include "cli/backup/load_target.h"
+#include "cli/backup/load_transaction.h"
+#include "cli/backup/load_users.h"
+#include "cli/client/client_address.h"
+#include "cli/client/credentials.h"
+#include "cli/common/flags.h"
+#include "cli/common/interrupt.h"
+#include "cli/common/progress.h"
+#include "cli/common/verb.h"
+#include "resp/protocol/numbers.h"
+#include "resp/registry/bootstrap.h"
+#include "resp/registry/command_table.h"
+#include "resp/registry/missing_commands.h"
+
+namespace ram::cli {
+namespace {
+
+using namespace std::chrono_literals;
+
+// Of one answer, and for a node or a majority that is away.
+constexpr std::chrono::milliseconds kLoadReplyTimeout = 1min;
+constexpr std::chrono::milliseconds kLoadConnectTimeout = 30s;
+
+struct LoadFlags {
+  std::string source;
+  std::string address = "127.0.0.1:6379";
+  std::string from;
+  bool partial = false;
+  bool users = false;
+  std::string source_password_file;
+  std::string source_authorities;
+  CredentialFlags credentials;
+};
+
+using Counts = LoadTarget::Counts;
+
+// "3 HSET (why), 2 ZADD (why)", in the order of their names.
+std::string listed(const Counts& counts) {
+  constexpr size_t kShownMax = 20;
+  std::string line;
+  size_t shown = 0;
+  for (const auto& [what, count] : counts) {
+    if (shown == kShownMax) {
+      return line + ", and " + std::to_string(counts.size() - shown) + " kinds more";
+    }
+    line += (shown++ == 0 ? "" : ", ") + std::to_string(count) + " " + what;
+  }
+  return line;
+}
+
+int end(const LoadFlags& flags, const LoadTarget& target, Counts left_out, uint64_t users = 0) {
+  for (const auto& [what, count] : target.not_taken()) left_out[what] += count;
+  const int told = finish(
+      "load", std::to_string(target.taken()) + " writes of " + printable(flags.source) +
+                  " are in the cluster of " + flags.address +
+                  (users == 0 ? "" : "; --users takes its users, too: " + std::to_string(users)) +
+                  "\n");
+  if (left_out.empty()) return told;
+  for (const std::string& example : target.examples()) note("load", example);
+  return fail(kFailed, "load", "not taken: " + listed(left_out));
+}
+
+// What is typed to go on. `stream`: the name of one, as nobody can tell that it is the same.
+std::string same_again(const LoadFlags& flags, const std::string& stream) {
+  std::string line = "ram load";
+  const auto add = [&line](const std::string& word) { line += " " + shell_word(word); };
+  const auto add_value = [&add](const std::string& flag, const std::string& value) {
+    if (value.empty()) return;
+    add(flag);
+    add(value);
+  };
+  add_value("--from", stream);
+  if (flags.partial) add("--partial");
+  if (flags.users) add("--users");
+  add_value("--source-password-file", flags.source_password_file);
+  add_value("--source-tls-ca", flags.source_authorities);
+  add_value("--user", flags.credentials.user);
+  add_value("--password-file", flags.credentials.password_file);
+  add_value("--tls-ca", flags.credentials.authorities);
+  add(flags.source);
+  add(flags.address);
+  return line;
+}
+
+int stopped(const LoadFlags& flags, const LoadTarget& target, const Status& why,
+            const std::string& stream = "") {
+  (void)fail("load", Status(why.code(), why.message() + "; " + std::to_string(target.taken()) +
+                                            " writes were taken; to go on where it stopped: " +
+                                            same_again(flags, stream)));
+  if (stop_wish() != 0) end_as_wished();
+  return why.code() == Code::kInvalid ? kWrongUsage : kFailed;
+}
+
+Status asked_to_stop() {
+  return stop_wish() == 0 ? Status() : Status::unavailable("stopped");
+}
+
+// ---- from a file ----
+
+bool is_aside(std::string_view name) {
+  for (const std::string_view aside :
+       {"SELECT", "MULTI", "EXEC", "DISCARD", "ECHO", "PING", "FLUSHALL", "FLUSHDB", "REPLCONF"}) {
+    if (is_word(name, aside)) return true;
+  }
+  return false;
+}
+
+bool changes_whole_tables(resp::Words words) {
+  return is_word(words[0], "FLUSHALL") || is_word(words[0], "FLUSHDB") || is_swap(words);
+}
+
+// Whether a command may have an effect that outlasts a flush of the selected table.
+bool outlasts_its_table(const FileCommand& command, const TableHistory& tables) {
+  const auto is = [&command](std::string_view name) { return is_word(command.words[0], name); };
+  if (is("ACL") || is("USER") || is("FUNCTION")) return true;
+  // A script can select any table.
+  return (is("EVAL") || is("EVALSHA") || is("FCALL")) && command.number > tables.last_flush_all();
+}
+
+Status only_from_a_file(const std::string& why) {
+  return Status::invalid(why + "; save it to a file, and load that");
+}
+
+// Why `words` cannot be run in `table`; empty: they can.
+std::string why_not(std::string_view table, resp::Words words, bool too_large) {
+  const std::string name = to_upper(words[0].substr(0, 64));
+  if (too_large) return name + " (larger than ram takes: docs/reference/limits.md)";
+  if (!resp::is_clients_table(table)) return name + " (no table's name)";
+  const resp::Command* const command = resp::find_command(words);
+  if (command == nullptr) {
+    const std::string_view why = resp::why_missing(name);
+    return name + (why.empty() ? " (unknown)" : " " + std::string(why));
+  }
+  if (!command->has(resp::kWrite) && !is_user(words)) return name + " (no write)";
+  return resp::arity_fits(*command, words) ? "" : name + " (wrong number of arguments)";
+}
+
+// The line and the key of a typed command. No other argument is shown: it may be a password.
+std::string origin_of(const FileCommand& command) {
+  if (command.line == 0) return "";
+  std::string origin = "line " + std::to_string(command.line);
+  const resp::Command* const known = resp::find_command(command.words);
+  if (known != nullptr && known->keys.first == 1 && command.words.size() > 1) {
+    origin.append(", key ").append(command.words[1].substr(0, 64));
+  }
+  return origin;
+}
+
+// As `ram dump > FILE` leaves one where no node answered.
+Status nothing_there() {
+  return Status::invalid("there is no command in it");
+}
+
+// Ok, or why the file is not to be taken.
+Status judge(const Survey& survey, const LoadFlags& flags) {
+  if (survey.commands == 0 && !survey.cut) return nothing_there();
+  if (resp::parse_u64(flags.from).value_or(0) > survey.commands) {
+    return Status::invalid("--from: its last command is number " + std::to_string(survey.commands));
+  }
+  if (survey.time.empty() || survey.whole || flags.partial) return {};
+  return Status::invalid("this dump is cut after " + std::to_string(survey.commands) +
+                         " commands, and nothing was taken of it; --partial takes what there is");
+}
+
+bool can_be_read_twice(const std::string& path) {
+  struct stat kind {};
+  const int failed = path == "-" ? fstat(STDIN_FILENO, &kind) : stat(path.c_str(), &kind);
+  return failed == 0 && S_ISREG(kind.st_mode);
+}
+
+// Of a stream that cannot be looked at before: the cluster knows how far it is by such a word.
+constexpr std::string_view kStreamMark = "stream-";
+
+// Has `target` begin, and says in `from` with which command. `survey`: null, if there was none.
+Status begin(const LoadFlags& flags, const Survey* survey, LoadTarget& target, uint64_t& from,
+             std::string& stream) {
+  const bool goes_on = survey == nullptr && flags.from.starts_with(kStreamMark);
+  std::string source = survey != nullptr ? survey->fingerprint : flags.from;
+  if (survey == nullptr && !goes_on) source = std::string(kStreamMark) + access::random_digits(16);
+  if (survey == nullptr) stream = source;
+  const auto no_place = [&flags] {
+    return Status::invalid("--from: '" + flags.from + "' is no place in it that is known");
+  };
+  if (!flags.from.empty() && !goes_on && resp::parse_u64(flags.from).value_or(0) == 0) {
+    return no_place();
+  }
+  Status begun = target.begin(source, goes_on ? "" : flags.from, goes_on ? "" : "1");
+  if (!begun.ok()) return begun;
+  from = resp::parse_u64(target.place()).value_or(0);
+  if (from == 0) return no_place();
+  if (from > 1 && flags.from.empty()) {
+    note("load", "goes on with command " + std::to_string(from) +
+                     ", where a load of the same stopped; --from 1 begins again");
+  }
+  return {};
+}
+
+// Gives the target the commands that count, or says why not.
+class Feed {
+ public:
+  // `from`: the number of the first that the cluster does not have.
+  Feed(const LoadFlags& flags, LoadTarget& target, uint64_t from)
+      : target_(target),
+        takes_users_(flags.users),
+        first_(resp::parse_u64(flags.from).value_or(1)),
+        from_(from),
+        last_users_(flags.credentials.user),
+        deadlines_(target) {}
+
+  // Errors: those of the target.
+  Status take(const FileCommand& command, bool in_dump) {
+    std::vector<std::string_view> translated;
+    resp::Words words = translate_acl_line(command.words, translated);
+    if (is_aside(words[0])) return {};
+    const std::string why = why_not(command.table, words, command.too_large);
+    // Also of skipped commands, which an earlier run sent. A dump sets each key once.
+    if (why.empty() && !in_dump) words = deadlines_.postpone(command.table, words);
+    if (command.number < first_) return {};
+    if (is_user(words) && !takes_users_) {
+      ++users_;
+      return {};
+    }
+    if (why.empty() && last_users_.has(words)) {
+      last_users_.keep(words);
+      return {};
+    }
+    if (command.number < from_) return {};
+    std::string next = std::to_string(command.number + 1);
+    if (why.empty())
+      return target_.write(command.table, words, std::move(next), origin_of(command));
+    target_.leave_out(why, 1, std::move(next), origin_of(command));
+    return {};
+  }
+
+  // The same for a command of a file whose tables are known.
+  Status take(FileCommand command, bool in_dump, const TableHistory& tables) {
+    if (changes_whole_tables(command.words)) return flush_temporary_tables(command.number, tables);
+    const auto table = tables.destination(command.table, command.number);
+    if (!table) return outlasts_its_table(command, tables) ? take(command, in_dump) : Status();
+    command.table = *table;
+    const size_t other = second_table(command.words);
+    if (other == 0) return take(command, in_dump);
+    const auto other_table = tables.destination(command.words[other], command.number);
+    if (!other_table) return {};  // a copy that is flushed later
+    std::vector<std::string_view> words(command.words.begin(), command.words.end());
+    words[other] = *other_table;
+    command.words = words;
+    return take(command, in_dump);
+  }
+
+  // After the last command. Errors: those of the target.
+  Status apply_deadlines() {
+    return deadlines_.apply([] { return asked_to_stop(); });
+  }
+  bool postpones_deadlines() const { return !deadlines_.empty(); }
+
+  const LastUsers& last_users() const { return last_users_; }
+  uint64_t users() const { return users_; }  // that nobody asked for
+
+ private:
+  Status flush_temporary_tables(uint64_t number, const TableHistory& tables) {
+    if (number < from_) return {};
+    const std::array<std::string_view, 1> flush = {"FLUSHDB"};
+    for (const std::string_view table : tables.flushed_by(number)) {
+      if (Status written = target_.amend(table, flush); !written.ok()) return written;
+    }
+    return {};
+  }
+
+  LoadTarget& target_;
+  const bool takes_users_;
+  const uint64_t first_;  // that was asked for
+  const uint64_t from_;
+  LastUsers last_users_;
+  PostponedDeadlines deadlines_;
+  uint64_t users_ = 0;
+};
+
+// Nothing: it can be read only once.
+Result<std::optional<Survey>> survey_source(const LoadFlags& flags) {
+  if (!can_be_read_twice(flags.source) || flags.from.starts_with(kStreamMark)) {
+    return std::optional<Survey>();
+  }
+  const bool standard = flags.source == "-";
+  const off_t beginning = standard ? lseek(STDIN_FILENO, 0, SEEK_CUR) : 0;
+  Result<CommandReader> commands = open_commands(flags.source);
+  if (!commands.ok()) return commands.status();
+  Result<Survey> found = survey(*commands);
+  if (!found.ok()) return found.status();
+  if (Status good = judge(*found, flags); !good.ok()) return good;
+  if (standard && lseek(STDIN_FILENO, beginning, SEEK_SET) < 0) {
+    return Status::invalid("it cannot be read a second time; name the file");
+  }
+  return std::optional(std::move(*found));
+}
+
+// What is missing where the commands end so.
+Counts cut_off(CommandReader::Next came, const CommandPlace& place) {
+  Counts cut;
+  if (came == CommandReader::Next::kCut) ++cut["command at the end, which is cut"];
+  if (place.in_transaction()) ++cut["transaction at the end, which is cut"];
+  return cut;
+}
+
+// Ok, or why the dump that was taken is not all of one.
+Status check_end(const CommandPlace& place, const DumpCheck& dump) {
+  if (!place.in_dump() && (dump.time().empty() || dump.is_whole())) return dump.end();
+  return Status::invalid("this dump is incomplete: it is cut after " +
+                         std::to_string(place.number()) +
+                         " commands; those were loaded, and nobody knows how many are missing");
+}
+
+// Ok, unless tables have fewer keys than the dump has for them without an end: the place of a load
+// outlasts a FLUSHDB.
+Status check_kept(const DumpCheck& dump, LoadTarget& target) {
+  if (!dump.is_whole() || !target.not_taken().empty()) return {};
+  Result<Counts> sizes = target.table_sizes();
+  if (!sizes.ok()) return {};  // loading takes no right to ask that
+  uint64_t missing = 0;
+  for (const auto& [table, keys] : dump.lasting_keys()) {
+    missing += keys - std::min(keys, (*sizes)[table]);
+  }
+  if (missing == 0) return {};
+  return Status::invalid("the cluster lacks at least " + std::to_string(missing) +
+                         " of its keys, which were erased since the load first began; to have "
+                         "them, load it once more, without --from");
+}
+
+int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
+  const auto refuse = [&](const Status& why) {
+    progress.clear();
+    return fail("load", Status(why.code(), flags.source + ": " + why.message()));
+  };
+  const Result<std::optional<Survey>> surveyed = survey_source(flags);
+  if (!surveyed.ok()) return refuse(surveyed.status());
+  const Survey* const known = surveyed->has_value() ? &surveyed->value() : nullptr;
+
+  Result<CommandReader> commands = open_commands(flags.source);
+  if (!commands.ok()) return refuse(commands.status());
+  uint64_t from = 0;
+  std::string stream;
+  if (Status begun = begin(flags, known, target, from, stream); !begun.ok()) {
+    return fail("load", begun);
+  }
+  Feed feed(flags, target, from);
+  const auto stop = [&](const Status& why) {
+    progress.clear();
+    if (feed.postpones_deadlines())
+      note("load", "its keys do not expire until the load is finished");
+    return stopped(flags, target, why, stream);
+  };
+  // For input that cannot be loaded to its end. Keys that are in the cluster must still expire.
+  const auto abandon = [&](const Status& why) {
+    if (target.taken() == 0 && from == 1) return refuse(why);
+    if (Status applied = feed.apply_deadlines(); !applied.ok()) return stop(applied);
+    return refuse(Status::invalid(why.message() +
+                                  "; first remove the keys that this load has written so far"));
+  };
+  using Next = CommandReader::Next;
+  CommandPlace place;
+  DumpCheck dump;
+  StreamedTransaction held;
+  const auto take = [&](const FileCommand& command) { return feed.take(command, place.in_dump()); };
+  Next came;
+  while ((came = commands->next()) == Next::kCommand || came == Next::kTooLarge) {
+    if (Status wish = asked_to_stop(); !wish.ok()) return stop(wish);
+    const resp::Words words = place.step(commands->words());
+    if (Status other = dump.step(place, words); !other.ok()) {
+      if (Status applied = feed.apply_deadlines(); !applied.ok()) return stop(applied);
+      if (from == 1) (void)target.end();  // there is nothing to go on from
+      return refuse(other);
+    }
+    const FileCommand command{.number = place.number(),
+                              .line = commands->line(),
+                              .table = place.table(),
+                              .words = words,
+                              .too_large = came == Next::kTooLarge};
+    Status taken;
+    if (known != nullptr) {
+      if (known->counts(place)) taken = feed.take(command, place.in_dump(), known->tables);
+    } else if (place.number() >= from && changes_whole_tables(words)) {
+      return abandon(only_from_a_file("it has a " + to_upper(words[0]) +
+                                      ", which would also affect the cluster's own keys"));
+    } else if (!place.in_transaction()) {
+      taken = held.end(words, take);
+      if (taken.ok()) taken = take(command);
+    } else if (!held.hold(command)) {
+      return abandon(
+          only_from_a_file("it has a transaction that is too large to wait for its end"));
+    }
+    if (!taken.ok()) return stop(taken);
+    if (progress.due()) {
+      progress.show(std::to_string(place.number()) +
+                    (known != nullptr ? " of " + std::to_string(known->commands) : "") +
+                    " commands");
+    }
+  }
+  if (Status applied = feed.apply_deadlines(); !applied.ok()) return stop(applied);
+  if (came == Next::kMalformed) return refuse(Status::invalid(commands->error()));
+  if (Status done = target.end(); !done.ok()) return stop(done);
+  if (came == Next::kEnd && place.number() == 0) return refuse(nothing_there());
+  Counts left_out = cut_off(came, place);
+  Status all = check_end(place, dump);
+  const bool went_on = from > 1 && !resp::parse_u64(flags.from);
+  if (all.ok() && went_on) all = check_kept(dump, target);
+  feed.last_users().take(target, left_out);
+  progress.clear();
+  const int told = end(flags, target, std::move(left_out), feed.users());
+  return all.ok() ? told : fail(kFailed, "load", flags.source + ": " + all.message());
+}
+
+// ---- from Redis ----
+
+// The last step of a copy. Users that cannot be taken are counted in `left_out`.
+void copy_users(const LoadFlags& flags, RespClient& redis, LoadTarget& target, Counts& left_out) {
+  const auto users = users_of_redis(redis);
+  if (!users.ok()) {
+    ++left_out["list of users: " + users.status().message()];
+    return;
+  }
+  LastUsers last(flags.credentials.user);
+  for (const std::vector<std::string>& user : *users) {
+    const std::vector<std::string_view> words(user.begin(), user.end());
+    if (last.has(words)) {
+      last.keep(words);
+    } else if (const Status taken = target.write("0", words, ""); !taken.ok()) {
+      ++left_out["user " + printable(words[2]) + ": " + taken.message()];
+    }
+  }
+  last.take(target, left_out);
+}
+
+int load_redis(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
+  const Result<RedisUrl> url = parse_redis_url(flags.source);
+  if (!url.ok()) return fail("load", url.status());
+  Result<RespClient> redis = connect_to_redis(*url, flags.source_password_file,
+                                              flags.source_authorities, kLoadReplyTimeout);
+  if (!redis.ok()) return fail("load", redis.status());
+  const Result<RedisName> name = name_of_redis(*redis, flags.source);
+  if (!name.ok()) return fail("load", name.status());
+  std::set<std::string> gaps;
+  if (Status usable = find_gaps(*redis, gaps); !usable.ok()) return fail("load", usable);
+  const bool starts_over = flags.from.empty() && !name->names_process;
+  const std::string from = starts_over ? std::string(kFirstRedisPlace) : flags.from;
+  if (Status begun = target.begin(name->name, from, ""); !begun.ok()) return fail("load", begun);
+
+  RedisCopy copy(*redis, target);
+  Status copied = copy.run(url->table, [&] {
+    if (progress.due()) {
+      progress.show(std::to_string(copy.keys()) + " of " + std::to_string(copy.keys_all()) +
+                    " keys");
+    }
+    return asked_to_stop();
+  });
+  if (copied.ok()) copied = find_gaps(*redis, gaps);  // a replica may have lost its link meanwhile
+  if (copied.ok()) copied = target.end();
+  progress.clear();
+  if (!copied.ok()) return stopped(flags, target, copied);
+  Counts left_out = copy.left_out();
+  if (flags.users) copy_users(flags, *redis, target, left_out);
+  const int told = end(flags, target, std::move(left_out));
+  for (const std::string& gap : gaps) note("load", flags.source + " may be incomplete: " + gap);
+  return gaps.empty() || flags.partial ? told : kFailed;
+}
+
+// Whether `source` was meant to be a Redis: there is no such file, and it looks like an address.
+bool lacks_its_scheme(const std::string& source) {
+  return ::access(source.c_str(), F_OK) != 0 && check_client_address(source).ok();
+}
+
+int run_load(const LoadFlags& flags) {
+  const Result<Credentials> credentials = flags.credentials.read();
+  if (!credentials.ok()) return fail("load", credentials.status());
+  hear_stop_wish();
+  const auto connect = [&] {
+    return RespClient::connect(flags.address, kLoadReplyTimeout, *credentials);
+  };
+  Progress progress("ram load");
+  LoadTarget target(connect, kLoadConnectTimeout, [&progress](const std::string& why) {
+    progress.clear();
+    note("load", why + "; trying again");
+  });
+  if (flags.source.starts_with(kRedisScheme) || flags.source.starts_with(kRedisTlsScheme)) {
+    return load_redis(flags, target, progress);
+  }
+  if (lacks_its_scheme(flags.source)) {
+    return fail(kWrongUsage, "load",
+                "there is no file " + printable(flags.source) +
+                    "; to copy from the Redis there write " + std::string(kRedisScheme) +
+                    printable(flags.source));
+  }
+  return load_file(flags, target, progress);
+}
+
+}  // namespace
+
+Verb add_load(CLI::App& ram) {
+  CLI::App* app = ram.add_subcommand("load", "Take a dump, an append-only file, or a Redis' keys");
+  auto flags = std::make_shared<LoadFlags>();  // shared: with the function that reads it later
+  app->add_option("source", flags->source,
+                  "A file of Redis commands, - for standard input, or\n"
+                  "redis://[USER@]HOST[:PORT][/TABLE], a running Redis\n"
+                  "(rediss://... with TLS)")
+      ->required()
+      ->check(check_not_empty)
+      ->type_name("SOURCE");
+  app->add_option("address", flags->address, "Client address (--listen) of any node of the cluster")
+      ->type_name("HOST:PORT")
+      ->capture_default_str();
+  add_credentials(*app, flags->credentials);
+  app->add_option("--from", flags->from,
+                  "Begin there, and not where a load of the same stopped: the\n"
+                  "number of a command; of a pipe what the line said with\n"
+                  "which it stopped")
+      ->check(check_not_empty)
+      ->type_name("PLACE");
+  app->add_flag("--partial", flags->partial,
+                "Take a dump of which the end is missing; accept a Redis\n"
+                "that has only a part of the data");
+  app->add_flag("--users", flags->users,
+                "Take the users in it, too, in the place of those of the\nsame names");
+  app->add_option("--source-password-file", flags->source_password_file,
+                  "A file with the password of that Redis")
+      ->check(check_not_empty)
+      ->type_name("FILE");
+  app->add_option("--source-tls-ca", flags->source_authorities,
+                  "The CA of a rediss:// source, a PEM file; default: the\nsystem's")
+      ->check(check_not_empty)
+      ->type_name("FILE");
+  app->footer(
+      "What the cluster has stays, but for keys of the same names. Redis' strings are taken, with\n"
+      "their ends; how much else there is, is said at the end, and the exit code is 1 then. If it\n"
+      "was stopped or killed, type it again: it goes on where it was, and writes nothing twice.\n\n"
+      "Not so from a pipe: typed again, it begins again, and an INCR counts twice. It goes on\n"
+      "only with the --from that it names when it is stopped. And of a dump that is cut it takes\n"
+      "what comes, and fails at the end.\n\n"
+      "Examples:\n"
+      "  ram load backup.ram\n"
+      "  ram load appendonly.aof 10.0.0.1:6379\n"
+      "  ram load redis://10.0.0.9:6379 10.0.0.1:6379");
+  return {app, [flags] { return run_load(*flags); }};
+}
+
+}  // namespace ram::cli

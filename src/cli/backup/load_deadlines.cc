@@ -1,0 +1,129 @@
+#include "cli/backup/load_deadlines.h"
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+
+#include "base/ascii.h"
+#include "base/limits.h"
+#include "cli/backup/load_tables.h"
+#include "cli/common/output.h"
+#include "resp/data/expiry_args.h"
+#include "resp/protocol/numbers.h"
+#include "resp/registry/bootstrap.h"
+
+namespace ram::cli {
+namespace {
+
+// Times below kPostponedMsMax (three million years) get the offset. A relative one also has the
+// present added, so a postponed deadline lies less than twice that above the offset.
+constexpr int64_t kPostponedMsMax = 100'000'000'000'000'000;
+constexpr int64_t kDeadlineOffsetMs = 5 * kPostponedMsMax;
+constexpr size_t kDeadlinesAtOnce = 1'000;
+
+struct TimeArgument {
+  size_t index = 0;
+  int64_t unit_ms = 1;
+};
+
+// Which of `words` is a TTL or a deadline, if any.
+std::optional<TimeArgument> time_argument(resp::Words words) {
+  const auto is = [&words](std::string_view name) { return is_word(words[0], name); };
+  if (is("EXPIRE") || is("EXPIREAT") || is("SETEX")) return TimeArgument{2, 1'000};
+  if (is("PEXPIRE") || is("PEXPIREAT") || is("PSETEX") || is("RESTORE")) return TimeArgument{2, 1};
+  size_t option = words.size();
+  if (is("GETEX")) option = 2;
+  if (is("SET")) option = 3;
+  if (is("RAM.CAS")) option = 4;
+  std::optional<TimeArgument> last;  // an option may be repeated
+  for (; option + 1 < words.size(); ++option) {
+    if (const std::optional<resp::TimeUnit> unit = resp::unit_of(words[option])) {
+      last = TimeArgument{++option, unit->in_seconds ? 1'000 : 1};
+    }
+  }
+  return last;
+}
+
+Status apply_deadlines(LoadTarget& target, const std::string& table,
+                       const std::vector<std::string_view>& keys) {
+  const Result<std::vector<int64_t>> deadlines = target.deadlines(table, keys);
+  if (!deadlines.ok()) return deadlines.status();
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const int64_t deadline = (*deadlines)[i] - kDeadlineOffsetMs;
+    if (deadline <= 0 || deadline >= 2 * kPostponedMsMax) continue;
+    const std::string time = std::to_string(deadline);
+    // XX: a client may have replaced the key since its deadline was read.
+    const std::array<std::string_view, 4> words = {"PEXPIREAT", keys[i], time, "XX"};
+    if (Status written = target.amend(table, words); !written.ok()) return written;
+  }
+  return target.flush();
+}
+
+}  // namespace
+
+resp::Words PostponedDeadlines::postpone(std::string_view table, resp::Words words) {
+  const std::optional<TimeArgument> argument = time_argument(words);
+  if (!argument) {
+    if (!empty()) follow(table, words);
+    return words;
+  }
+  // Zero and less keep their meaning: an error, no TTL, or deletion.
+  const int64_t time = resp::parse_i64(words[argument->index]).value_or(0);
+  if (time <= 0 || time >= kPostponedMsMax / argument->unit_ms) return words;
+  if (!allowed_) {
+    allowed_ = target_.may_change_deadline(table, words[1]);
+    if (!*allowed_) {
+      note("load",
+           "keys can expire in the middle of this load, and miss its later commands; to prevent "
+           "that, grant this user +pexpiretime +pexpireat");
+    }
+  }
+  if (!*allowed_) return words;
+  add(table, words[1]);
+  time_ = std::to_string(time + kDeadlineOffsetMs / argument->unit_ms);
+  words_.assign(words.begin(), words.end());
+  words_[argument->index] = time_;
+  return words_;
+}
+
+Status PostponedDeadlines::apply(FunctionRef<Status()> proceed) const {
+  if (Status written = target_.flush(); !written.ok()) return written;
+  for (const auto& [table, keys] : keys_) {
+    for (auto next = keys.begin(); next != keys.end();) {
+      if (Status wanted = proceed(); !wanted.ok()) return wanted;
+      std::vector<std::string_view> some;
+      while (next != keys.end() && some.size() < kDeadlinesAtOnce) some.emplace_back(*next++);
+      if (Status applied = apply_deadlines(target_, table, some); !applied.ok()) return applied;
+    }
+  }
+  return {};
+}
+
+void PostponedDeadlines::follow(std::string_view table, resp::Words words) {
+  const auto is = [&words](std::string_view name) { return is_word(words[0], name); };
+  if (is("DEL") || is("UNLINK")) {
+    const auto keys = keys_.find(table);
+    if (keys == keys_.end()) return;
+    for (const std::string_view key : words.subspan(1)) keys->second.erase(std::string(key));
+    if (keys->second.empty()) keys_.erase(keys);
+  } else if (is("RENAME") || is("RENAMENX") || is("COPY") || is("MOVE")) {
+    if (!has(table, words[1])) return;
+    const size_t other = second_table(words);
+    add(other == 0 ? table : words[other], words[is("MOVE") ? 1 : 2]);
+  }
+}
+
+bool PostponedDeadlines::has(std::string_view table, std::string_view key) const {
+  const auto keys = keys_.find(table);
+  return keys != keys_.end() && keys->second.contains(key);
+}
+
+void PostponedDeadlines::add(std::string_view table, std::string_view key) {
+  // The cluster refuses the command otherwise, and would refuse the question for the deadline.
+  if (resp::is_clients_table(table) && key.size() <= kKeyBytesMax) {
+    keys_[std::string(table)].emplace(key);
+  }
+}
+
+}  // namespace ram::cli

@@ -1,0 +1,95 @@
+// Copies the strings of a running Redis to a node, for `ram load redis://HOST:PORT`.
+//
+// By SCAN, so Redis serves on; each key is as it was when it was read, so that what is written
+// meanwhile may be missed. With its end, by the wall clock.
+//
+// Blocking; not thread-safe.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "cli/backup/load_target.h"
+#include "cli/client/resp_client.h"
+#include "ram/status.h"
+
+namespace ram::cli {
+
+// redis://[USER@]HOST[:PORT][/TABLE], or rediss://... for TLS.
+struct RedisUrl {
+  bool uses_tls = false;
+  std::string user;
+  std::string address;  // HOST:PORT
+  std::string table;    // empty: all
+};
+inline constexpr std::string_view kRedisScheme = "redis://";
+inline constexpr std::string_view kRedisTlsScheme = "rediss://";
+// Errors: kInvalid, with one line that says what to write.
+Result<RedisUrl> parse_redis_url(std::string_view url);
+
+// With the first password of `password_file`, unless that is empty. `authorities`: the CA file for
+// TLS; empty: the system's. `patience`: for each answer.
+Result<RespClient> connect_to_redis(const RedisUrl& url, const std::string& password_file,
+                                    const std::string& authorities,
+                                    std::chrono::milliseconds patience);
+
+struct RedisName {
+  std::string name;
+  // The name changes when the server restarts. Only then can a copy resume, because a cursor of
+  // SCAN is of no use to another process.
+  bool names_process = false;
+};
+Result<RedisName> name_of_redis(RespClient& redis, const std::string& url);
+// The place from which a copy starts over.
+inline constexpr std::string_view kFirstRedisPlace = "start";
+
+// The server's users, each as the words of an ACL SETUSER that replaces it.
+Result<std::vector<std::vector<std::string>>> users_of_redis(RespClient& redis);
+
+class RedisCopy {
+ public:
+  RedisCopy(RespClient& redis, LoadTarget& target) : redis_(redis), target_(target) {}
+
+  // Copies `table`, or all if it is empty, from the place of the target on. `seen` is called now
+  // and then, and ends it unless it is ok.
+  Status run(const std::string& table, const std::function<Status()>& seen);
+
+  uint64_t keys() const { return keys_; }     // seen so far
+  uint64_t keys_all() const { return all_; }  // that there were
+  // How many of the last keys were not taken, by what they are. The target knows of those before.
+  const std::map<std::string, uint64_t>& left_out() const { return left_out_; }
+
+ private:
+  struct Key {
+    std::string name;
+    std::string end;  // PXAT or PX, and when; empty: none
+    std::string when;
+  };
+
+  Result<std::vector<std::string>> tables();
+  Result<std::vector<std::string>> numbered_tables();
+  Result<std::vector<std::string>> selectable_tables();
+  Status copy_table(const std::string& table, std::string cursor,
+                    const std::function<Status()>& seen);
+  Status copy_keys(const std::string& table, const std::vector<RespValue>& keys);
+  Status copy_values(const std::string& table, const std::vector<Key>& keys);
+  // What the others of `names` are.
+  Status count_others(const std::vector<std::string>& names);
+  void count_unreadable(const RespValue& refusal);
+
+  RespClient& redis_;
+  LoadTarget& target_;
+  bool has_end_times_ = true;  // PEXPIRETIME, of Redis 7
+  std::string place_;          // "TABLE:CURSOR" of the keys at hand
+  uint64_t keys_ = 0;
+  uint64_t all_ = 0;
+  std::map<std::string, uint64_t> left_out_;
+};
+
+}  // namespace ram::cli

@@ -1,0 +1,25 @@
+// Finds out whether a running server has all of the data that `ram load redis://...` is to copy.
+//
+// Blocking; not thread-safe.
+#pragma once
+
+#include <set>
+#include <string>
+#include <string_view>
+
+#include "cli/client/resp_client.h"
+#include "ram/status.h"
+
+namespace ram::cli {
+
+// Whether a call failed because the server answered with an error.
+bool is_refusal(const Status& status);
+
+// The value of a field in the reply to INFO; empty: there is none.
+std::string_view info_field(std::string_view info, std::string_view name);
+
+// Adds to `gaps` a line for each reason why the server's keys may be only a part of the data.
+// Errors: it has no keys to copy, now or ever, or it does not answer.
+Status find_gaps(RespClient& redis, std::set<std::string>& gaps);
+
+}  // namespace ram::cli

@@ -1,0 +1,97 @@
+#include "cli/backup/load_survey.h"
+
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+#include <string>
+
+namespace ram::cli {
+namespace {
+
+class LoadSurvey : public testing::Test {
+ protected:
+  LoadSurvey() { std::filesystem::create_directories(directory_); }
+  ~LoadSurvey() override { std::filesystem::remove_all(directory_); }
+
+  std::string write(const std::string& name, const std::string& bytes) {
+    std::string path = directory_ / name;
+    std::ofstream(path, std::ios::binary) << bytes;
+    return path;
+  }
+  Result<Survey> survey_of(const std::string& bytes) {
+    Result<CommandReader> commands = open_commands(write("file", bytes));
+    if (!commands.ok()) return commands.status();
+    return survey(*commands);
+  }
+  // The keys that are set in the end.
+  std::string counting(const std::string& bytes) {
+    const Result<Survey> found = survey_of(bytes);
+    if (!found.ok()) return found.status().message();
+    Result<CommandReader> commands = open_commands(write("file", bytes));
+    std::string keys;
+    CommandPlace place;
+    while (commands->next() == CommandReader::Next::kCommand) {
+      const resp::Words words = place.step(commands->words());
+      const bool is_needed = found->tables.destination(place.table(), place.number()).has_value();
+      if (words[0] == "set" && found->counts(place) && is_needed) keys += words[1];
+    }
+    return keys;
+  }
+
+  const std::filesystem::path directory_ =
+      std::filesystem::temp_directory_path() / ("ram-load-" + std::to_string(getpid()));
+};
+
+TEST_F(LoadSurvey, WhatTheFileErasedDoesNotCount) {
+  const std::string text =
+      "set a 1\nflushall\nset b 1\nselect 2\nset c 1\nflushdb\nset d 1\nselect 0\nset e 1\n"
+      "multi\nset f 1\n";
+  EXPECT_EQ(survey_of(text)->commands, 11u);
+  EXPECT_EQ(counting(text), "bde");
+}
+
+TEST_F(LoadSurvey, ATransactionErasesWithItsEnd) {
+  for (const std::string flush : {"flushall\n", "flushdb\n"}) {
+    const std::string begin = "set a 1\nmulti\nset b 1\n" + flush + "set c 1\n";
+    EXPECT_EQ(counting(begin), "a") << "it was cut";
+    EXPECT_EQ(counting(begin + "exec\nset d 1\n"), "cd");
+  }
+}
+
+TEST_F(LoadSurvey, WhatIsDiscardedDoesNotCount) {
+  EXPECT_EQ(counting("set a 1\nmulti\nset b 1\nflushall\ndiscard\nset c 1\n"), "ac");
+  EXPECT_EQ(counting("multi\nset a 1\ndiscard\nmulti\nset b 1\nexec\ndiscard\nset c 1\n"), "bc");
+  EXPECT_EQ(counting("multi\nset a 1\nmulti\nset b 1\ndiscard\n"), "") << "they do not nest";
+  EXPECT_EQ(counting("set a 1\nmulti\nselect 2\ndiscard\nflushdb\nset b 1\n"), "b");
+}
+
+TEST_F(LoadSurvey, ADumpIsWholeWithItsLastLine) {
+  const std::string dump =
+      "ECHO 'ram dump 1 of 2026-12-21T09:15:03.123Z'\nSET a 1\nRAM.IN colors SET sky blue\n";
+  const Result<Survey> cut = survey_of(dump);
+  ASSERT_TRUE(cut.ok());
+  EXPECT_EQ(cut->time, "2026-12-21T09:15:03.123Z");
+  EXPECT_FALSE(cut->whole);
+  EXPECT_TRUE(survey_of(dump + "ECHO 'ram dump whole, keys: 2'\n")->whole);
+  EXPECT_FALSE(survey_of(dump + "ECHO 'ram dump whole, keys: 2'\nSET b 2\n")->whole);
+  EXPECT_FALSE(survey_of(dump + "ECHO 'ram dump whole, keys: 3'\n").ok());
+  EXPECT_FALSE(survey_of("ECHO 'ram dump 2 of 2027'\n").ok());
+  EXPECT_FALSE(survey_of("SET a 1\n")->whole);
+}
+
+TEST_F(LoadSurvey, NamesTheWayForWhatIsNoStreamOfCommands) {
+  const auto why = [](const std::string& path) { return open_commands(path).status().message(); };
+  const std::string rdb = why(write("it's mine.rdb", "REDIS0011 and so on"));
+  EXPECT_NE(rdb.find("/it'\\''s mine.rdb' \"$d/dump.rdb\""), std::string::npos) << rdb;
+  const std::string part = write("a.aof.1.incr.aof", "SET a 1\n");
+  EXPECT_NE(why(part).find("a.aof.manifest is not beside it"), std::string::npos);
+  EXPECT_EQ(why(directory_), "this is a directory; name a file in it");
+  EXPECT_NE(why(write("dump.gz", "\x1F\x8B")).find("gunzip"), std::string::npos);
+  EXPECT_NE(why(write("text", "\xFF\xFEs")).find("UTF-16"), std::string::npos);
+  EXPECT_NE(why("no such file").find("No such file"), std::string::npos);
+}
+
+}  // namespace
+}  // namespace ram::cli

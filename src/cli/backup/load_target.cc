@@ -1,0 +1,362 @@
+#include "cli/backup/load_target.h"
+
+#include <algorithm>
+#include <array>
+#include <initializer_list>
+#include <optional>
+#include <thread>
+#include <utility>
+
+#include "access/password.h"
+#include "base/ascii.h"
+#include "base/limits.h"
+#include "base/text.h"
+#include "cli/backup/load_survey.h"
+#include "cli/common/interrupt.h"
+#include "resp/protocol/dump_format.h"
+#include "resp/protocol/numbers.h"
+#include "resp/registry/command_table.h"
+
+namespace ram::cli {
+namespace {
+
+using std::chrono::steady_clock;
+using Kind = RespValue::Kind;
+
+constexpr size_t kWritesAtOnce = 1'000;
+constexpr size_t kBytesAtOnce = size_t{1} << 20;
+// Of what was not taken, which goes with each transaction.
+constexpr size_t kKindsMax = 100;
+constexpr size_t kKindBytesMax = 512;
+constexpr size_t kExamplesMax = 20;
+constexpr std::chrono::milliseconds kPause{100};
+constexpr std::chrono::seconds kMoment{1};
+// For whoever has closed all connections without an answer: what listens there may be no node.
+constexpr std::chrono::milliseconds kPatienceWithStrangers{3'000};
+
+bool begins_with_word(std::string_view line, std::initializer_list<std::string_view> words) {
+  const std::string_view first = line.substr(0, line.find(' '));
+  return std::ranges::find(words, first) != words.end();
+}
+
+// What goes into no transaction, and may be done twice: users, and a MSET that is too large.
+bool goes_alone(const resp::Command& command, size_t bytes) {
+  return !command.has(resp::kWrite) || bytes > kTransactionBytesMax / 2;
+}
+
+}  // namespace
+
+// ---- asking ----
+
+Status LoadTarget::insist(FunctionRef<Verdict()> attempt) {
+  const auto begun = steady_clock::now();
+  bool told = false;
+  for (;;) {
+    const Verdict verdict = attempt();
+    if (verdict == Verdict::kDone) return {};
+    const auto waited = steady_clock::now() - begun;
+    const auto patience = answered_ ? patience_ : std::min(patience_, kPatienceWithStrangers);
+    if (verdict == Verdict::kOver || stop_wish() != 0 || waited >= patience) return why_;
+    if (waited >= kMoment && !std::exchange(told, true)) tell_(why_.message());
+    std::this_thread::sleep_for(kPause);  // tidy: sleep: the node said that it cannot just now
+  }
+}
+
+LoadTarget::Verdict LoadTarget::send(const std::string& requests, size_t count, Replies& replies) {
+  if (node_ == nullptr) {
+    Result<RespClient> node = connect_();
+    if (!node.ok()) {
+      why_ = node.status();
+      return why_.code() == Code::kInvalid ? Verdict::kOver : Verdict::kAgain;
+    }
+    node_ = std::make_unique<RespClient>(std::move(*node));
+  }
+  Result<Replies> answered = node_->call_all(requests, count);
+  if (answered.ok()) {
+    answered_ = true;
+    replies = std::move(*answered);
+    return Verdict::kDone;
+  }
+  why_ = answered.status();
+  node_.reset();
+  return Verdict::kAgain;
+}
+
+LoadTarget::Verdict LoadTarget::judge(const RespValue& reply) {
+  if (reply.kind != Kind::kError) return Verdict::kDone;
+  why_ = Status::unavailable(reply.text);
+  if (begins_with_word(reply.text, {"LOADING", "CLUSTERDOWN", "TRYAGAIN", "INDOUBT"})) {
+    return Verdict::kAgain;
+  }
+  const bool is_over = begins_with_word(reply.text, {"OOM", "NOAUTH", "NOPERM", "WRONGPASS"});
+  return is_over ? Verdict::kOver : Verdict::kDone;
+}
+
+Status LoadTarget::run(std::string_view table, resp::Words words, RespValue& reply) {
+  std::string requests;
+  resp::append_command(requests, {"SELECT", table});
+  resp::append_command(requests, words);
+  return insist([&] {
+    Replies replies;
+    if (const Verdict sent = send(requests, 2, replies); sent != Verdict::kDone) return sent;
+    for (const RespValue& each : replies) {
+      if (const Verdict verdict = judge(each); verdict != Verdict::kDone) return verdict;
+    }
+    reply = std::move(replies[1]);
+    return Verdict::kDone;
+  });
+}
+
+// ---- from the first to the last ----
+
+Status LoadTarget::begin(const std::string& source, const std::string& from,
+                         const std::string& first) {
+  key_ = source;
+  // An address where nobody is may be wrong, and is not waited for.
+  Result<RespClient> node = connect_();
+  if (!node.ok()) return node.status();
+  node_ = std::make_unique<RespClient>(std::move(*node));
+  RespValue found;
+  const std::array<std::string_view, 2> get = {"GET", key_};
+  if (Status asked = run(kPlaces, get, found); !asked.ok()) return asked;
+  if (from.empty() && found.kind == Kind::kText) {
+    go_on_from(std::move(found.text));
+    return {};
+  }
+  reached_ = from.empty() ? first : from;
+  mark_ = new_mark();
+  const std::array<std::string_view, 3> set = {"SET", key_, mark_};
+  if (Status asked = run(kPlaces, set, found); !asked.ok()) return asked;
+  return found.kind == Kind::kError ? why_ : Status();
+}
+
+Status LoadTarget::write(std::string_view table, resp::Words words, std::string place,
+                         std::string origin) {
+  const resp::Command& command = *resp::find_command(words);
+  Write write{.table = std::string(table),
+              .name = is_user(words) ? "user " + printable(words[2]) : to_upper(command.name),
+              .bytes = {},
+              .origin = std::move(origin)};
+  resp::append_command(write.bytes, words);
+  if (goes_alone(command, write.bytes.size())) {
+    if (Status done = flush(); !done.ok()) return done;
+    RespValue reply;
+    if (Status done = run(table, words, reply); !done.ok()) return done;
+    count(write, reply);
+    reached_ = std::move(place);
+    return {};
+  }
+  reached_ = std::move(place);
+  return enqueue(std::move(write));
+}
+
+Status LoadTarget::amend(std::string_view table, resp::Words words) {
+  Write write{.table = std::string(table),
+              .name = to_upper(words[0]),
+              .bytes = {},
+              .origin = {},
+              .is_counted = false};
+  resp::append_command(write.bytes, words);
+  return enqueue(std::move(write));
+}
+
+Status LoadTarget::enqueue(Write write) {
+  waiting_bytes_ += write.bytes.size();
+  waiting_.push_back(std::move(write));
+  const bool full = waiting_.size() >= kWritesAtOnce || waiting_bytes_ >= kBytesAtOnce;
+  return full ? flush() : Status();
+}
+
+void LoadTarget::leave_out(const std::string& what, uint64_t count, std::string place,
+                           std::string_view origin) {
+  count_not_taken(what, count, origin);
+  reached_ = std::move(place);
+}
+
+Status LoadTarget::flush() {
+  // What the node refuses is known only afterwards: a transaction without writes says it then.
+  for (bool is_due = !waiting_.empty(); is_due;) {
+    const Counts said = not_taken_;
+    const std::string next_mark = new_mark();
+    if (Status done = insist([&] { return commit(next_mark); }); !done.ok()) return done;
+    mark_ = next_mark;
+    waiting_.clear();
+    waiting_bytes_ = 0;
+    is_due = not_taken_ != said;
+  }
+  return {};
+}
+
+Status LoadTarget::end() {
+  if (Status done = flush(); !done.ok()) return done;
+  RespValue reply;
+  const std::array<std::string_view, 2> forget = {"DEL", key_};
+  return run(kPlaces, forget, reply);
+}
+
+Result<LoadTarget::Counts> LoadTarget::table_sizes() {
+  RespValue reply;
+  const std::array<std::string_view, 1> tables = {"RAM.TABLES"};
+  if (Status asked = run(kPlaces, tables, reply); !asked.ok()) return asked;
+  if (reply.kind == Kind::kError) return why_;
+  Counts sizes;
+  for (const RespValue& table : reply.items) {
+    const std::vector<RespValue>& fields = table.items;  // "name", that, "size", that
+    if (fields.size() >= 4) sizes[fields[1].text] = static_cast<uint64_t>(fields[3].integer);
+  }
+  return sizes;
+}
+
+bool LoadTarget::may_change_deadline(std::string_view table, std::string_view key) {
+  const auto allowed = [&](const std::vector<std::string_view>& words) {
+    RespValue reply;
+    return !begins_with_word(run(table, words, reply).message(), {"NOPERM"});
+  };
+  // GT: no deadline is earlier than this one.
+  return allowed({"PEXPIRETIME", key}) && allowed({"PEXPIREAT", key, "1", "GT"});
+}
+
+Result<std::vector<int64_t>> LoadTarget::deadlines(std::string_view table,
+                                                   const std::vector<std::string_view>& keys) {
+  std::string requests;
+  resp::append_command(requests, {"SELECT", table});
+  for (const std::string_view key : keys) resp::append_command(requests, {"PEXPIRETIME", key});
+  Replies replies;
+  const Status asked = insist([&] {
+    const Verdict sent = send(requests, keys.size() + 1, replies);
+    if (sent != Verdict::kDone) return sent;
+    const auto error = std::ranges::find(replies, Kind::kError, &RespValue::kind);
+    if (error == replies.end()) return Verdict::kDone;
+    return judge(*error) == Verdict::kAgain ? Verdict::kAgain : Verdict::kOver;
+  });
+  if (!asked.ok()) return asked;
+  std::vector<int64_t> times;
+  for (size_t i = 1; i < replies.size(); ++i) times.push_back(replies[i].integer);
+  return times;
+}
+
+// ---- the mark ----
+
+std::string LoadTarget::new_mark() const {
+  std::string mark = reached_ + " " + access::random_digits(16);
+  for (const auto& [what, count] : not_taken_) mark += "\n" + std::to_string(count) + " " + what;
+  return mark;
+}
+
+void LoadTarget::go_on_from(std::string mark) {
+  mark_ = std::move(mark);
+  reached_ = place();
+  std::string_view rest = mark_;
+  for (size_t end = 0; (end = rest.find('\n')) != std::string_view::npos;) {
+    rest.remove_prefix(end + 1);
+    const std::string_view line = rest.substr(0, rest.find('\n'));
+    const size_t blank = line.find(' ');
+    const std::optional<uint64_t> count = resp::parse_u64(line.substr(0, blank));
+    if (count && blank != std::string_view::npos) {
+      not_taken_[std::string(line.substr(blank + 1))] += *count;
+    }
+  }
+}
+
+void LoadTarget::count_not_taken(std::string_view what, uint64_t count, std::string_view origin) {
+  const std::string line = printable(what.substr(0, kKindBytesMax));
+  const bool has_room = not_taken_.size() < kKindsMax || not_taken_.contains(line);
+  not_taken_[has_room ? line : "of other kinds"] += count;
+  if (!origin.empty() && examples_.size() < kExamplesMax) {
+    examples_.push_back(std::string(origin) + ": " + line);
+  }
+}
+
+// ---- a transaction ----
+
+LoadTarget::Verdict LoadTarget::commit(const std::string& next_mark) {
+  std::string requests;
+  size_t sent = 0;
+  const auto add = [&](std::initializer_list<std::string_view> words) {
+    resp::append_command(requests, words);
+    return sent++;
+  };
+  add({"SELECT", kPlaces});
+  add({"WATCH", key_});
+  const size_t get = add({"GET", key_});
+  Replies replies;
+  if (const Verdict verdict = send(requests, sent, replies); verdict != Verdict::kDone) {
+    return verdict;
+  }
+  for (const RespValue& each : replies) {
+    if (const Verdict verdict = judge(each); verdict != Verdict::kDone) return verdict;
+    if (each.kind == Kind::kError) return Verdict::kOver;
+  }
+  const std::string& there = replies[get].text;
+  if (there == next_mark) {  // an attempt without an answer was applied
+    taken_ += static_cast<uint64_t>(std::ranges::count(waiting_, true, &Write::is_counted));
+    return Verdict::kDone;
+  }
+  if (there != mark_) {
+    why_ = Status::unavailable(
+        "the cluster no longer knows how far this load was; it was emptied, or somebody else loads "
+        "the same");
+    return Verdict::kOver;
+  }
+
+  requests.clear();
+  sent = 0;
+  add({"MULTI"});
+  std::string_view table = kPlaces;
+  std::vector<size_t> places;  // of the writes, among the replies
+  for (const Write& write : waiting_) {
+    if (write.table != table) add({"SELECT", write.table});
+    table = write.table;
+    requests += write.bytes;
+    places.push_back(sent++);
+  }
+  add({"SELECT", kPlaces});
+  add({"SET", key_, next_mark});
+  const size_t exec = add({"EXEC"});
+  if (const Verdict verdict = send(requests, sent, replies); verdict != Verdict::kDone) {
+    return verdict;
+  }
+  const std::vector<RespValue>& answers = replies[exec].items;
+  if (answers.size() + 2 != sent) return read_refusal(replies, places);
+  // All but MULTI and EXEC have an answer.
+  for (size_t i = 0; i < waiting_.size(); ++i) count(waiting_[i], answers[places[i] - 1]);
+  return Verdict::kDone;
+}
+
+// Nothing was applied, or nobody knows. A command that is refused by itself is left out next time.
+LoadTarget::Verdict LoadTarget::read_refusal(const Replies& replies,
+                                             const std::vector<size_t>& places) {
+  const RespValue& exec = replies.back();
+  if (exec.kind != Kind::kError) {  // its place has changed: the next attempt sees how
+    why_ = Status::unavailable("somebody else loads the same");
+    return Verdict::kAgain;
+  }
+  if (!exec.text.starts_with("EXECABORT")) {
+    return judge(exec) == Verdict::kAgain ? Verdict::kAgain : Verdict::kOver;
+  }
+  for (const RespValue& each : replies) {
+    if (&each == &exec) break;
+    if (const Verdict verdict = judge(each); verdict != Verdict::kDone) return verdict;
+  }
+  std::vector<Write> left;
+  for (size_t i = 0; i < waiting_.size(); ++i) {
+    if (replies[places[i]].kind == Kind::kError) {
+      count(waiting_[i], replies[places[i]]);
+    } else {
+      left.push_back(std::move(waiting_[i]));
+    }
+  }
+  const bool some = left.size() < waiting_.size();
+  waiting_ = std::move(left);
+  return some ? Verdict::kAgain : Verdict::kOver;
+}
+
+void LoadTarget::count(const Write& write, const RespValue& reply) {
+  if (reply.kind == Kind::kError) {
+    count_not_taken(write.name + ": " + reply.text, 1, write.origin);
+  } else if (write.is_counted) {
+    ++taken_;
+  }
+}
+
+}  // namespace ram::cli

@@ -1,0 +1,126 @@
+#include "cli/client/connection.h"
+
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <utility>
+
+#include "base/host.h"
+#include "base/log.h"
+#include "cli/client/dial.h"
+#include "tls/context.h"
+#include "tls/credentials.h"
+
+namespace ram::cli {
+
+Result<Connection> Connection::open(const std::string& address, const std::string& authorities,
+                                    Until until) {
+  std::unique_ptr<tls::Session> session;
+  if (!authorities.empty()) {
+    NoLog log;
+    const Result<tls::Credentials> credentials =
+        tls::read_credentials({.authorities = authorities}, log);
+    if (!credentials.ok()) return Status::invalid("--" + credentials.status().message());
+    const Result<tls::Context> context = tls::Context::for_callers(*credentials);
+    if (!context.ok()) return Status::invalid("--" + context.status().message());
+    if (const auto parts = split_host_port(address)) {
+      session = context->dial(std::string(parts->host));
+    }
+  }
+  const Result<int> socket = dial(address, until);
+  if (!socket.ok()) return socket.status();
+  Connection connection(*socket);
+  connection.session_ = std::move(session);
+  if (Status status = connection.shake_hands(address, until); !status.ok()) return status;
+  return connection;
+}
+
+Connection::Connection(Connection&& other) noexcept
+    : socket_(std::exchange(other.socket_, -1)),
+      unsent_(std::move(other.unsent_)),
+      session_(std::move(other.session_)) {}
+
+Connection::~Connection() {
+  if (socket_ >= 0) close(socket_);
+}
+
+Status Connection::shake_hands(const std::string& address, Until until) {
+  if (session_ == nullptr) return {};
+  std::string early;
+  Progress progress = send("", until);
+  while (progress == Progress::kDone && !session_->established()) progress = receive(early, until);
+  if (session_->established()) return {};
+  const std::string why = !session_->failure().empty()  ? session_->failure()
+                          : progress == Progress::kLate ? "no answer in time"
+                                                        : "it closed the connection";
+  return Status::unavailable("no TLS with " + address + ": " + why +
+                             "; is it a node's --tls-listen, and --tls-ca the one of its "
+                             "certificate?");
+}
+
+Connection::Progress Connection::send(std::string_view bytes, Until until) {
+  Progress progress = push(bytes);
+  while (progress == Progress::kLate && wait_for(socket_, POLLOUT, until)) progress = push({});
+  return progress;
+}
+
+Connection::Progress Connection::receive(std::string& input, Until until) {
+  Progress progress = pull(input);
+  while (progress == Progress::kLate && wait_for(socket_, POLLIN, until)) progress = pull(input);
+  return progress;
+}
+
+Connection::Progress Connection::push(std::string_view bytes) {
+  std::string sealed;
+  if (session_ != nullptr) {
+    if (!bytes.empty()) session_->write(bytes);
+    sealed = session_->take_output();
+    bytes = sealed;
+  }
+  if (!unsent_.empty()) {
+    unsent_ += bytes;
+    bytes = unsent_;
+  }
+  while (!bytes.empty()) {
+    const ssize_t sent = ::send(socket_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    if (sent > 0) {
+      bytes.remove_prefix(static_cast<size_t>(sent));
+    } else if (errno == EAGAIN) {
+      break;
+    } else if (errno != EINTR) {
+      return Progress::kEnded;
+    }
+  }
+  unsent_ = std::string(bytes);
+  return unsent_.empty() ? Progress::kDone : Progress::kLate;
+}
+
+Connection::Progress Connection::pull(std::string& input) {
+  if (session_ != nullptr && (session_->ended() || !session_->failure().empty())) {
+    return Progress::kEnded;
+  }
+  char buffer[65'536];
+  ssize_t size = 0;
+  do {
+    size = recv(socket_, buffer, sizeof buffer, 0);
+  } while (size < 0 && errno == EINTR);
+  if (size < 0 && errno == EAGAIN) return Progress::kLate;
+  if (size <= 0) return Progress::kEnded;
+  const std::string_view wire(buffer, static_cast<size_t>(size));
+  if (session_ == nullptr) {
+    input += wire;
+    return Progress::kDone;
+  }
+  session_->receive(wire);
+  char plain[16'384];
+  const size_t before = input.size();
+  while (const size_t read = session_->read(plain)) input.append(plain, read);
+  const bool ended = session_->ended() || !session_->failure().empty();
+  const bool broken = push({}) == Progress::kEnded;
+  // What came with the end is to be read first; the next call says that it has ended.
+  return (ended || broken) && input.size() == before ? Progress::kEnded : Progress::kDone;
+}
+
+}  // namespace ram::cli

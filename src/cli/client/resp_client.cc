@@ -1,0 +1,129 @@
+#include "cli/client/resp_client.h"
+
+#include <optional>
+#include <utility>
+
+#include "cli/client/resp_reader.h"
+#include "resp/protocol/dump_format.h"
+#include "resp/server.h"
+
+namespace ram::cli {
+
+using std::chrono::milliseconds;
+using std::chrono::steady_clock;
+
+// Reads replies from the connection, and knows why there was none.
+class RespClient::Reply {
+ public:
+  Reply(Connection& connection, steady_clock::time_point until)
+      : reader_([this, &connection, until](std::string& input) {
+          progress_ = connection.receive(input, until);
+          return progress_ == Connection::Progress::kDone;
+        }) {}
+  Reply(const Reply&) = delete;
+
+  // Nothing: the stream ended, was no RESP, or the time is over (timed_out()).
+  std::optional<RespValue> read() { return reader_.read(); }
+
+  bool timed_out() const { return progress_ == Connection::Progress::kLate; }
+  bool ended() const { return progress_ == Connection::Progress::kEnded; }
+
+ private:
+  Connection::Progress progress_ = Connection::Progress::kDone;
+  RespReader reader_;
+};
+
+Result<RespClient> RespClient::connect(const std::string& address, milliseconds timeout,
+                                       const Credentials& credentials) {
+  Result<Connection> connection =
+      Connection::open(address, credentials.authorities, steady_clock::now() + timeout);
+  if (!connection.ok()) return connection.status();
+  RespClient client(std::move(*connection), address, timeout);
+  if (Status refused = client.log_in(credentials); !refused.ok()) return refused;
+  return Result<RespClient>(std::move(client));
+}
+
+Status RespClient::log_in(const Credentials& credentials) {
+  Status refused;
+  for (const std::string& password : credentials.passwords) {
+    std::vector<std::string_view> words = {"AUTH"};
+    if (!credentials.user.empty()) words.push_back(credentials.user);
+    words.push_back(password);
+    refused = call(words).status();
+    // A node without a password takes any for a mistake, and lets everybody in.
+    if (refused.message().find("called without any password") != std::string::npos) return {};
+    if (refused.message().find("WRONGPASS") == std::string::npos) return refused;
+  }
+  return refused;
+}
+
+Result<std::vector<RespValue>> RespClient::call_all(std::string_view requests, size_t count) {
+  const auto until = steady_clock::now() + timeout_;
+  // One that has closed may have said why.
+  if (connection_.send(requests, until) == Connection::Progress::kLate) return closed();
+  Reply reply(connection_, until);
+  std::vector<RespValue> values;
+  while (values.size() < count) {
+    std::optional<RespValue> value = reply.read();
+    if (!value) return no_answer(reply);
+    values.push_back(std::move(*value));
+  }
+  return values;
+}
+
+Result<RespValue> RespClient::call(const std::vector<std::string_view>& words) {
+  std::string request;
+  resp::append_command(request, words);
+  Result<std::vector<RespValue>> replies = call_all(request, 1);
+  if (!replies.ok()) return replies.status();
+  RespValue& value = replies->front();
+  if (value.kind == RespValue::Kind::kError && value.text == resp::kTooManyClients) {
+    return Status::unavailable(address_ +
+                               " has as many clients as it takes (maxclients in INFO); close some, "
+                               "or ask another node");
+  }
+  if (value.kind == RespValue::Kind::kError && value.text.starts_with("NOAUTH")) {
+    return Status::unavailable(address_ +
+                               " asks for a password (NOAUTH): --password-file FILE names where it "
+                               "is");
+  }
+  if (value.kind == RespValue::Kind::kError) {
+    return Status::unavailable(address_ + " answers: " + value.text);
+  }
+  answered_ = true;
+  return std::move(value);
+}
+
+Status RespClient::no_answer(const Reply& reply) const {
+  if (reply.timed_out()) {
+    return Status::unavailable("no answer from " + address_ + " within " +
+                               std::to_string(timeout_.count()) +
+                               " ms; it may be stopped or overloaded" +
+                               (answered_ ? "" : ", or no ram node's client address (--listen)"));
+  }
+  if (reply.ended()) return closed();
+  return Status::unavailable("what listens at " + address_ +
+                             " does not speak the Redis protocol; is it a ram node's client "
+                             "address (--listen)?");
+}
+
+Status RespClient::closed() const {
+  return Status::unavailable(
+      address_ + (answered_ ? " closed the connection and did not answer; its log may say why"
+                            : " closed the connection; perhaps it has as many clients as it takes "
+                              "(its log says so), or is stopping, or is no ram node's client "
+                              "address (--listen)"));
+}
+
+bool RespClient::wait_until_closed() {
+  const auto until = steady_clock::now() + timeout_;
+  std::string ignored;
+  Connection::Progress progress = Connection::Progress::kDone;
+  while (progress == Connection::Progress::kDone) {
+    ignored.clear();
+    progress = connection_.receive(ignored, until);
+  }
+  return progress == Connection::Progress::kEnded;
+}
+
+}  // namespace ram::cli

@@ -1,0 +1,33 @@
+#include "cli/common/interrupt.h"
+
+#include <atomic>
+#include <csignal>
+#include <cstdlib>
+
+namespace ram::cli {
+namespace {
+
+std::atomic<int> wish{0};
+static_assert(std::atomic<int>::is_always_lock_free);
+
+}  // namespace
+
+void hear_stop_wish() {
+  struct sigaction action {};
+  action.sa_handler = [](int number) { wish.store(number); };
+  action.sa_flags = static_cast<int>(SA_RESETHAND);
+  for (const int number : {SIGINT, SIGTERM}) (void)sigaction(number, &action, nullptr);
+}
+
+int stop_wish() {
+  return wish.load();
+}
+
+void end_as_wished() {
+  const int number = wish.load();
+  (void)std::signal(number, SIG_DFL);
+  (void)std::raise(number);
+  std::_Exit(128 + number);  // the first process of a container: no signal has an effect on it
+}
+
+}  // namespace ram::cli

@@ -1,0 +1,88 @@
+#include "cli/common/usage_error.h"
+
+#include <algorithm>
+#include <optional>
+
+#include "options/spelling.h"
+
+namespace ram::cli {
+namespace {
+
+std::vector<std::string> flags_of(const CLI::App& app) {
+  std::vector<std::string> flags;
+  for (const CLI::Option* option : app.get_options()) {
+    for (const std::string& name : option->get_lnames()) flags.push_back("--" + name);
+  }
+  return flags;
+}
+
+// What to write in the place of `flag`, which `app` does not have and `value` follows; or nothing.
+std::string instead_of(const std::string& flag, const std::string& value, const CLI::App& app) {
+  if (const std::optional<Meant> meant = meant_by(flag, value)) {
+    const std::string option = "--" + std::string(meant->option);
+    if (app.get_option_no_throw(option) != nullptr) return option + " " + meant->value;
+    if (meant->option == "listen" && app.get_option_no_throw("address") != nullptr) {
+      return "ram " + app.get_name() + " " + meant->value;
+    }
+  }
+  return nearest(flag, flags_of(app));
+}
+
+// `words`, not empty, are those that `app` could do nothing with.
+std::string explain_unknown(const std::vector<std::string>& words, const CLI::App& app) {
+  const auto flag =
+      std::ranges::find_if(words, [](const auto& word) { return word.starts_with('-'); });
+  if (flag == words.end() && app.get_option_no_throw("--join") == nullptr) {
+    return "'" + words.front() + "' is one word too many" +
+           (app.get_option_no_throw("--to") == nullptr ? "" : "; write --to before a node's name");
+  }
+  if (flag == words.end()) {
+    return "'" + words.front() +
+           "' belongs to no flag; put commas, and no spaces, between the items of a list, and "
+           "quotes around a value that has spaces";
+  }
+  const size_t equals = flag->find('=');
+  const std::string name = flag->substr(0, equals);
+  std::string value;
+  if (equals != std::string::npos) {
+    value = flag->substr(equals + 1);
+  } else if (flag + 1 != words.end()) {
+    value = *(flag + 1);
+  } else if (const CLI::Option* address = app.get_option_no_throw("address");
+             address != nullptr && address->count() > 0) {
+    value = address->results().front();  // which was not meant as one
+  }
+  const std::string instead = instead_of(name, value, app);
+  std::string what = name + ": there is no such flag";
+  if (instead.empty()) return what;
+  return what + "; write " + instead + " (ram " + app.get_name() + " --help lists all)";
+}
+
+bool is(const CLI::Error& error, CLI::ExitCodes kind) {
+  return error.get_exit_code() == static_cast<int>(kind);
+}
+
+}  // namespace
+
+std::string explain_misuse(const CLI::App& ram, const CLI::Error& error) {
+  const std::vector<CLI::App*> chosen = ram.get_subcommands();
+  const CLI::App& app = chosen.empty() ? ram : *chosen.front();
+  const std::vector<std::string> unknown = app.remaining();
+  std::string what = error.what();
+  if (!unknown.empty()) {
+    what = explain_unknown(unknown, app);
+  } else if (is(error, CLI::ExitCodes::ArgumentMismatch)) {
+    const bool missing = what.ends_with("missing");
+    what = what.substr(0, what.find(": ")) +
+           (missing ? ": its value is missing" : ": it is there more than once; write it once");
+  } else if (is(error, CLI::ExitCodes::RequiredError) && chosen.empty()) {
+    what = "a verb is missing";
+  }
+  std::ranges::replace(what, '\n', ' ');
+  // Where a line says what to do it needs no more.
+  if (what.find("; ") != std::string::npos) return what;
+  return what + "; ram " + (chosen.empty() ? "" : app.get_name() + " ") +
+         "--help lists what there is";
+}
+
+}  // namespace ram::cli

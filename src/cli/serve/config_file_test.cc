@@ -1,0 +1,154 @@
+#include "cli/serve/config_file.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <fstream>
+
+#include "cli/serve/environment.h"
+#include "options/option_text.h"
+
+namespace ram::cli {
+namespace {
+
+std::string wrong_in(std::string_view text) {
+  ToldOptions told;
+  return read_config(text, "ram.toml", told).message();
+}
+
+TEST(ConfigFile, HasValuesAsFlagsHaveThemOrAsTomlDoes) {
+  ToldOptions told;
+  const Status read = read_config(R"(
+    name = "n1"          # a comment
+    join = ["a:1", "b:2"]
+    max-memory = 1073741824
+    request-timeout = '2s'
+    "max-voters" = 3
+    clock-drift = 0.1
+    leases = false
+    insecure = true)",
+                                  "ram.toml", told);
+  EXPECT_EQ(read.message(), "");
+  const ServeOptions& options = told.options();
+  EXPECT_EQ(options.name, "n1");
+  EXPECT_EQ(options.join, std::vector<std::string>({"a:1", "b:2"}));
+  EXPECT_EQ(options.memory_bytes_max, size_t{1} << 30);
+  EXPECT_EQ(options.request_timeout, std::chrono::seconds(2));
+  EXPECT_EQ(options.voters_max, 3);
+  EXPECT_EQ(options.clock_drift, 0.1);
+  EXPECT_FALSE(options.leases);
+  EXPECT_TRUE(options.insecure);
+}
+
+TEST(ConfigFile, FlagsWinOverTheEnvironmentAndThatOverTheFile) {
+  ToldOptions told;
+  EXPECT_TRUE(told.tell(*find_option("name"), "of-flag", "--name").ok());
+  const char* const variables[] = {"RAM_NAME=of-variable", "RAM_MAX_VOTERS=3", nullptr};
+  std::vector<std::string> unknown;
+  EXPECT_TRUE(read_environment(variables, told, unknown).ok());
+  EXPECT_TRUE(read_config("name = 'of-file'\nmax-voters = 7\nexpect = 2", "ram.toml", told).ok());
+  EXPECT_EQ(told.options().name, "of-flag");
+  EXPECT_EQ(told.options().voters_max, 3);
+  EXPECT_EQ(told.options().expect, 2);
+  EXPECT_EQ(told.options().failover_after, NodeOptions().failover_after);
+  EXPECT_EQ(told.attributed("max-voters: out of range"), "RAM_MAX_VOTERS: out of range");
+  EXPECT_EQ(told.attributed("expect: 2 nodes"), "ram.toml, line 3: expect: 2 nodes");
+  EXPECT_EQ(told.attributed("--join: empty"), "--join: empty");
+  EXPECT_EQ(told.attributed("no option: here"), "no option: here");
+}
+
+TEST(ConfigFile, AWrongNameIsToldWithItsLineAndTheRightOne) {
+  EXPECT_EQ(wrong_in("name = 'n1'\nmax_memory = '4GiB'"),
+            "ram.toml, line 2: max_memory: there is no such option; write max-memory");
+  EXPECT_EQ(wrong_in("port = 6380"),
+            "ram.toml, line 1: port: there is no such option; write listen = \"127.0.0.1:6380\"");
+  EXPECT_EQ(wrong_in("\n\nrequire = 'secret'"),
+            "ram.toml, line 3: require: there is no such option; ram serve --help lists all, "
+            "without their dashes");
+  EXPECT_EQ(wrong_in("zz = 1\naa = 1").substr(0, 20), "ram.toml, line 1: zz");
+  EXPECT_NE(wrong_in("[limits]\nmax-memory = '4GiB'").find("no sections"), std::string::npos);
+  EXPECT_NE(wrong_in("config = 'other.toml'").find("names no other"), std::string::npos);
+}
+
+TEST(ConfigFile, AWrongValueIsToldWithItsLineAndARightOne) {
+  EXPECT_EQ(wrong_in("# mine\nmax-memory = '4g'"),
+            "ram.toml, line 2: max-memory: '4g' is no size; write for example 512MiB or 4GiB");
+  EXPECT_EQ(wrong_in("name = 1.10"),
+            "ram.toml, line 1: name: it must be a text; write name = \"...\"");
+  EXPECT_NE(wrong_in("max-memory = ['4GiB']").find("it must be a text"), std::string::npos);
+  EXPECT_NE(wrong_in("join = [['a:1']]").find("it must be a list"), std::string::npos);
+  EXPECT_NE(wrong_in("join = []").find("is empty"), std::string::npos);
+  EXPECT_NE(wrong_in("name = 2026-12-21").find("it must be a text"), std::string::npos);
+}
+
+TEST(ConfigFile, WhatIsNoTomlIsWrittenAsItWouldBe) {
+  const std::pair<const char*, const char*> lines[] = {
+      {"max-memory = 4GiB", "max-memory = \"4GiB\""},
+      {"max-memory 4GiB # all", "max-memory = \"4GiB\""},
+      {"listen: 127.0.0.1:6380", "listen = \"127.0.0.1:6380\""},
+      {"join = [a:1, b:2]", "join = \"a:1, b:2\""},
+      {"leases = off", "leases = \"off\""},
+      {"listen = \u201C127.0.0.1:6380\u201D", "listen = \"127.0.0.1:6380\""},
+      {"listen = \u201E127.0.0.1:6380\u2019", "listen = \"127.0.0.1:6380\""},
+  };
+  for (const auto& [line, right] : lines) {
+    EXPECT_EQ(wrong_in("name = 'n1'\r\n" + std::string(line) + "\r\nexpect = 3\r\n"),
+              "ram.toml, line 2: it cannot be understood; write " + std::string(right));
+    EXPECT_EQ(wrong_in(right), "");
+  }
+  EXPECT_NE(wrong_in("<xml>").find("line 1: it cannot be understood: "), std::string::npos);
+  EXPECT_EQ(wrong_in("\nname = 'a'\nexpect = 3\nname = 'b'\n"),
+            "ram.toml, line 4: name is in line 2, too; leave one of them out");
+}
+
+TEST(ConfigFile, IsTakenAsEditorsSaveIt) {
+  for (const char* text :
+       {"", "\n", "# nothing", "\xef\xbb\xbfname = 'узел'\r\n", "name='a'\r\n\r\n", "name = 'a'"}) {
+    EXPECT_EQ(wrong_in(text), "") << text;
+  }
+  using namespace std::string_literals;
+  for (const std::string& text :
+       {"\xff\xfe#\0\n\0a\0=\0"s, "\xfe\xff\0#\0\n\0a\0="s, "#\0\r\0a\0=\0"s, "#\ra="s}) {
+    EXPECT_TRUE(wrong_in(text).starts_with("ram.toml, line 2: ")) << wrong_in(text);
+  }
+  EXPECT_EQ(wrong_in("a = 1\0"s), "ram.toml is no text file: it has bytes that are zero");
+  EXPECT_EQ(wrong_in("name = 'a'\n# K\xf6ln"),
+            "ram.toml, line 2: a letter in it is not UTF-8; save the file as UTF-8");
+  // As deep as it gets.
+  std::string deep = "a";
+  while (deep.size() < 4'000) deep += ".a";
+  EXPECT_NE(wrong_in(deep + " = 1").find("no such option"), std::string::npos);
+  EXPECT_EQ(wrong_in("\n" + deep + deep + " = 1"),
+            "ram.toml, line 2: it has more than 4 KiB; write a list in several");
+}
+
+TEST(ConfigFile, WhatIsNoFileIsSaid) {
+  ToldOptions told;
+  EXPECT_NE(read_config_file("/nowhere/ram.toml", told).message().find("No such file"),
+            std::string::npos);
+  EXPECT_NE(read_config_file("/", told).message().find("directory"), std::string::npos);
+  EXPECT_NE(read_config_file("/dev/zero", told).message().find("more than 65536 bytes"),
+            std::string::npos);
+}
+
+// Its settings, and those that it shows as what holds without them.
+TEST(ConfigFile, TheExampleIsRight) {
+  const std::string path = RAM_SOURCE_DIR "/examples/ram.toml";
+  ToldOptions told;
+  ASSERT_EQ(read_config_file(path, told).message(), "");
+  EXPECT_EQ(told.options().join.size(), 3);
+  std::ifstream file(path);
+  std::string defaults;
+  for (std::string line; std::getline(file, line);) {
+    if (line.size() > 1 && line[0] == '#' && line[1] != ' ') defaults += line.substr(1) + "\n";
+  }
+  ASSERT_GT(std::ranges::count(defaults, '\n'), 5);
+  ToldOptions shown;
+  ASSERT_EQ(read_config(defaults, path, shown).message(), "");
+  for (const OptionRow& row : option_table()) {
+    EXPECT_EQ(option_text(row, shown.options()), option_text(row, ServeOptions())) << row.name;
+  }
+}
+
+}  // namespace
+}  // namespace ram::cli

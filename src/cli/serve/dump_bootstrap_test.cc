@@ -1,0 +1,48 @@
+#include "cli/serve/dump_bootstrap.h"
+
+#include <gtest/gtest.h>
+#include <unistd.h>
+
+#include <filesystem>
+#include <fstream>
+#include <string>
+
+namespace ram::cli {
+namespace {
+
+TEST(DumpFounding, StatesAreReadAsTheyWereWritten) {
+  FoundingState state{.writes = 3, .loader = 0, .time = "", .dumps = {{7, "2026"}, {9, "2027"}}};
+  EXPECT_EQ(decode_founding_state(encode(state)), state);
+  state = {.writes = 0, .loader = UINT64_MAX, .time = "2026-12-21T09:15:03.123Z", .dumps = {}};
+  EXPECT_EQ(decode_founding_state(encode(state)), state);
+  for (const char* text : {"", "2 3 0 -", "1 x 0 -", "1 3 0 - 7", "1 3 0 - x 2026", "1 3"}) {
+    EXPECT_EQ(decode_founding_state(text), std::nullopt) << text;
+  }
+}
+
+TEST(DumpFounding, OnlyAWholeDumpWillDo) {
+  const std::string path =
+      std::filesystem::temp_directory_path() / ("ram-founding-" + std::to_string(getpid()));
+  const auto check = [&](const std::string& commands) {
+    std::ofstream(path) << commands;
+    const Result<std::string> time = check_founding_dump(path);
+    return time.ok() ? *time : time.status().message();
+  };
+  const std::string head = "ECHO 'ram dump 1 of 2026'\n";
+  EXPECT_EQ(check(head + "SET a 1 PXAT 5\nECHO 'ram dump whole, keys: 1'\n"), "2026");
+  EXPECT_NE(check(head + "SET a 1\n").find("is cut"), std::string::npos);
+  EXPECT_NE(check("SET a 1\n").find("no dump of ram"), std::string::npos);
+  EXPECT_EQ(check(head + "INCR a\nECHO 'ram dump whole, keys: 0'\n"),
+            "command 2 is none of a dump");
+  EXPECT_EQ(check(head + "SET a 1 PXAT x\nECHO 'ram dump whole, keys: 1'\n"),
+            "command 2 has no time behind PXAT");
+  EXPECT_EQ(
+      check(head + "ACL SETUSER bob reset on nopass ~* +@all\nECHO 'ram dump whole, keys: 0'\n"),
+      "2026");
+  EXPECT_EQ(check(head + "ACL SETUSER bob reset what\nECHO 'ram dump whole, keys: 0'\n"),
+            "command 2 has rules that are unknown");
+  std::filesystem::remove(path);
+}
+
+}  // namespace
+}  // namespace ram::cli

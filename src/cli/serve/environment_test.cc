@@ -1,0 +1,57 @@
+#include "cli/serve/environment.h"
+
+#include <gtest/gtest.h>
+
+namespace ram::cli {
+namespace {
+
+using Names = std::vector<std::string>;
+
+struct Read {
+  explicit Read(std::vector<const char*> variables) {
+    variables.push_back(nullptr);
+    wrong = read_environment(variables.data(), told, unknown).message();
+  }
+  ToldOptions told;
+  Names unknown;
+  std::string wrong;
+};
+
+TEST(Environment, HasEveryOptionUnderTheNameOfItsFlag) {
+  const Read read({"HOME=/", "RAM_MAX_MEMORY=64MiB", "RAM_NAME=a=b", "RAM_INSECURE=1"});
+  EXPECT_EQ(read.wrong, "");
+  EXPECT_EQ(read.told.options().memory_bytes_max, size_t{64} << 20);
+  EXPECT_EQ(read.told.options().name, "a=b");
+  EXPECT_TRUE(read.told.options().insecure);
+  EXPECT_EQ(read.unknown, Names());
+}
+
+TEST(Environment, AWrongValueIsToldWithItsVariable) {
+  EXPECT_TRUE(Read({"RAM_MAX_MEMORY=4g"}).wrong.starts_with("RAM_MAX_MEMORY: '4g' is no size; "));
+  // Else a node whose list was not set would be a cluster of one.
+  EXPECT_TRUE(Read({"RAM_JOIN="}).wrong.starts_with("RAM_JOIN: '' is empty; "));
+}
+
+TEST(Environment, ASlipOfTheFingerIsNoSilentDefault) {
+  EXPECT_EQ(Read({"RAM_PASSWORD=geheim"}).wrong,
+            "RAM_PASSWORD: a secret stands in a file; write RAM_PASSWORD_FILE, which names it");
+  EXPECT_EQ(Read({"RAM_CLUSTER_SECRET=geheim"}).wrong,
+            "RAM_CLUSTER_SECRET: a secret stands in a file; write RAM_CLUSTER_SECRET_FILE, which "
+            "names it");
+  EXPECT_EQ(Read({"RAM_JION=a:1"}).wrong, "RAM_JION: there is no such variable; write RAM_JOIN");
+  EXPECT_EQ(Read({"RAM_MAXMEMORY=1GiB"}).wrong,
+            "RAM_MAXMEMORY: there is no such variable; write RAM_MAX_MEMORY");
+}
+
+TEST(Environment, WhatIsMeantForOthersIsLetBe) {
+  const Read read({"RAM_PASSWORD_FILE=/dev/null", "RAM_CLIENTS_SERVICE_HOST=10.0.0.7",
+                   "RAM_CLIENTS_SERVICE_PORT_CLIENTS=6379", "RAM_PORT=tcp://10.0.0.7:6379",
+                   "RAM_PORT_6379_TCP_ADDR=10.0.0.7", "RAMDISK=1", "ram_name=x"});
+  EXPECT_EQ(read.wrong, "");
+  EXPECT_EQ(read.unknown, Names());
+  EXPECT_EQ(Read({"RAM_LIBRAFT_SOURCE=raft.tar.gz", "RAM_LUA_SOURCE=lua"}).unknown, Names());
+  EXPECT_EQ(Read({"RAM_PORT=6380", "RAM_URL=redis://a"}).unknown, Names({"RAM_PORT", "RAM_URL"}));
+}
+
+}  // namespace
+}  // namespace ram::cli

@@ -1,0 +1,63 @@
+#include "cli/serve/live_options.h"
+
+#include <algorithm>
+#include <string_view>
+
+#include "cli/serve/log_lines.h"
+#include "options/option_text.h"
+#include "resp/session/options.h"
+
+namespace ram::cli {
+namespace {
+
+// What may change while the node runs, and who is told.
+struct Live {
+  std::string_view option;
+  void (*tell)(const ServeOptions& options, resp::FrontOptions& front);
+};
+
+constexpr Live kLive[] = {
+    {"log-level",
+     [](const ServeOptions& options, resp::FrontOptions&) { set_log_level(options.log_from); }},
+    {"max-clients", [](const ServeOptions& options,
+                       resp::FrontOptions& front) { front.clients_max = options.clients_max; }},
+    {"request-timeout",
+     [](const ServeOptions& options, resp::FrontOptions& front) {
+       front.request_timeout = options.request_timeout;
+     }},
+};
+
+}  // namespace
+
+std::vector<std::pair<std::string, std::string>> LiveOptions::all() const {
+  std::vector<std::pair<std::string, std::string>> texts;
+  for (const OptionRow& row : option_table()) {
+    texts.emplace_back(row.name, option_text(row, options_));
+  }
+  return texts;
+}
+
+Status LiveOptions::change(const std::map<std::string, std::string>& values,
+                           resp::FrontOptions& front) {
+  ServeOptions changed = options_;
+  for (const auto& [name, value] : values) {
+    const bool live = std::ranges::find(kLive, name, &Live::option) != std::end(kLive);
+    const std::string wrong =
+        live ? read_option(*find_option(name), value, changed)
+             : "it is fixed while the node runs; start it again with --" + name;
+    if (!wrong.empty()) return Status::invalid(std::string(name).append(": ").append(wrong));
+  }
+  if (Status bad = check_ranges(changed); !bad.ok()) return bad;
+  if (values.contains("max-clients") && changed.clients_max > clients_room_) {
+    return Status::invalid("max-clients: this process may open files for " +
+                           std::to_string(clients_room_) +
+                           "; start it again with a higher limit (ulimit -Hn)");
+  }
+  for (const Live& live : kLive) {
+    if (values.contains(std::string(live.option))) live.tell(changed, front);
+  }
+  options_ = std::move(changed);
+  return {};
+}
+
+}  // namespace ram::cli

@@ -1,0 +1,46 @@
+#include "cli/serve/live_options.h"
+
+#include <gtest/gtest.h>
+
+#include "resp/session/options.h"
+
+namespace ram::cli {
+namespace {
+
+class LiveOptionsTest : public testing::Test {
+ protected:
+  std::string change(const std::map<std::string, std::string>& values) {
+    return options_.change(values, front_).message();
+  }
+  std::string get(std::string_view wanted) const {
+    for (const auto& [name, value] : options_.all()) {
+      if (name == wanted) return value;
+    }
+    return "none";
+  }
+
+  LiveOptions options_{ServeOptions(), 100};
+  resp::FrontOptions front_;
+};
+
+TEST_F(LiveOptionsTest, ChangeWhatTheFrontDoes) {
+  EXPECT_EQ(get("request-timeout"), "5s");
+  EXPECT_EQ(change({{"request-timeout", "2 s"}, {"max-clients", "50"}}), "");
+  EXPECT_EQ(front_.request_timeout, std::chrono::seconds(2));
+  EXPECT_EQ(front_.clients_max, 50);
+  EXPECT_EQ(get("request-timeout"), "2s");
+}
+
+TEST_F(LiveOptionsTest, ChangeAllOrNothing) {
+  EXPECT_EQ(change({{"max-clients", "50"}, {"request-timeout", "5"}}),
+            "request-timeout: '5' is no duration; write for example 500ms, 5s or 2m");
+  EXPECT_TRUE(change({{"request-timeout", "25h"}}).starts_with("request-timeout: out of range; "));
+  EXPECT_TRUE(change({{"max-clients", "101"}}).starts_with("max-clients: this process may open "));
+  EXPECT_EQ(change({{"join", "a:1"}}),
+            "join: it is fixed while the node runs; start it again with --join");
+  EXPECT_EQ(front_.clients_max, resp::FrontOptions().clients_max);
+  EXPECT_EQ(get("max-clients"), "10000");
+}
+
+}  // namespace
+}  // namespace ram::cli

@@ -1,0 +1,52 @@
+#include "cli/serve/machine_limits.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+
+#include "base/limits.h"
+#include "options/units.h"
+
+namespace ram::cli {
+namespace {
+
+constexpr size_t kAddressSpaceMin = size_t{68} << 20;
+
+}  // namespace
+
+Status check_address_space(const MemoryRoom& room) {
+  if (room.whose != "ulimit -v" || room.bytes >= kAddressSpaceMin) return {};
+  return Status::unavailable("this process may have " + format_size(room.bytes) +
+                             " of address space, and needs " + format_size(kAddressSpaceMin) +
+                             " to start; raise ulimit -v");
+}
+
+ClientShare share_of_clients(size_t wanted,
+                             const std::function<void(Severity, std::string_view)>& log) {
+  const uint64_t have = raise_descriptors(kDescriptorsWanted);
+  const ClientShare share = client_share(have);
+  if (share.taken < wanted) {
+    log(Severity::kWarning, "this process may open " + std::to_string(have) + " files, not the " +
+                                std::to_string(kDescriptorsWanted) + " that " +
+                                std::to_string(kClientsMax) + " clients need beside the peers; " +
+                                "it takes " + std::to_string(share.taken) +
+                                " clients; raise the hard limit (ulimit -Hn)");
+  }
+  return share;
+}
+
+size_t share_of_data(size_t wanted, bool chosen, const MemoryRoom& room,
+                     const std::function<void(Severity, std::string_view)>& log) {
+  const size_t fits = std::max<size_t>(data_room(room.bytes), kMemoryBytesMin);
+  if (wanted <= fits) return wanted;
+  log(Severity::kWarning,
+      (chosen ? "--max-memory is " + format_size(wanted) + ", but no more than " +
+                    format_size(fits) + " of data fit"
+              : "data may take " + format_size(fits) + ", not the usual " + format_size(wanted)) +
+          ": there are " + format_size(room.bytes) + " (" + room.whose +
+          "), which the log and a state on its way share; " +
+          (chosen ? "beyond, the system may end this process" : "--max-memory sets another limit"));
+  return chosen ? wanted : fits;
+}
+
+}  // namespace ram::cli

@@ -1,0 +1,52 @@
+#include "cli/serve/password_file.h"
+
+#include <utility>
+
+#include "access/password.h"
+#include "access/password_file.h"
+#include "base/saved_text.h"
+
+namespace ram::cli {
+
+Result<std::shared_ptr<PasswordFile>> PasswordFile::open(const std::string& path, const Log& log) {
+  std::shared_ptr<PasswordFile> file(new PasswordFile(path, log));
+  Result<std::vector<std::string>> hashes = file->hashes();
+  if (!hashes.ok()) return hashes.status();
+  file->first_ = std::move(*hashes);
+  return file;
+}
+
+Result<std::vector<std::string>> PasswordFile::hashes() const {
+  std::vector<std::string> hashes;
+  if (path_.empty()) return hashes;
+  const Result<std::vector<std::string>> passwords = access::read_passwords(path_);
+  if (!passwords.ok()) {
+    return Status::invalid("--password-file: " + passwords.status().message());
+  }
+  if (const std::string open = open_to_everyone(path_); !open.empty()) {
+    log_(Severity::kWarning, "--password-file: " + path_ + " " + open);
+  }
+  for (const std::string& password : *passwords) hashes.push_back(access::hash_of(password));
+  return hashes;
+}
+
+void PasswordFile::tell(std::shared_ptr<access::Users> users) {
+  users_ = std::move(users);
+  users_->set_passwords(std::exchange(first_, {}));
+}
+
+void PasswordFile::read() const {
+  Result<std::vector<std::string>> now = hashes();
+  if (!now.ok()) {
+    return log_(Severity::kError, now.status().message() + "; the passwords stay as they were");
+  }
+  const size_t count = now->size();
+  users_->set_passwords(std::move(*now));
+  log_(Severity::kInfo, "read again --password-file passwords=" + std::to_string(count));
+}
+
+void PasswordFile::look() {
+  if (followed_.changed()) read();
+}
+
+}  // namespace ram::cli

@@ -1,0 +1,63 @@
+#include "cli/serve/serve_flags.h"
+
+#include <string>
+
+#include "cli/common/flags.h"
+#include "options/option_text.h"
+
+namespace ram::cli {
+namespace {
+
+constexpr const char* kExamples =
+    "Three nodes that form a cluster, each in a terminal of its own:\n"
+    "  ram serve --name n1 --listen 127.0.0.1:6371 --cluster-listen 127.0.0.1:7371 \\\n"
+    "            --join 127.0.0.1:7371,127.0.0.1:7372,127.0.0.1:7373\n"
+    "  ram serve --name n2 --listen 127.0.0.1:6372 --cluster-listen 127.0.0.1:7372 \\\n"
+    "            --join 127.0.0.1:7371,127.0.0.1:7372,127.0.0.1:7373\n"
+    "  ram serve --name n3 --listen 127.0.0.1:6373 --cluster-listen 127.0.0.1:7373 \\\n"
+    "            --join 127.0.0.1:7371,127.0.0.1:7372,127.0.0.1:7373\n"
+    "Any of them, killed, comes back with the same command. Then:\n"
+    "  redis-cli -p 6371 set color green\n"
+    "  redis-cli -p 6373 get color\n"
+    "  ram status 127.0.0.1:6371\n\n"
+    "A fourth joins through any that runs:\n"
+    "  ram serve --name n4 --listen 127.0.0.1:6374 --cluster-listen 127.0.0.1:7374 \\\n"
+    "            --join 127.0.0.1:7371";
+
+void add(CLI::App& serve, const OptionRow& row, ToldOptions& told) {
+  const std::string flag = "--" + std::string(row.name);
+  const std::string help(row.help);
+  const auto tell = [&row, &told, flag](const std::string& typed) {
+    return told.tell(row, typed, flag).ok();
+  };
+  CLI::Option* added = nullptr;
+  if (std::holds_alternative<SwitchField>(row.field)) {
+    const auto turn = [tell](int64_t on) { (void)tell(on > 0 ? "true" : "false"); };
+    added = serve.add_flag_function(flag, turn, help);
+  } else {
+    const auto read = [tell](const CLI::results_t& words) {
+      return tell(CLI::detail::join(words, " "));
+    };
+    added = serve.add_option(flag, read, help)->type_name(value_name(row));
+    added->default_str(option_text(row, ServeOptions()));
+  }
+  added->check([&row](const std::string& word) {
+    ServeOptions unused;
+    const std::string missing = check_is_no_flag(word);
+    return missing.empty() ? read_option(row, word, unused) : missing;
+  });
+  // However often it is given.
+  if (std::holds_alternative<ListField>(row.field)) {
+    added->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
+  }
+  if (!row.group.empty()) added->group(std::string(row.group));
+}
+
+}  // namespace
+
+void add_serve_flags(CLI::App& serve, ToldOptions& told) {
+  for (const OptionRow& row : option_table()) add(serve, row, told);
+  serve.footer(kExamples);
+}
+
+}  // namespace ram::cli

@@ -1,0 +1,122 @@
+#include "cli/serve/stop_signals.h"
+
+#include <fcntl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <chrono>
+#include <cstdlib>
+#include <optional>
+#include <utility>
+
+#include "base/check.h"
+#include "base/stderr_log.h"
+
+namespace ram::cli {
+namespace {
+
+using std::chrono::steady_clock;
+
+// Within which signals are one wish.
+constexpr std::chrono::seconds kOneWish{1};
+
+std::string name_of(int number) {
+  if (number == SIGHUP) return "SIGHUP";
+  return number == SIGINT ? "SIGINT" : "SIGTERM";
+}
+
+bool has_terminal() {
+  const int terminal = open("/dev/tty", O_RDONLY | O_NOCTTY | O_CLOEXEC);
+  if (terminal < 0) return false;
+  close(terminal);
+  return true;
+}
+
+// Whether SIGHUP may say that a terminal is gone: nohup has it ignored.
+bool is_bound_to_terminal() {
+  struct sigaction action {};
+  RAM_CHECK(sigaction(SIGHUP, nullptr, &action) == 0);
+  return action.sa_handler != SIG_IGN && has_terminal();
+}
+
+}  // namespace
+
+StopSignals::StopSignals(std::function<void(Severity, std::string_view)> log)
+    : log_(std::move(log)), in_terminal_(is_bound_to_terminal()) {
+  sigemptyset(&set_);
+  for (const int number : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&set_, number);
+  RAM_CHECK(pthread_sigmask(SIG_BLOCK, &set_, nullptr) == 0);
+  thread_ = std::thread([this] { run(); });
+}
+
+StopSignals::~StopSignals() {
+  ending_ = true;
+  pthread_kill(thread_.native_handle(), SIGHUP);  // whichever: it wakes
+  thread_.join();
+}
+
+std::string StopSignals::wait() {
+  std::unique_lock lock(mutex_);
+  stopped_.wait(lock, [this] { return !reason_.empty(); });
+  return reason_;
+}
+
+void StopSignals::stop(std::string_view reason) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (reason_.empty()) reason_ = reason;
+  }
+  stopped_.notify_all();
+}
+
+void StopSignals::run() {
+  std::optional<steady_clock::time_point> first;
+  while (true) {
+    int number = 0;
+    if (sigwait(&set_, &number) != 0) continue;
+    if (ending_) return;
+    // While the terminal is there somebody else sent it, who wants files to be read again.
+    if (number == SIGHUP && (!in_terminal_ || has_terminal())) {
+      read_again();
+    } else if (!first) {
+      first = steady_clock::now();
+      stop("signal=" + name_of(number));
+    } else if (steady_clock::now() - *first >= kOneWish) {
+      end_at_once(number);
+    }
+  }
+}
+
+void StopSignals::on_read_again(std::function<void()> read) {
+  const std::lock_guard lock(mutex_);
+  readers_.push_back(std::move(read));
+}
+
+void StopSignals::read_again() {
+  const std::lock_guard lock(mutex_);
+  if (readers_.empty()) {
+    log_(Severity::kInfo, "goes on signal=SIGHUP: there is no file to read again");
+  }
+  for (const std::function<void()>& read : readers_) read();
+}
+
+void StopSignals::end_at_once(int number) const {
+  log_(Severity::kWarning, "ends at once, asked again signal=" + name_of(number));
+  flush_stderr();
+  // By the signal, so that whoever waits for this process sees why it ended.
+  (void)signal(number, SIG_DFL);
+  pthread_sigmask(SIG_UNBLOCK, &set_, nullptr);
+  (void)raise(number);
+  // The first process of a container is still here: no signal has a default effect on it.
+  std::_Exit(128 + number);
+}
+
+void let_orphans_go() {
+  if (getpid() != 1) return;
+  // From now on the kernel does it; those that ended before are waiting.
+  (void)signal(SIGCHLD, SIG_IGN);
+  while (waitpid(-1, nullptr, WNOHANG) > 0) {
+  }
+}
+
+}  // namespace ram::cli

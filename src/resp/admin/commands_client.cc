@@ -1,0 +1,285 @@
+// CLIENT: about this connection, and the others of this server.
+#include <algorithm>
+#include <optional>
+
+#include "base/ascii.h"
+#include "resp/protocol/numbers.h"
+#include "resp/protocol/words.h"
+#include "resp/registry/command_help.h"
+#include "resp/registry/command_table.h"
+#include "resp/session/client_line.h"
+#include "resp/session/client_name.h"
+#include "resp/session/connection.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+namespace {
+namespace client_family {
+
+void client_id(LocalCall& call, Reply& reply) {
+  reply.integer(call.connection.client().id);
+}
+
+void client_getname(LocalCall& call, Reply& reply) {
+  const std::string& name = call.connection.client().name;
+  name.empty() ? reply.null() : reply.bulk(name);
+}
+
+void client_setname(LocalCall& call, Reply& reply) {
+  if (!is_client_name(call.words[2])) return reply.error(kBadClientName);
+  call.connection.client().name = call.words[2];
+  reply.ok();
+}
+
+void client_setinfo(LocalCall& call, Reply& reply) {
+  Client& client = call.connection.client();
+  const bool is_name = is_word(call.words[2], "LIB-NAME");
+  if (!is_name && !is_word(call.words[2], "LIB-VER")) {
+    return reply.error("ERR Unrecognized option '" + one_word(call.words[2].substr(0, 64)) + "'");
+  }
+  if (!is_client_name(call.words[3])) {
+    return reply.error(std::string("ERR ") + (is_name ? "lib-name" : "lib-ver") +
+                       " cannot contain spaces, newlines or special characters.");
+  }
+  (is_name ? client.library_name : client.library_version) = call.words[3];
+  reply.ok();
+}
+
+// ON or OFF; nothing: neither.
+std::optional<bool> switch_of(std::string_view word) {
+  if (is_word(word, "ON")) return true;
+  if (is_word(word, "OFF")) return false;
+  return std::nullopt;
+}
+
+void client_no_evict(LocalCall& call, Reply& reply) {
+  const std::optional<bool> on = switch_of(call.words[2]);
+  if (!on) return reply.error(kSyntaxError);
+  call.connection.client().no_evict = *on;
+  reply.ok();
+}
+
+void client_no_touch(LocalCall& call, Reply& reply) {
+  const std::optional<bool> on = switch_of(call.words[2]);
+  if (!on) return reply.error(kSyntaxError);
+  call.connection.client().no_touch = *on;
+  reply.ok();
+}
+
+void client_reply(LocalCall& call, Reply& reply) {
+  Client& client = call.connection.client();
+  if (is_word(call.words[2], "SKIP")) {
+    // Silent replies stay silent; there is nothing to skip.
+    client.skip_next_reply = !client.replies_off;
+    return;
+  }
+  const std::optional<bool> on = switch_of(call.words[2]);
+  if (!on) return reply.error(kSyntaxError);
+  client.replies_off = !*on;
+  if (*on) reply.ok();
+}
+
+}  // namespace client_family
+}  // namespace
+
+std::string client_line(const Connection& connection, Instant now) {
+  const Client& client = connection.client();
+  const auto seconds = [&](Instant since) {
+    return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(now - since).count());
+  };
+  std::string flags;
+  if (connection.closing()) flags.push_back('c');
+  if (client.no_evict) flags.push_back('e');
+  if (client.no_touch) flags.push_back('T');
+  const Tracked* const tracked = client.tracked.get();
+  if (tracked != nullptr) flags.push_back('t');
+  if (tracked != nullptr && tracked->is_broken) flags.push_back('R');
+  if (tracked != nullptr && tracked->broadcasts) flags.push_back('B');
+  if (!client.topics.empty()) flags.push_back('P');
+  if (client.in_multi()) flags.push_back('x');
+  if (flags.empty()) flags.push_back('N');
+  std::string line = "id=" + std::to_string(client.id);
+  line += " addr=" + client.address + " laddr=" + client.local_address + " fd=-1";
+  line += " name=" + client.name;
+  line += " age=" + seconds(client.connected_at) + " idle=" + seconds(client.active_at);
+  line += " flags=" + flags + " db=" + one_word(client.table);
+  const auto topics = [&client](ChannelKind kind) {
+    return std::to_string(client.topics.count(kind));
+  };
+  line += " sub=" + topics(ChannelKind::kPlain) + " psub=" + topics(ChannelKind::kPattern) +
+          " ssub=" + topics(ChannelKind::kSharded) + " multi=";
+  line += client.in_multi() ? std::to_string(client.transaction->commands.size()) : "-1";
+  line += " qbuf=" + std::to_string(connection.input_bytes());
+  line += " qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0";
+  line += " oll=" + std::to_string(connection.queued());
+  line += " omem=" + std::to_string(connection.output_bytes());
+  line += " tot-mem=" + std::to_string(connection.input_bytes() + connection.output_bytes());
+  line += " events=r cmd=";
+  line += client.last_command == nullptr ? "NULL" : client.last_command->name;
+  line += " user=" + one_word(client.identity.visitor->name) +
+          " redir=" + (tracked == nullptr ? "-1" : std::to_string(tracked->redirect)) +
+          " resp=" + std::to_string(static_cast<int>(client.version));
+  line += " lib-name=" + client.library_name + " lib-ver=" + client.library_version;
+  return line;
+}
+
+namespace {
+namespace client_family {
+
+void client_info(LocalCall& call, Reply& reply) {
+  reply.text(client_line(call.connection, call.front.clock().now()) + "\n");
+}
+
+// What Redis has. Of ours each is normal, or subscribes to something.
+bool is_client_type(std::string_view word) {
+  for (const std::string_view type : {"NORMAL", "MASTER", "REPLICA", "SLAVE", "PUBSUB"}) {
+    if (is_word(word, type)) return true;
+  }
+  return false;
+}
+bool is_of_type(const Client& client, std::string_view type) {
+  return type.empty() || is_word(type, client.topics.empty() ? "NORMAL" : "PUBSUB");
+}
+
+void client_list(LocalCall& call, Reply& reply) {
+  const Words words = call.words;
+  bool all = true;
+  std::string_view type;
+  if (words.size() == 4 && is_word(words[2], "TYPE")) {
+    if (!is_client_type(words[3])) {
+      return reply.error("ERR Unknown client type '" + one_word(words[3].substr(0, 64)) + "'");
+    }
+    type = words[3];
+  } else if (words.size() >= 4 && is_word(words[2], "ID")) {
+    all = false;
+  } else if (words.size() != 2) {
+    return reply.error(kSyntaxError);
+  }
+
+  const Instant now = call.front.clock().now();
+  std::string lines;
+  const auto add = [&](const Connection& connection) {
+    if (!connection.gone()) lines += client_line(connection, now) + "\n";
+  };
+  for (const auto& [id, connection] : call.front.connections()) {
+    if (all && is_of_type(connection->client(), type)) add(*connection);
+  }
+  for (size_t i = 3; !all && i < words.size(); ++i) {
+    const std::optional<int64_t> id = parse_i64(words[i]);
+    if (!id) return reply.error("ERR Invalid client ID");
+    const auto found = call.front.connections().find(static_cast<uint64_t>(*id));
+    if (found != call.front.connections().end()) add(*found->second);
+  }
+  reply.text(lines);
+}
+
+// Which clients CLIENT KILL means: all that are set must match.
+struct KillFilter {
+  std::optional<uint64_t> id;
+  std::optional<std::string_view> address;
+  std::optional<std::string_view> local_address;
+  std::string_view type;
+  std::optional<std::string_view> user;
+  bool skip_me = true;
+
+  bool matches(const Client& client, bool is_me) const {
+    if (is_me && skip_me) return false;
+    if (id && client.id != *id) return false;
+    if (address && client.address != *address) return false;
+    if (local_address && client.local_address != *local_address) return false;
+    if (user && client.identity.visitor->name != *user) return false;
+    return is_of_type(client, type);
+  }
+};
+
+// Nothing: the options are good; else the error.
+std::optional<std::string> parse_kill(Words options, KillFilter& filter) {
+  for (size_t i = 0; i < options.size(); i += 2) {
+    if (i + 1 == options.size()) return std::string(kSyntaxError);
+    const std::string_view value = options[i + 1];
+    if (is_word(options[i], "ID")) {
+      filter.id = parse_u64(value);
+      if (!filter.id || *filter.id == 0) return "ERR client-id should be greater than 0";
+    } else if (is_word(options[i], "ADDR")) {
+      filter.address = value;
+    } else if (is_word(options[i], "LADDR")) {
+      filter.local_address = value;
+    } else if (is_word(options[i], "TYPE")) {
+      if (!is_client_type(value)) {
+        return "ERR Unknown client type '" + one_word(value.substr(0, 64)) + "'";
+      }
+      filter.type = value;
+    } else if (is_word(options[i], "USER")) {
+      filter.user = value;
+    } else if (is_word(options[i], "SKIPME")) {
+      if (!is_word(value, "YES") && !is_word(value, "NO")) return std::string(kSyntaxError);
+      filter.skip_me = is_word(value, "YES");
+    } else {
+      return std::string(kSyntaxError);
+    }
+  }
+  return std::nullopt;
+}
+
+void client_kill(LocalCall& call, Reply& reply) {
+  KillFilter filter;
+  const bool by_address = call.words.size() == 3;
+  if (by_address) {
+    filter.address = call.words[2];
+    filter.skip_me = false;
+  } else if (const auto error = parse_kill(call.words.subspan(2), filter)) {
+    return reply.error(*error);
+  }
+  uint64_t killed = 0;
+  for (const auto& [id, connection] : call.front.connections()) {
+    const bool is_me = connection == &call.connection;
+    if (connection->gone() || !filter.matches(connection->client(), is_me)) continue;
+    ++killed;
+    is_me ? connection->close_after_reply() : connection->kill();
+  }
+  if (!by_address) return reply.integer(killed);
+  killed > 0 ? reply.ok() : reply.error("ERR No such client");
+}
+
+constexpr uint32_t kAboutUs = kLoading | kStale;
+
+const Command kRows[] = {
+    row("client", "subcommand ...", -2, kContainer, "", "About this connection and the others.", "",
+        {}),
+    row("client|getname", "", 2, kAboutUs, "O(1)", "The name of this connection.",
+        "bulk; null if it has none", client_getname),
+    help_row("client|help"),
+    row("client|id", "", 2, kAboutUs, "O(1)",
+        "The number of this connection; never used twice by one server.", "integer", client_id),
+    row("client|info", "", 2, kAboutUs, "O(1)", "This connection's line of CLIENT LIST.", "text",
+        client_info),
+    row("client|kill",
+        "address:port | [ID id] [ADDR address:port] [LADDR address:port] "
+        "[TYPE type] [USER name] [SKIPME yes|no]",
+        -3, kAboutUs | kAdmin, "O(n), n: connections",
+        "Closes the connections of this server that match all that is given.",
+        "OK, or an error, for the first form; else integer: how many", client_kill),
+    row("client|list", "[TYPE type] [ID id [id ...]]", -2, kAboutUs | kAdmin,
+        "O(n), n: connections", "A line for each connection of this server.", "text", client_list),
+    row("client|no-evict", "ON|OFF", 3, kAboutUs | kAdmin, "O(1)",
+        "Accepted, without effect: no client may leave its replies unread without a bound.", "OK",
+        client_no_evict),
+    row("client|no-touch", "ON|OFF", 3, kAboutUs, "O(1)",
+        "Accepted; ram keeps no time of last use.", "OK", client_no_touch),
+    row("client|reply", "ON|OFF|SKIP", 3, kAboutUs, "O(1)",
+        "Which commands of this connection are answered: all, none, all but the next.",
+        "OK for ON, else none", client_reply),
+    row("client|setinfo", "LIB-NAME name | LIB-VER version", 4, kAboutUs, "O(1)",
+        "Which library the client uses.", "OK", client_setinfo),
+    row("client|setname", "name", 3, kAboutUs, "O(1)", "Names this connection.", "OK",
+        client_setname),
+};
+
+}  // namespace client_family
+}  // namespace
+
+std::span<const Command> client_commands() {
+  return client_family::kRows;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,184 @@
+// PING ECHO QUIT RESET HELLO AUTH SELECT READONLY READWRITE.
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/ascii.h"
+#include "ram/version.h"
+#include "resp/admin/health.h"
+#include "resp/admin/server_info.h"
+#include "resp/protocol/numbers.h"
+#include "resp/protocol/words.h"
+#include "resp/push/completions.h"
+#include "resp/registry/bootstrap.h"
+#include "resp/registry/command_table.h"
+#include "resp/session/client_name.h"
+#include "resp/session/connection.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+namespace {
+namespace connection_family {
+
+// `listens`: the client is in a mode in which all that it gets is an array.
+void pong(const std::optional<std::string>& message, bool listens, Reply& reply) {
+  if (listens) {
+    reply.array(2);
+    reply.bulk("pong");
+    reply.bulk(message.value_or(""));
+  } else {
+    message ? reply.bulk(*message) : reply.simple("PONG");
+  }
+}
+
+// PONG means that this node serves: balancers and pools send clients to who says it. A lease proves
+// it at once. Without one the node says what it knows of itself: the question must not wait for
+// other nodes, or it would fail with them.
+bool ping(NodeCall& call, Finish finish, Reply& now) {
+  if (call.words.size() > 2) {
+    now.error(wrong_arity(*find_command(call.words)));
+    return false;
+  }
+  std::optional<std::string> message;
+  if (call.words.size() > 1) message = call.words[1];
+  const bool listens = call.connection.client().only_listens();
+  if (call.node.may_read_all(call.read_options)) {
+    pong(message, listens, now);
+    return false;
+  }
+  call.node.status(answer_with(
+      finish, [message = std::move(message), listens](const NodeStatus& status, Reply& reply) {
+        const Status unwell = why_unwell(status);
+        unwell.ok() ? pong(message, listens, reply) : reply.error(unwell);
+      }));
+  return true;
+}
+
+void echo(LocalCall& call, Reply& reply) {
+  reply.bulk(call.words[1]);
+}
+
+void quit(LocalCall& call, Reply& reply) {
+  reply.ok();
+  call.connection.close_after_reply();
+}
+
+void reset(LocalCall& call, Reply& reply) {
+  call.connection.reset();
+  reply.set_version(Version::k2);
+  reply.simple("RESET");
+}
+
+void say_ok(LocalCall&, Reply& reply) {
+  reply.ok();
+}
+
+void select(LocalCall& call, Reply& reply) {
+  const std::string_view name = call.words[1];
+  if (!is_clients_table(name)) {
+    return reply.error(kNoTable);
+  }
+  call.connection.client().table = name;
+  reply.ok();
+}
+
+constexpr std::string_view kFirstAuthenticate =
+    "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO AUTH "
+    "<user> <pass> option can be used to authenticate the client and select the RESP protocol "
+    "version at the same time";
+
+void auth(LocalCall& call, Reply& reply) {
+  if (call.words.size() > 3) return reply.error(kSyntaxError);
+  const bool is_named = call.words.size() == 3;
+  if (!is_named && call.front.guard().lets_anybody_in()) {
+    return reply.error(
+        "ERR AUTH <password> called without any password configured for the default user. Are you "
+        "sure your configuration is correct?");
+  }
+  const std::string_view name = is_named ? call.words[1] : access::kDefaultUser;
+  const std::string_view refused = call.connection.log_in(name, call.words.back());
+  refused.empty() ? reply.ok() : reply.error(refused);
+}
+
+void hello(LocalCall& call, Reply& reply) {
+  const Words words = call.words;
+  Client& client = call.connection.client();
+  Version version = client.version;
+  std::optional<std::string_view> name;
+  if (words.size() > 1) {
+    const std::optional<int64_t> number = parse_i64(words[1]);
+    if (!number) {
+      return reply.error("ERR Protocol version is not an integer or out of range");
+    }
+    if (*number != 2 && *number != 3) {
+      return reply.error("NOPROTO unsupported protocol version");
+    }
+    version = *number == 3 ? Version::k3 : Version::k2;
+  }
+  for (size_t i = 2; i < words.size(); ++i) {
+    if (is_word(words[i], "AUTH") && i + 2 < words.size()) {
+      const std::string_view refused = call.connection.log_in(words[i + 1], words[i + 2]);
+      if (!refused.empty()) return reply.error(refused);
+      i += 2;
+    } else if (is_word(words[i], "SETNAME") && i + 1 < words.size()) {
+      name = words[++i];
+      if (!is_client_name(*name)) return reply.error(kBadClientName);
+    } else {
+      return reply.error("ERR Syntax error in HELLO option '" + one_word(words[i].substr(0, 64)) +
+                         "'");
+    }
+  }
+  if (call.connection.user() == nullptr) {
+    const std::string_view why = call.connection.why_strange();
+    return reply.error(why.starts_with("NOAUTH") ? kFirstAuthenticate : why);
+  }
+  if (name) client.name = *name;
+  client.version = version;
+  reply.set_version(version);
+
+  reply.map(8);
+  reply.field("server", "redis");
+  reply.field("version", kRedisVersion);
+  reply.field("proto", static_cast<uint64_t>(version));
+  reply.field("id", client.id);
+  reply.field("mode", "standalone");
+  reply.field("role", "master");
+  reply.bulk("modules");
+  reply.array(0);
+  reply.field("ram", ram::kVersion);
+}
+
+constexpr uint32_t kAlways = kNoAuth | kLoading | kStale | kFast;
+constexpr uint32_t kAboutUs = kLoading | kStale;
+
+const Command kRows[] = {
+    row("auth", "[username] password", -2, kAlways, "O(1)",
+        "Says who the client is; without a name, `default`.", "OK, or an error", auth),
+    row("echo", "message", 2, kFast | kAboutUs, "O(1)", "Answers with its argument.", "bulk", echo),
+    row("hello", "[version [AUTH username password] [SETNAME name]]", -1, kAlways, "O(1)",
+        "Switches this connection to RESP2 or RESP3, and tells about the server.",
+        "map: server version proto id mode role modules ram", hello),
+    row("ping", "[message]", -1, kFast | kListening, "O(1)",
+        "Answers if this node serves. `LOADING`: it is not yet, or no longer, part of a cluster. "
+        "`CLUSTERDOWN`: it is leaving, or has known for a while that it reaches no majority.",
+        "PONG, or the message as a bulk; else an error", ping),
+    row("quit", "", -1, kAlways | kUnqueued | kListening, "O(1)", "Closes this connection.", "OK",
+        quit),
+    row("readonly", "", 1, kFast | kAboutUs, "O(1)",
+        "Accepted; every node reads and writes always.", "OK", say_ok),
+    row("readwrite", "", 1, kFast | kAboutUs, "O(1)",
+        "Accepted; every node reads and writes always.", "OK", say_ok),
+    row("reset", "", 1, kAlways | kUnqueued | kListening, "O(1)",
+        "Makes this connection what it was when it began.", "RESET", reset),
+    row("select", "table", 2, kFast | kAboutUs, "O(1)",
+        "Switches this connection to another table, by any name; the first is `0`.", "OK", select),
+};
+
+}  // namespace connection_family
+}  // namespace
+
+std::span<const Command> connection_commands() {
+  return connection_family::kRows;
+}
+
+}  // namespace ram::resp

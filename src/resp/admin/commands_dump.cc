@@ -1,0 +1,156 @@
+// RAM.DUMP: all tables as of one moment, as commands, for `ram dump`. RAM.IN: a write in a table by
+// its name, which dumps are made of.
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <variant>
+
+#include "resp/admin/health.h"
+#include "resp/push/completions.h"
+#include "resp/registry/bootstrap.h"
+#include "resp/registry/command_table.h"
+#include "resp/session/connection.h"
+#include "resp/session/dump_stream.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+namespace {
+namespace dump_family {
+
+constexpr size_t kPieceBytes = size_t{512} << 10;
+
+// ---- RAM.DUMP ----
+
+// The connection that asked is there when its answer is made.
+Client& client_of(Front& front, uint64_t id) {
+  return front.connections().at(id)->client();
+}
+
+// A dump shows what ACL LIST shows, so it takes the same right.
+bool may_list_users(Front& front, uint64_t client) {
+  const access::User* const user = front.connections().at(client)->user();
+  return user != nullptr && user->may_run("acl|list", catalogue());
+}
+
+bool another_dumps(const Front& front, uint64_t client) {
+  return std::ranges::any_of(front.connections(), [client](const auto& each) {
+    const DumpStream* const dump = each.second->client().dump.get();
+    return each.first != client && dump != nullptr && !dump->is_over();
+  });
+}
+
+void begin_dump(Front& front, uint64_t client, const NodeStatus& node, Reply& reply) {
+  // A stale read passes whatever the node has. What it has before it has any state would look like
+  // the whole dump of an empty cluster, and a later one than any other.
+  if (node.cluster.empty() || !front.serves()) {
+    const Status unwell = why_unwell(front.as_served(node));
+    return reply.error(Status::joining("this node has no cluster's state to dump" +
+                                       (unwell.ok() ? "" : ": " + unwell.message())));
+  }
+  if (another_dumps(front, client)) {
+    return reply.error("TRYAGAIN another client dumps at this node; ask another node, or wait");
+  }
+  const DumpStream::Options options{.with_users = may_list_users(front, client),
+                                    .has_password_file = front.guard().users().has_passwords()};
+  client_of(front, client).dump =
+      std::make_unique<DumpStream>(front.node(), front.clock(), options);
+  reply.ok();
+}
+
+bool start(NodeCall& call, Finish finish, Reply&) {
+  const auto begin = [front = &call.front, id = call.connection.client().id](const NodeStatus& node,
+                                                                             Reply& reply) {
+    begin_dump(*front, id, node, reply);
+  };
+  call.node.fence(call.read_options, [finish, begin, node = &call.node](const Status& current) {
+    if (current.ok()) return node->status(answer_with(finish, begin));
+    finish([current](Reply& reply) { reply.error(current); });
+  });
+  return true;
+}
+
+// Answered in the next turn, so that others have theirs between two pieces.
+bool next(NodeCall& call, Finish finish, Reply&) {
+  finish([front = &call.front, id = call.connection.client().id](Reply& reply) {
+    std::unique_ptr<DumpStream>& dump = client_of(*front, id).dump;
+    if (dump == nullptr) return reply.error("ERR no dump is under way; RAM.DUMP START begins one");
+    if (dump->has_users() && !dump->is_over() && !may_list_users(*front, id)) {
+      dump->give_up("it contains the users, and this connection may no longer run ACL LIST");
+    }
+    const std::optional<std::string> piece = dump->next(kPieceBytes);
+    if (piece) return reply.bulk(*piece);
+    dump->why_over().empty() ? reply.null() : reply.error("ERR " + dump->why_over());
+    dump.reset();
+  });
+  return true;
+}
+
+// ---- RAM.IN ----
+
+bool in(WriteCall& call, Reply& error) {
+  const Words words = call.words.subspan(2);
+  if (!is_clients_table(call.words[1])) {
+    error.error(kNoTable);
+    return false;
+  }
+  const Command* const command = find_command(words);
+  if (command == nullptr) {
+    error.error(unknown_command(words));
+    return false;
+  }
+  if (command->name == "acl|setuser") {
+    error.error("ERR the users of a dump are restored by ram load --users");
+    return false;
+  }
+  const auto* const write = std::get_if<WriteHandler>(&command->handler);
+  const KeyWords& keys = command->keys;
+  if (write == nullptr || keys.first != 1 || keys.last != 1) {
+    error.error("ERR RAM.IN is for writes of one key; SELECT the table for others");
+    return false;
+  }
+  if (!arity_fits(*command, words)) {
+    error.error(wrong_arity(*command));
+    return false;
+  }
+  WriteCall inner{.table = call.words[1],
+                  .words = words,
+                  .batch = call.batch,
+                  .clock = call.clock,
+                  .in_transaction = call.in_transaction,
+                  .names_events = call.names_events};
+  if (!(*write)(inner, error)) return false;
+  if (inner.exclusive) {  // its answer would look for the key in the connection's table
+    error.error("ERR RAM.IN takes no SET with NX and GET; SELECT the table for it");
+    return false;
+  }
+  call.answer = inner.answer;
+  return true;
+}
+
+const Command kRows[] = {
+    row("ram.dump", "subcommand ...", -2, kContainer, "",
+        "All tables as of one moment, as commands (docs/formats/dump.md); `ram dump` writes them "
+        "to a file.",
+        "", {}, "0.2.0"),
+    row("ram.dump|next", "", 2, kReadonly | kAdmin, "O(n), n: bytes",
+        "The next commands, some 512 KiB of them, or none for now. A reader that takes nothing for "
+        "20 s is given up.",
+        "bulk; null at the end", next, "0.2.0"),
+    row("ram.dump|start", "", 2, kReadonly | kAdmin | kAsksOthers, "O(n), n: tables",
+        "Begins a dump of this moment, for this connection. One at a time at each node. It "
+        "contains the users only if the connection may run ACL LIST.",
+        "OK", start, "0.2.0"),
+    row("ram.in", "table command key [argument [argument ...]]", -4, kWrite | kDenyOom, {3, 3, 1},
+        "O(1)",
+        "Runs a write of one key in that table, by any name, whichever table the connection is at.",
+        "that of the command", in, "0.2.0"),
+};
+
+}  // namespace dump_family
+}  // namespace
+
+std::span<const Command> dump_commands() {
+  return dump_family::kRows;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,247 @@
+// RAM.STATUS RAM.MEMBERS RAM.DIGEST RAM.TABLES RAM.GETREV RAM.CAS RAM.OWN RAM.READS: what Redis has
+// no word for.
+//
+// Field names are a contract with programs: add, never rename.
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+
+#include "base/ascii.h"
+#include "resp/admin/metrics.h"
+#include "resp/data/expiry_args.h"
+#include "resp/protocol/numbers.h"
+#include "resp/protocol/words.h"
+#include "resp/push/completions.h"
+#include "resp/registry/command_table.h"
+#include "resp/session/connection.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+namespace {
+namespace ram_family {
+
+void write_value(const Value& value, Reply& reply) {
+  if (const auto* text = std::get_if<std::string>(&value)) reply.bulk(*text);
+  if (const auto* number = std::get_if<uint64_t>(&value)) reply.integer(*number);
+  if (const auto* number = std::get_if<int64_t>(&value)) reply.integer(*number);
+}
+
+void write_status(const Seen& seen, Reply& reply) {
+  const auto told = [](const Fact& fact) { return !fact.name.empty(); };
+  reply.map(static_cast<size_t>(std::ranges::count_if(facts(), told)));
+  for (const Fact& fact : facts()) {
+    if (!told(fact)) continue;
+    reply.bulk(fact.name);
+    write_value(fact.get(seen), reply);
+  }
+}
+
+void write_member(const Member& member, Reply& reply) {
+  reply.map(member_facts().size());
+  for (const MemberFact& fact : member_facts()) {
+    reply.bulk(fact.name);
+    write_value(fact.get(member), reply);
+  }
+}
+
+void write_members(const std::vector<Member>& all, Reply& reply) {
+  reply.array(all.size());
+  for (const Member& member : all) write_member(member, reply);
+}
+
+void write_digest(const Digest& now, Reply& reply) {
+  reply.map(3);
+  reply.field("applied", now.applied);
+  reply.field("revision", now.revision);
+  reply.field("digest", now.digest);
+}
+
+void write_tables(const std::vector<TableInfo>& all, Reply& reply) {
+  reply.array(all.size());
+  for (const TableInfo& table : all) {
+    reply.map(2);
+    reply.field("name", table.name);
+    reply.field("size", table.size);
+  }
+}
+
+bool status(NodeCall& call, Finish finish, Reply&) {
+  const Front* const front = &call.front;  // outlives the reply, which is made on its thread
+  call.node.status(answer_with(finish, [front](const NodeStatus& node, Reply& reply) {
+    write_status({*front, front->as_served(node)}, reply);
+  }));
+  return true;
+}
+
+bool members(NodeCall& call, Finish finish, Reply&) {
+  call.node.members(answer_with(finish, write_members));
+  return true;
+}
+
+bool digest(NodeCall& call, Finish finish, Reply&) {
+  call.node.digest(answer_with(finish, write_digest));
+  return true;
+}
+
+bool tables(NodeCall& call, Finish finish, Reply&) {
+  call.node.tables(answer_with(finish, write_tables));
+  return true;
+}
+
+bool getrev(ReadCall& call, Reply& reply) {
+  const std::optional<Found> found = call.moment.get(call.table, call.words[1]);
+  if (!found) {
+    reply.null();
+    return true;
+  }
+  reply.map(2);
+  reply.field("value", found->value);
+  reply.field("revision", found->revision);
+  return true;
+}
+
+bool answer_revision(const WriteAnswer& answer, Reply& reply) {
+  if (is_beyond(answer, reply)) return true;
+  answer.result.outcome == Outcome::kApplied ? reply.integer(answer.result.revision) : reply.null();
+  return true;
+}
+
+bool cas(WriteCall& call, Reply& error) {
+  const std::optional<uint64_t> revision = parse_u64(call.words[2]);
+  if (!revision) {
+    error.error(kNotAnInteger);
+    return false;
+  }
+  EndWords words;
+  bool keeps = false;
+  const Words options = call.words.subspan(4);
+  for (size_t i = 0; i < options.size(); ++i) {
+    if (is_word(options[i], "KEEPTTL")) {
+      keeps = true;
+    } else if (!words.take(options, i)) {
+      error.error(kSyntaxError);
+      return false;
+    }
+  }
+  if (keeps && words.unit) {
+    error.error(kSyntaxError);
+    return false;
+  }
+  std::optional<Until> end;
+  if (!read_end(call, words, end, error)) return false;
+  if (*revision == 0) {
+    call.batch.if_absent(call.table, call.words[1]);
+  } else {
+    call.batch.if_revision(call.table, call.words[1], *revision);
+  }
+  put_until(call, call.words[3], end, keeps);
+  call.answer = answer_revision;
+  return true;
+}
+
+bool own(WriteCall& call, Reply& error) {
+  const std::string_view key = call.words[1];
+  const Words options = call.words.subspan(3);
+  const bool if_absent = options.size() == 1 && is_word(options[0], "NX");
+  const bool if_present = options.size() == 1 && is_word(options[0], "XX");
+  if (!options.empty() && !if_absent && !if_present) {
+    error.error(kSyntaxError);
+    return false;
+  }
+  if (call.owner == nullptr) {
+    error.error(
+        "ERR RAM.OWN needs its connection: it runs in no script, nor by RAM.IN and RAM.ONCE");
+    return false;
+  }
+  if (if_absent) call.batch.if_absent(call.table, key);
+  if (if_present) call.batch.if_present(call.table, key);
+  call.batch.put(call.table, key, call.words[2]).own(call.table, key, *call.owner);
+  call.answer = answer_revision;
+  return true;
+}
+
+void reads(LocalCall& call, Reply& reply) {
+  Client& client = call.connection.client();
+  if (call.words.size() == 1) {
+    return reply.bulk(reads_name(client.reads));
+  }
+  if (call.words.size() > 2) {
+    return reply.error(wrong_arity(*find_command(call.words)));
+  }
+  constexpr std::pair<std::string_view, Reads> kWays[] = {{"LOCAL", Reads::kLocal},
+                                                          {"LEADER", Reads::kLeader},
+                                                          {"QUORUM", Reads::kQuorum},
+                                                          {"STALE", Reads::kStale}};
+  for (const auto& [name, reads] : kWays) {
+    if (!is_word(call.words[1], name)) continue;
+    const Reads least = call.front.options().reads;
+    if (reads < least) {
+      return reply.error("ERR this node's reads are " + std::string(reads_name(least)) +
+                         "; a connection may only ask for more");
+    }
+    client.reads = reads;
+    return reply.ok();
+  }
+  reply.error("ERR reads are local, leader, quorum or stale");
+}
+
+constexpr uint32_t kAlways = kLoading | kStale | kReadonly;
+
+const Command kRows[] = {
+    row("ram.cas",
+        "key revision value [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
+        "unix-time-milliseconds | KEEPTTL]",
+        -4, kWrite | kDenyOom | kFast, kOneKey, "O(1)",
+        "Sets a key if `revision` last changed it; 0: if it is absent. It ends as after SET.",
+        "integer: the revision of the write; null if the key has another", cas),
+    row("ram.digest", "", 1, kAlways, {}, "O(1)",
+        "A hash of the whole state: two nodes with equal `applied` have equal `digest`.",
+        "map: applied revision digest", digest),
+    row("ram.getrev", "key", 2, kReadonly | kFast, kOneKey, "O(1)",
+        "The value of a key, and the revision that last changed it.",
+        "map: value revision; null if there is none", getrev),
+    row("ram.members", "", 1, kAlways, {}, "O(n), n: members",
+        "The members of the cluster, as this node knows them. role: voter, standby. state: up, "
+        "silent, catching-up, leaving. At the leader, and not counted as members, also those that "
+        "have asked to become one: role and state joining; waiting_for: what it takes. At the "
+        "leader, of others: lease_reason: why it has no lease (silent, not-asked, "
+        "leader-has-none, lags, readmission in readmit_ms, behind, not-granted, off); delayed_ms, "
+        "delaying_ms: for how long writes that a majority had waited for it, in all and just now. "
+        "level: what it understands, 0 for 0.1; holds_level: less than it could (--hold-level). "
+        "own_order: scans go on at no other node until it is started again.",
+        "array of maps: name id address client role state leader lag lease version since_ms "
+        "lease_ms lease_reason readmit_ms delayed_ms delaying_ms waiting_for level holds_level "
+        "own_order",
+        members),
+    row("ram.own", "key value [NX|XX]", -3, kWrite | kDenyOom | kFast | kOwns, kOneKey, "O(1)",
+        "Sets a key that goes when this connection does, for whatever reason: within a second, or, "
+        "if its node dies, after --owner-timeout. With NX only if it is absent, with XX only if it "
+        "exists. Any other write of it, by anybody, has it stay; so does a new end. A connection "
+        "that may have lost what it owns is closed, before anybody else can own it. Not in "
+        "scripts.",
+        "integer: the revision of the write, a fencing token; null if NX or XX forbade it", own,
+        "0.2.0"),
+    row("ram.reads", "[local|leader|quorum|stale]", -1, kLoading | kStale | kFast, {}, "O(1)",
+        "How this connection reads. `local`: from this node's memory while it holds a lease, else "
+        "through the leader; `leader`: always asks it; `quorum`: and it asks a majority. These "
+        "three see every write that was acknowledged before, and `quorum` trusts no clock. "
+        "`stale`: what "
+        "this node has, at once, perhaps old.",
+        "OK; without an argument a bulk: how it reads", reads),
+    row("ram.status", "", 1, kAlways | kFast, {}, "O(1)", "What this node is and does.",
+        "map: those of the facts (below) that have a name there", status),
+    row("ram.tables", "", 1, kAlways, {}, "O(n), n: tables",
+        "All tables and how many keys each has, as of now on this node.",
+        "array of maps: name size", tables),
+};
+
+}  // namespace ram_family
+}  // namespace
+
+std::span<const Command> ram_commands() {
+  return ram_family::kRows;
+}
+
+}  // namespace ram::resp

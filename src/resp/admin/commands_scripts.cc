@@ -1,0 +1,119 @@
+// EVAL and its like, SCRIPT, and FUNCTION as where there are none. What runs scripts:
+// script_runner.h.
+#include <string>
+#include <string_view>
+
+#include "base/ascii.h"
+#include "resp/exec/script_runner.h"
+#include "resp/protocol/redis_string.h"
+#include "resp/registry/command_help.h"
+#include "resp/registry/command_table.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+namespace {
+namespace scripts_family {
+
+void kill(LocalCall& call, Reply& reply) {
+  call.front.scripts().kill() ? reply.ok()
+                              : reply.error("NOTBUSY No scripts in execution right now.");
+}
+
+void script_debug(LocalCall& call, Reply& reply) {
+  const std::string_view mode = call.words[2];
+  if (is_word(mode, "NO")) return reply.ok();
+  const bool is_known = is_word(mode, "YES") || is_word(mode, "SYNC");
+  reply.error(is_known ? "ERR ram has no debugger for scripts; redis.log writes to the node's log"
+                       : "ERR Use SCRIPT DEBUG YES/SYNC/NO");
+}
+
+void function_list(LocalCall& call, Reply& reply) {
+  const Words options = call.words.subspan(2);
+  for (size_t i = 0; i < options.size(); ++i) {
+    if (is_word(options[i], "WITHCODE")) continue;
+    if (!is_word(options[i], "LIBRARYNAME")) {
+      return reply.error("ERR Unknown argument " + std::string(options[i].substr(0, 128)));
+    }
+    if (++i == options.size()) return reply.error("ERR library name argument was not given");
+  }
+  reply.array(0);
+}
+void function_flush(LocalCall& call, Reply& reply) {
+  const Words how = call.words.subspan(2);
+  const bool is_known =
+      how.empty() || (how.size() == 1 && (is_word(how[0], "SYNC") || is_word(how[0], "ASYNC")));
+  is_known ? reply.ok() : reply.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
+}
+
+void function_stats(LocalCall&, Reply& reply) {
+  reply.map(2);
+  reply.bulk("running_script");
+  reply.null();
+  reply.bulk("engines");
+  reply.map(1);
+  reply.bulk("LUA");
+  reply.map(2);
+  reply.field("libraries_count", uint64_t{0});
+  reply.field("functions_count", uint64_t{0});
+}
+void function_dump(LocalCall&, Reply& reply) {
+  std::string none;
+  seal(none);
+  reply.bulk(none);
+}
+
+constexpr std::string_view kCost = "that of the script";
+constexpr std::string_view kReply = "what the script returns";
+
+const Command kRows[] = {
+    row("eval", "script numkeys [key [key ...]] [argument [argument ...]]", -3, kAsksOthers, kCost,
+        "Runs a script, in one transaction.", kReply, Scripted::kSource, "0.2.0"),
+    row("eval_ro", "script numkeys [key [key ...]] [argument [argument ...]]", -3,
+        kReadonly | kAsksOthers, kCost, "Runs a script that may not write.", kReply,
+        Scripted::kSource, "0.2.0"),
+    row("evalsha", "sha1 numkeys [key [key ...]] [argument [argument ...]]", -3, kAsksOthers, kCost,
+        "Runs a script that is known, by the SHA-1 of its source.", kReply, Scripted::kName,
+        "0.2.0"),
+    row("evalsha_ro", "sha1 numkeys [key [key ...]] [argument [argument ...]]", -3,
+        kReadonly | kAsksOthers, kCost, "Runs a known script that may not write.", kReply,
+        Scripted::kName, "0.2.0"),
+    row("function", "subcommand ...", -2, kContainer, "",
+        "There are no functions; what libraries ask before they do without is answered.", "", {},
+        "0.2.0"),
+    row("function|dump", "", 2, 0, "O(1)", "What FUNCTION RESTORE of a Redis takes for none.",
+        "bulk", function_dump, "0.2.0"),
+    row("function|flush", "[ASYNC | SYNC]", -2, kWrite, "O(1)", "There are none to be erased.",
+        "OK", function_flush, "0.2.0"),
+    help_row("function|help"),
+    row("function|list", "[LIBRARYNAME pattern] [WITHCODE]", -2, 0, "O(1)", "There are none.",
+        "array: empty", function_list, "0.2.0"),
+    row("function|stats", "", 2, 0, "O(1)", "How many there are: none.",
+        "map: running_script engines", function_stats, "0.2.0"),
+    row("script", "subcommand ...", -2, kContainer, "", "The scripts that are known.", "", {},
+        "0.2.0"),
+    row("script|debug", "YES|SYNC|NO", 3, 0, "O(1)",
+        "There is no debugger for scripts: NO is accepted, the others are refused.",
+        "OK, or an error", script_debug, "0.2.0"),
+    row("script|exists", "sha1 [sha1 ...]", -3, kAsksOthers, "O(n), n: names",
+        "Whether scripts are known at this node.", "array: 1 or 0 for each", Scripted::kExists,
+        "0.2.0"),
+    row("script|flush", "[ASYNC | SYNC]", -2, kAsksOthers, "O(1)",
+        "Has every node forget all scripts.", "OK", Scripted::kFlush, "0.2.0"),
+    help_row("script|help"),
+    row("script|kill", "", 2, 0, "O(1)",
+        "Ends the scripts that have run for long at this node. Nothing of them was applied, "
+        "whether they wrote or not.",
+        "OK; `NOTBUSY` if there are none", kill, "0.2.0"),
+    row("script|load", "script", 3, kAsksOthers, "O(n), n: bytes",
+        "Makes a script known to every node, without running it.", "bulk: its SHA-1",
+        Scripted::kLoad, "0.2.0"),
+};
+
+}  // namespace scripts_family
+}  // namespace
+
+std::span<const Command> script_commands() {
+  return scripts_family::kRows;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,257 @@
+// SENTINEL: where clients that know Redis' Sentinel learn which node to use, and where to go when
+// that one dies. Each node answers as a Sentinel would that watches the cluster: its master is the
+// node that leads, and while nobody does, the node that is asked; all others are replicas.
+//
+// Every node takes every command, so a client that is slow to hear of another leader loses nothing.
+// A node that does not serve names no master: then clients ask the next one.
+//
+// Members know one address of each other for clients, with TLS or without. Who speaks the other is
+// told of the node that is asked alone, at the address that it came to.
+//
+// Source: redis.io, "Sentinel client spec", and what the libraries named in
+// docs/operating/clients.md read.
+#include <algorithm>
+#include <charconv>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/ascii.h"
+#include "base/host.h"
+#include "resp/admin/health.h"
+#include "resp/protocol/words.h"
+#include "resp/push/completions.h"
+#include "resp/push/sentinel_events.h"
+#include "resp/registry/command_help.h"
+#include "resp/registry/command_table.h"
+#include "resp/session/connection.h"
+
+namespace ram::resp {
+namespace {
+namespace sentinel_family {
+
+bool is_up(const Member& member) {
+  return member.state == MemberState::kUp || member.state == MemberState::kCatchingUp;
+}
+
+// `address`, of which the host may be that of `advertised`: if it is none of its own.
+std::string with_host(const std::string& address, const std::string& advertised) {
+  if (!is_wildcard(split_host_port(address)->host)) return address;
+  const std::string_view host = split_host_port(advertised)->host;
+  const bool is_ipv6 = host.find(':') != std::string_view::npos;
+  return (is_ipv6 ? "[" + std::string(host) + "]" : std::string(host)) + ":" +
+         std::string(split_host_port(address)->port);
+}
+
+// The cluster, as the asked node sees it, of members that clients can reach.
+class WatchedCluster {
+ public:
+  // `own_way`: see Client.
+  WatchedCluster(const NodeStatus& status, const std::vector<Member>& all,
+                 const std::string& own_way)
+      : self_(status.id), voters_(status.voters) {
+    for (const Member& member : all) {
+      if (member.voter && is_up(member)) ++voters_up_;
+      if (member.state == MemberState::kJoining || !split_host_port(member.client)) continue;
+      if (!own_way.empty() && member.id != self_) continue;
+      members_.push_back(member);
+      if (!own_way.empty()) members_.back().client = with_host(own_way, member.client);
+    }
+    if (health_of(status) != Health::kServes) return;
+    const auto leads = [](const Member& member) { return member.leader && is_up(member); };
+    auto master = std::ranges::find_if(members_, leads);
+    if (master == members_.end()) master = std::ranges::find(members_, self_, &Member::id);
+    if (master != members_.end()) master_ = &*master;
+  }
+  WatchedCluster(const WatchedCluster&) = delete;
+
+  // Null: this node can say none.
+  const Member* master() const { return master_; }
+  const std::vector<Member>& members() const { return members_; }
+  bool is_self(const Member& member) const { return member.id == self_; }
+  uint64_t quorum() const { return voters_ / 2 + 1; }
+  bool has_quorum() const { return master_ != nullptr && voters_up_ >= quorum(); }
+  uint64_t voters_up() const { return voters_up_; }
+
+ private:
+  const uint64_t self_;
+  const uint64_t voters_;
+  uint64_t voters_up_ = 0;
+  std::vector<Member> members_;
+  const Member* master_ = nullptr;
+};
+
+// Calls `write` with what is WatchedCluster, on the front's thread.
+template <class Write>
+bool look(const NodeCall& call, Finish finish, Write write) {
+  Node& node = call.node;
+  node.status([&node, finish, write = std::move(write),
+               own_way = call.connection.client().own_way](const Result<NodeStatus>& status) {
+    if (!status.ok()) {
+      return finish([why = status.status()](Reply& reply) { reply.error(why); });
+    }
+    node.members(answer_with(finish, [status = *status, write, own_way](
+                                         const std::vector<Member>& members, Reply& reply) {
+      write(WatchedCluster(status, members, own_way), reply);
+    }));
+  });
+  return true;
+}
+
+// ---- replies ----
+
+void write_address(const Member& member, Reply& reply) {
+  const HostPort address = *split_host_port(member.client);
+  reply.bulk(address.host);
+  reply.bulk(address.port);
+}
+
+std::string flags_of(std::string_view role, const Member& member) {
+  return std::string(role) + (is_up(member) ? "" : ",s_down,disconnected");
+}
+
+// What a master, a replica and a Sentinel have in common; then `more` fields.
+void write_head(std::string_view name, std::string_view role, const Member& member, size_t more,
+                Reply& reply) {
+  const HostPort address = *split_host_port(member.client);
+  reply.map(5 + more);
+  reply.field("name", name);
+  reply.field("ip", address.host);
+  reply.field("port", address.port);
+  reply.field("runid", hex_of(member.id));
+  reply.field("flags", flags_of(role, member));
+}
+
+void write_master(std::string_view name, const WatchedCluster& watched, Reply& reply) {
+  write_head(name, "master", *watched.master(), 4, reply);
+  reply.field("role-reported", "master");
+  const std::string others = std::to_string(watched.members().size() - 1);
+  reply.field("num-slaves", others);
+  reply.field("num-other-sentinels", others);
+  reply.field("quorum", std::to_string(watched.quorum()));
+}
+
+void write_replica(const Member& member, const Member& master, Reply& reply) {
+  write_head(member.client, "slave", member, 5, reply);
+  reply.field("role-reported", "slave");
+  const HostPort address = *split_host_port(master.client);
+  reply.field("master-host", address.host);
+  reply.field("master-port", address.port);
+  reply.field("master-link-status", is_up(member) ? "ok" : "err");
+  reply.field("slave-priority", "100");
+}
+
+// ---- commands ----
+
+bool get_master_address(NodeCall& call, Finish finish, Reply&) {
+  return look(call, finish, [](const WatchedCluster& watched, Reply& reply) {
+    if (watched.master() == nullptr) return reply.null();
+    reply.array(2);
+    write_address(*watched.master(), reply);
+  });
+}
+
+bool masters(NodeCall& call, Finish finish, Reply&) {
+  return look(call, finish, [](const WatchedCluster& watched, Reply& reply) {
+    reply.array(watched.master() == nullptr ? 0 : 1);
+    if (watched.master() != nullptr) write_master(kMasterName, watched, reply);
+  });
+}
+
+bool master(NodeCall& call, Finish finish, Reply&) {
+  const std::string name(call.words[2]);
+  return look(call, finish, [name](const WatchedCluster& watched, Reply& reply) {
+    if (watched.master() == nullptr) return reply.error("ERR No such master with that name");
+    write_master(name, watched, reply);
+  });
+}
+
+bool replicas(NodeCall& call, Finish finish, Reply&) {
+  return look(call, finish, [](const WatchedCluster& watched, Reply& reply) {
+    const Member* const master = watched.master();
+    reply.array(master == nullptr ? 0 : watched.members().size() - 1);
+    if (master == nullptr) return;
+    for (const Member& member : watched.members()) {
+      if (&member != master) write_replica(member, *master, reply);
+    }
+  });
+}
+
+bool sentinels(NodeCall& call, Finish finish, Reply&) {
+  return look(call, finish, [](const WatchedCluster& watched, Reply& reply) {
+    const auto& all = watched.members();
+    const auto is_self = [&](const Member& member) { return watched.is_self(member); };
+    reply.array(all.size() - static_cast<size_t>(std::ranges::count_if(all, is_self)));
+    for (const Member& member : all) {
+      if (!is_self(member)) write_head(hex_of(member.id), "sentinel", member, 0, reply);
+    }
+  });
+}
+
+bool check_quorum(NodeCall& call, Finish finish, Reply&) {
+  return look(call, finish, [](const WatchedCluster& watched, Reply& reply) {
+    const std::string usable = std::to_string(watched.voters_up()) + " usable Sentinels. ";
+    watched.has_quorum()
+        ? reply.simple("OK " + usable + "Quorum and failover authorization can be reached")
+        : reply.error("NOQUORUM " + usable +
+                      "Not enough available Sentinels to reach the majority");
+  });
+}
+
+bool my_id(NodeCall& call, Finish finish, Reply&) {
+  call.node.status(answer_with(
+      finish, [](const NodeStatus& status, Reply& reply) { reply.bulk(hex_of(status.id)); }));
+  return true;
+}
+
+constexpr uint32_t kAboutUs = kLoading | kStale;
+
+const Command kRows[] = {
+    row("sentinel", "subcommand ...", -2, kContainer, "",
+        "What clients of Redis' Sentinel ask, to find a node, and another when that one dies "
+        "(docs/operating/clients.md). Any name of a master will do; `mymaster` is what it is "
+        "called.",
+        "", {}, "0.2.0"),
+    row("sentinel|ckquorum", "name", 3, kAboutUs, "O(n), n: members",
+        "Whether a majority of the voters is there.", "a line that begins with OK, or `NOQUORUM`",
+        check_quorum, "0.2.0"),
+    row("sentinel|get-master-addr-by-name", "name", 3, kAboutUs, "O(n), n: members",
+        "Which node to use: the one that leads; while nobody does, the one that is asked.",
+        "array: host, port; null if this node does not serve", get_master_address, "0.2.0"),
+    help_row("sentinel|help"),
+    row("sentinel|master", "name", 3, kAboutUs, "O(n), n: members", "The same, with what is known.",
+        "map; an error if this node does not serve", master, "0.2.0"),
+    row("sentinel|masters", "", 2, kAboutUs, "O(n), n: members", "The same, as a list of one.",
+        "array of maps; empty if this node does not serve", masters, "0.2.0"),
+    row("sentinel|myid", "", 2, kAboutUs, "O(1)", "The id of this incarnation.", "bulk", my_id,
+        "0.2.0"),
+    row("sentinel|replicas", "name", 3, kAboutUs, "O(n), n: members",
+        "The other nodes. They take every command, too, and are never stale.", "array of maps",
+        replicas, "0.2.0"),
+    row("sentinel|sentinels", "name", 3, kAboutUs, "O(n), n: members",
+        "Who else can be asked: all other nodes, where they serve clients.", "array of maps",
+        sentinels, "0.2.0"),
+    row("sentinel|slaves", "name", 3, kAboutUs, "O(n), n: members", "The same as REPLICAS.",
+        "array of maps", replicas, "0.2.0"),
+};
+
+}  // namespace sentinel_family
+}  // namespace
+
+void ask_for_master(Node& node, std::function<void(const std::string& address)> tell) {
+  node.status([&node, tell = std::move(tell)](const Result<NodeStatus>& status) {
+    if (!status.ok()) return;
+    node.members([tell, status = *status](const Result<std::vector<Member>>& members) {
+      if (!members.ok()) return;
+      const sentinel_family::WatchedCluster watched(status, *members, "");
+      if (watched.master() != nullptr) tell(watched.master()->client);
+    });
+  });
+}
+
+std::span<const Command> sentinel_commands() {
+  return sentinel_family::kRows;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,86 @@
+// SENTINEL, and what its clients subscribe to.
+#include <gtest/gtest.h>
+
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "resp/push/sentinel_events.h"
+#include "resp/testing/test_support.h"
+
+namespace ram::resp {
+namespace {
+
+class Sentinel : public FrontTest {};
+
+TEST_F(Sentinel, NamesTheNodeThatLeadsByWhateverName) {
+  EXPECT_EQ(ask("SENTINEL get-master-addr-by-name mymaster"),
+            "*2\r\n$9\r\n127.0.0.1\r\n$4\r\n6379\r\n");
+  EXPECT_EQ(ask("sentinel GET-MASTER-ADDR-BY-NAME other"),
+            "*2\r\n$9\r\n127.0.0.1\r\n$4\r\n6379\r\n");
+  const std::string masters = ask("SENTINEL MASTERS");
+  EXPECT_TRUE(masters.starts_with("*1\r\n*18\r\n$4\r\nname\r\n$8\r\nmymaster\r\n$2\r\nip\r\n"))
+      << masters;
+  EXPECT_NE(ask("SENTINEL MASTER other").find("$5\r\nother\r\n"), std::string::npos);
+  EXPECT_TRUE(ask("SENTINEL CKQUORUM mymaster").starts_with("+OK 1 usable Sentinels. "));
+  EXPECT_EQ(ask("SENTINEL MYID"), "$16\r\n0000000000000abc\r\n");
+}
+
+TEST_F(Sentinel, LeavesOutWhomClientsCannotReach) {
+  // The other member joins yet, and serves no clients.
+  EXPECT_EQ(ask("SENTINEL REPLICAS mymaster"), "*0\r\n");
+  EXPECT_EQ(ask("SENTINEL SLAVES mymaster"), "*0\r\n");
+  EXPECT_EQ(ask("SENTINEL SENTINELS mymaster"), "*0\r\n");
+}
+
+// Members tell an address without TLS, and this client needs one with it.
+TEST_F(Sentinel, WhoComesTheOtherWayIsToldOfTheAskedNodeAlone) {
+  for (const auto& [way, host] :
+       {std::pair("10.0.0.1:6380", "10.0.0.1"), std::pair("0.0.0.0:6380", "127.0.0.1")}) {
+    Client client;
+    client.id = front_->next_client_id();
+    client.own_way = way;
+    clients_.push_back(std::make_unique<TestClient>(*front_, std::move(client)));
+    EXPECT_EQ(ask(*clients_.back(), "SENTINEL get-master-addr-by-name mymaster\r\n"),
+              "*2\r\n$" + std::to_string(std::string(host).size()) + "\r\n" + host +
+                  "\r\n$4\r\n6380\r\n");
+    EXPECT_EQ(ask(*clients_.back(), "SENTINEL REPLICAS mymaster\r\n"), "*0\r\n");
+  }
+}
+
+TEST_F(Sentinel, ANodeThatDoesNotServeSendsClientsToTheNext) {
+  fake_node().status.state = NodeState::kNoQuorum;
+  EXPECT_EQ(ask("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"), "$-1\r\n");
+  EXPECT_EQ(ask("SENTINEL MASTERS"), "*0\r\n");
+  EXPECT_EQ(ask("SENTINEL MASTER mymaster"), "-ERR No such master with that name\r\n");
+  EXPECT_TRUE(ask("SENTINEL CKQUORUM mymaster").starts_with("-NOQUORUM "));
+}
+
+TEST_F(Sentinel, ClientsHearOfAnotherMasterOnceForEachSubscription) {
+  TestClient& client = connect();
+  EXPECT_EQ(ask(client, "SUBSCRIBE +switch-master\r\nPSUBSCRIBE [-+]sdown [-+]switch-master\r\n"),
+            "*3\r\n$9\r\nsubscribe\r\n$14\r\n+switch-master\r\n:1\r\n"
+            "*3\r\n$10\r\npsubscribe\r\n$9\r\n[-+]sdown\r\n:2\r\n"
+            "*3\r\n$10\r\npsubscribe\r\n$17\r\n[-+]switch-master\r\n:3\r\n");
+  const auto look = [&] {
+    front_->sweep();
+    settle();
+    return client.replies();
+  };
+  TestClient& all = connect();  // as Lettuce does
+  ask(all, "PSUBSCRIBE *\r\n");
+  EXPECT_EQ(look() + look(), "");
+  fake_node().client = "[::1]:2";
+  EXPECT_EQ(look(),
+            "*3\r\n$7\r\nmessage\r\n$14\r\n+switch-master\r\n$29\r\n"
+            "mymaster 127.0.0.1 6379 ::1 2\r\n"
+            "*4\r\n$8\r\npmessage\r\n$17\r\n[-+]switch-master\r\n$14\r\n+switch-master\r\n$29\r\n"
+            "mymaster 127.0.0.1 6379 ::1 2\r\n");
+  EXPECT_EQ(all.replies(),
+            "*4\r\n$8\r\npmessage\r\n$1\r\n*\r\n$14\r\n+switch-master\r\n$29\r\n"
+            "mymaster 127.0.0.1 6379 ::1 2\r\n");
+  EXPECT_EQ(look(), "");
+}
+
+}  // namespace
+}  // namespace ram::resp

@@ -1,0 +1,148 @@
+// INFO ROLE TIME WAIT CLUSTER MODULE.
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/ascii.h"
+#include "base/glob.h"
+#include "resp/admin/health.h"
+#include "resp/admin/server_info.h"
+#include "resp/protocol/numbers.h"
+#include "resp/protocol/words.h"
+#include "resp/push/completions.h"
+#include "resp/registry/command_help.h"
+#include "resp/registry/command_table.h"
+#include "resp/session/connection.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+namespace {
+namespace server_family {
+
+// Those that `user` may know of.
+std::vector<TableInfo> tables_for(const std::shared_ptr<const access::User>& user,
+                                  std::vector<TableInfo> tables) {
+  std::erase_if(tables, [&user](const TableInfo& table) {
+    return user == nullptr || !user->rights.may_use_table(table.name);
+  });
+  return tables;
+}
+
+bool info(NodeCall& call, Finish finish, Reply&) {
+  Front* const front = &call.front;  // outlives the reply, which is made on its thread
+  const std::shared_ptr<const access::User> user = call.connection.client().identity.visitor->user;
+  Node* const node = &call.node;
+  std::vector<std::string> names(call.words.begin() + 1, call.words.end());
+  node->status([front, node, user, finish,
+                names = std::move(names)](const Result<NodeStatus>& status) {
+    if (!status.ok()) {
+      return finish([why = status.status()](Reply& reply) { reply.error(why); });
+    }
+    node->tables(answer_with(
+        finish, [=, status = *status](const std::vector<TableInfo>& tables, Reply& reply) {
+          reply.text(info_text(*front, front->as_served(status), tables_for(user, tables), names));
+        }));
+  });
+  return true;
+}
+
+bool role(NodeCall& call, Finish finish, Reply&) {
+  call.node.status(answer_with(finish, [](const NodeStatus& status, Reply& reply) {
+    const Health health = health_of(status);
+    if (health == Health::kServes) {
+      reply.array(3);
+      reply.bulk("master");
+      reply.integer(status.applied);
+      reply.array(0);
+      return;
+    }
+    // As a replica that has lost its master (server_info.cc).
+    reply.array(5);
+    reply.bulk("slave");
+    reply.bulk(kNoMaster);
+    reply.integer(int64_t{0});
+    reply.bulk(health == Health::kLoads ? "sync" : "connect");
+    reply.integer(status.applied);
+  }));
+  return true;
+}
+
+void time(LocalCall& call, Reply& reply) {
+  answer_time(call.front.clock().wall_us(), reply);
+}
+
+bool wait(NodeCall& call, Finish finish, Reply& error) {
+  const std::optional<int64_t> wanted = parse_i64(call.words[1]);
+  const std::optional<int64_t> timeout = parse_i64(call.words[2]);
+  // Redis' 0 is for ever; a year is enough of that, and fits a Duration.
+  constexpr int64_t kYearMs = int64_t{365} * 86'400'000;
+  if (!wanted) {
+    error.error(kNotAnInteger);
+    return false;
+  }
+  if (!timeout || *timeout > kYearMs) {
+    error.error("ERR timeout is not an integer or out of range");
+    return false;
+  }
+  if (*timeout < 0) {
+    error.error("ERR timeout is negative");
+    return false;
+  }
+  call.node.wait_for_copies(
+      static_cast<size_t>(std::max<int64_t>(*wanted, 0)),
+      std::chrono::milliseconds(!call.may_wait  ? 0
+                                : *timeout == 0 ? kYearMs
+                                                : *timeout),
+      answer_with(finish, [](size_t copies, Reply& reply) { reply.integer(uint64_t{copies}); }));
+  return true;
+}
+
+void cluster(LocalCall&, Reply& reply) {
+  // The first words are what clients look for.
+  reply.error(
+      "ERR This instance has cluster support disabled: ram is no Redis Cluster, every node takes "
+      "every command (see RAM.MEMBERS)");
+}
+
+void module_list(LocalCall&, Reply& reply) {
+  reply.array(0);
+}
+
+constexpr uint32_t kAlways = kLoading | kStale;
+
+const Command kRows[] = {
+    row("cluster", "subcommand [argument [argument ...]]", -2, kAlways, "O(1)",
+        "Refused: ram is no Redis Cluster, and no key is elsewhere.", "error", cluster),
+    row("info", "[section [section ...]]", -1, kAlways, "O(n), n: connections and tables",
+        "Facts about the server: server clients memory persistence stats replication cpu "
+        "errorstats cluster keyspace ram; and if asked for, or with `all`, commandstats "
+        "latencystats, where a command "
+        "takes from when it was read until its reply is sent, a write so as long as its majority.",
+        "text", info),
+    row("module", "subcommand ...", -2, kContainer, "", "There are no modules.", "", {}, "0.2.0"),
+    help_row("module|help"),
+    row("module|list", "", 2, kAdmin, "O(1)", "There are none.", "array: empty", module_list,
+        "0.2.0"),
+    row("role", "", 1, kAlways | kFast, "O(1)",
+        "A master: every node takes writes. One that cannot, as it joins, leaves or reaches no "
+        "majority, looks like a replica without a master. RAM.STATUS has the role in the cluster.",
+        "array: `master`, the applied index, an empty array; or `slave`, `?`, 0, `sync` or "
+        "`connect`, the applied index",
+        role),
+    row("time", "", 1, kAlways | kFast, "O(1)", "The wall clock of this node.",
+        "array: seconds and microseconds", time),
+    row("wait", "copies timeout", 3, 0, "O(1)",
+        "Waits until so many other nodes hold everything this connection wrote, or the timeout (in "
+        "milliseconds; 0: none). An acknowledged write is on a majority without it.",
+        "integer: how many do", wait),
+};
+
+}  // namespace server_family
+}  // namespace
+
+std::span<const Command> server_commands() {
+  return server_family::kRows;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,95 @@
+// SUBSCRIBE PSUBSCRIBE SSUBSCRIBE, and what ends them.
+#include <algorithm>
+#include <iterator>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "resp/registry/command_table.h"
+#include "resp/session/connection.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+namespace {
+namespace subscriptions_family {
+
+// Those that Redis counts together: the sharded ones, or the others.
+uint64_t count_of(const Topics& topics, ChannelKind kind) {
+  if (kind == ChannelKind::kSharded) return topics.count(kind);
+  return topics.count(ChannelKind::kPlain) + topics.count(ChannelKind::kPattern);
+}
+
+void confirm(std::string_view what, const Topic& topic, const Client& client, Reply& reply) {
+  reply.push(3);
+  reply.bulk(as_said(topic.kind, what));
+  reply.bulk(topic.name);
+  reply.integer(count_of(client.topics, topic.kind));
+}
+
+template <ChannelKind kind>
+void begin(LocalCall& call, Reply& reply) {
+  for (const std::string_view name : call.words.subspan(1)) {
+    const Topic topic{kind, std::string(name)};
+    const Status done = call.front.channels().subscribe(call.connection, topic);
+    if (!done.ok()) return reply.error(done);
+    confirm("subscribe", topic, call.connection.client(), reply);
+  }
+}
+
+template <ChannelKind kind>
+void end(LocalCall& call, Reply& reply) {
+  const Client& client = call.connection.client();
+  std::vector<Topic> ended;
+  for (const std::string_view name : call.words.subspan(1)) {
+    ended.push_back({kind, std::string(name)});
+  }
+  if (ended.empty()) {
+    std::ranges::copy_if(client.topics, std::back_inserter(ended),
+                         [](const Topic& topic) { return topic.kind == kind; });
+  }
+  for (const Topic& topic : ended) {
+    call.front.channels().unsubscribe(call.connection, topic);
+    confirm("unsubscribe", topic, client, reply);
+  }
+  if (!ended.empty()) return;
+  reply.push(3);
+  reply.bulk(as_said(kind, "unsubscribe"));
+  reply.null();
+  reply.integer(count_of(client.topics, kind));
+}
+
+constexpr uint32_t kFlags = kLoading | kStale | kListening;
+constexpr std::string_view kReply = "a message for each";
+
+const Command kRows[] = {
+    row("psubscribe", "pattern [pattern ...]", -2, kFlags, "O(n), n: patterns",
+        "As SUBSCRIBE, to all channels whose names match: `* ? [abc] [^a-z]` and `\\` before a "
+        "plain character; what matches `+switch-master` hears of that, too. A pattern that begins "
+        "with a wildcard costs each message a look.",
+        kReply, begin<ChannelKind::kPattern>, "0.2.0"),
+    row("punsubscribe", "[pattern [pattern ...]]", -1, kFlags, "O(n), n: patterns",
+        "Ends PSUBSCRIBE; of all patterns if none is named.", kReply, end<ChannelKind::kPattern>,
+        "0.2.0"),
+    row("ssubscribe", "channel [channel ...]", -2, kFlags, "O(n), n: channels",
+        "As SUBSCRIBE, to what SPUBLISH publishes.", kReply, begin<ChannelKind::kSharded>, "0.2.0"),
+    row("subscribe", "channel [channel ...]", -2, kFlags, "O(n), n: channels",
+        "From now on the client gets each message that is published on these channels, at "
+        "whichever node. On `+switch-master` comes, as from Redis' Sentinel, within a second or "
+        "two, that another node leads: `mymaster` and both addresses.",
+        kReply, begin<ChannelKind::kPlain>, "0.2.0"),
+    row("sunsubscribe", "[channel [channel ...]]", -1, kFlags, "O(n), n: channels",
+        "Ends SSUBSCRIBE; of all channels if none is named.", kReply, end<ChannelKind::kSharded>,
+        "0.2.0"),
+    row("unsubscribe", "[channel [channel ...]]", -1, kFlags, "O(n), n: channels",
+        "Ends SUBSCRIBE; of all channels if none is named.", kReply, end<ChannelKind::kPlain>,
+        "0.2.0"),
+};
+
+}  // namespace subscriptions_family
+}  // namespace
+
+std::span<const Command> subscription_commands() {
+  return subscriptions_family::kRows;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,93 @@
+// MULTI DISCARD WATCH UNWATCH, and the row of EXEC, which runs commands itself
+// (connection_exec.cc).
+#include <algorithm>
+#include <memory>
+#include <string>
+
+#include "base/limits.h"
+#include "resp/exec/transaction.h"
+#include "resp/registry/command_table.h"
+#include "resp/session/connection.h"
+
+namespace ram::resp {
+namespace {
+namespace transactions_family {
+
+Transaction& transaction_of(Client& client) {
+  if (client.transaction == nullptr) client.transaction = std::make_unique<Transaction>();
+  return *client.transaction;
+}
+
+void multi(LocalCall& call, Reply& reply) {
+  Client& client = call.connection.client();
+  if (client.in_multi()) return reply.error("ERR MULTI calls can not be nested");
+  transaction_of(client).is_open = true;
+  client.transaction->table = client.table;
+  reply.ok();
+}
+
+void discard(LocalCall& call, Reply& reply) {
+  Client& client = call.connection.client();
+  if (!client.in_multi()) return reply.error("ERR DISCARD without MULTI");
+  client.transaction.reset();
+  reply.ok();
+}
+
+// All as of one moment, some thousand in a turn.
+bool watch(ReadCall& call, Reply& reply) {
+  if (call.client->in_multi()) {
+    reply.error("ERR WATCH inside MULTI is not allowed");
+    return true;
+  }
+  const Words keys = call.words.subspan(1);
+  Progress& progress = call.progress;
+  if (!call.own_moment) progress = {};
+  const size_t end = std::min<size_t>(keys.size(), progress.position + call.keys_per_turn);
+  for (; progress.position < end; ++progress.position) {
+    if (transaction_of(*call.client).watch(call.moment, call.table, keys[progress.position]))
+      continue;
+    reply.error("ERR the names of what is watched are larger than " +
+                std::to_string(kTransactionBytesMax) + " bytes");
+    return true;
+  }
+  if (progress.position < keys.size()) return false;
+  reply.ok();
+  return true;
+}
+
+// Between MULTI and EXEC nothing is watched any more when this runs.
+void unwatch(LocalCall& call, Reply& reply) {
+  call.connection.client().transaction.reset();
+  reply.ok();
+}
+
+constexpr uint32_t kAlways = kLoading | kStale | kFast;
+
+const Command kRows[] = {
+    row("discard", "", 1, kAlways | kUnqueued, "O(1)",
+        "Forgets what was said since MULTI, and what is watched.", "OK", discard),
+    row("exec", "", 1, kLoading | kStale | kUnqueued, "that of its commands",
+        "Applies what was said since MULTI, in one transaction: no client of any node sees a part "
+        "of "
+        "it. A command that fails leaves the others standing.",
+        "array: the reply of each command; null if something that is watched has changed; "
+        "`EXECABORT` if a command was refused",
+        Executor()),
+    row("multi", "", 1, kAlways | kUnqueued, "O(1)",
+        "Begins a transaction: the commands that follow are kept until EXEC, or DISCARD.", "OK",
+        multi),
+    row("unwatch", "", 1, kAlways, "O(1)", "Forgets what is watched.", "OK", unwatch),
+    row("watch", "key [key ...]", -2, kAlways | kUnqueued, kAllKeys, "O(n), n: keys",
+        "Has the next EXEC apply nothing if anything happened to one of the keys by then: it was "
+        "written, even with the value it had, given another end, or erased; or it came and went.",
+        "OK", watch),
+};
+
+}  // namespace transactions_family
+}  // namespace
+
+std::span<const Command> transaction_commands() {
+  return transactions_family::kRows;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,133 @@
+#include "resp/admin/metrics.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <sstream>
+#include <string>
+
+#include "resp/testing/test_support.h"
+
+namespace ram::resp {
+namespace {
+
+// How many fields an aggregate has: as many as it can be made of.
+struct Anything {
+  template <class T>
+  operator T() const;  // NOLINT: implicit on purpose
+};
+template <class T, class... Fields>
+consteval size_t fields_of() {
+  if constexpr (requires { T{Fields{}..., Anything{}}; }) {
+    return fields_of<T, Fields..., Anything>();
+  } else {
+    return sizeof...(Fields);
+  }
+}
+
+class Facts : public FrontTest {
+ protected:
+  std::string status() {
+    ask("HELLO 3");
+    return ask("RAM.STATUS");
+  }
+  static std::string in_status(std::string_view name) {
+    std::string encoded = "\n";
+    Reply(encoded, Version::k3).bulk(name);
+    return encoded;
+  }
+};
+
+TEST_F(Facts, AreAllThatANodeSaysOfItself) {
+  const auto of_node = [](const Fact& fact) { return !fact.name.empty() && fact.of_node; };
+  EXPECT_EQ(std::ranges::count_if(facts(), of_node), fields_of<NodeStatus>())
+      << "a field of NodeStatus has no row, or two";
+}
+
+TEST_F(Facts, StandInEachViewOnce) {
+  const std::string status = this->status();
+  const std::string info = ask("INFO");
+  std::set<std::string_view> names;
+  std::set<std::string> info_names;
+  for (const Fact& fact : facts()) {
+    const std::string field = info_name(fact);
+    EXPECT_TRUE(info_names.insert(field).second) << field;
+    EXPECT_NE(info.find("\n" + field + ":"), std::string::npos) << field;
+    EXPECT_NE(fact.of_node == nullptr, fact.of_server == nullptr) << field;
+    EXPECT_FALSE(fact.help.empty()) << field;
+    EXPECT_EQ(fact.line.empty(), fact.words.empty()) << field;
+    if (fact.name.empty()) continue;
+    EXPECT_TRUE(names.insert(fact.name).second) << fact.name;
+    EXPECT_NE(status.find(in_status(fact.name)), std::string::npos) << fact.name;
+  }
+  EXPECT_EQ(status.substr(0, status.find('\r')), "%" + std::to_string(names.size()));
+}
+
+// Prometheus has numbers, and a name for each.
+TEST_F(Facts, AreMetricsIfTheyAreNumbers) {
+  std::set<std::string> names;
+  for (const Fact& fact : facts()) {
+    const std::string name = metric_name(fact);
+    const Value value = fact.get({*front_, fake_node().status});
+    EXPECT_EQ(fact.measure == Measure::kText, std::holds_alternative<std::string>(value))
+        << info_name(fact);
+    if (name.empty()) continue;
+    EXPECT_TRUE(names.insert(name).second) << name;
+    EXPECT_EQ(name.ends_with("_total"), fact.measure == Measure::kCount) << name;
+    EXPECT_EQ(name.find("_ms"), std::string::npos) << name;
+    EXPECT_TRUE(fact.measure != Measure::kBytes || name.ends_with("_bytes")) << name;
+    EXPECT_EQ(is_in_seconds(name), fact.name.ends_with("_ms") || fact.name.ends_with("_until"))
+        << name;
+  }
+  EXPECT_TRUE(names.contains("ram_uptime_seconds"));
+  EXPECT_TRUE(names.contains("ram_delayed_seconds_total"));
+}
+
+// Programs ask for them by name.
+TEST_F(Facts, WhatWasToldOnceIsToldForEver) {
+  const std::string status = this->status();
+  std::istringstream fields(
+      "name id cluster role state leader term commit stable applied revision members voters lease "
+      "lease_ms complete_until reads_local reads_waited reads_asked reads_refused writes version "
+      "uptime_ms lease_reason delayed_by delayed_ms ancestor age_ms reads memory_bytes "
+      "memory_bytes_max leave_timeout_ms waiting_for level level_waits_for");
+  for (std::string field; fields >> field;) {
+    EXPECT_NE(status.find(in_status(field)), std::string::npos) << field;
+  }
+  EXPECT_NE(status.find("$16\r\n0000000000000abc\r\n"), std::string::npos);
+
+  const std::string info = ask("INFO");
+  std::istringstream lines(
+      "redis_version ram_version redis_mode arch_bits multiplexing_api process_id run_id tcp_port "
+      "uptime_in_seconds uptime_in_days connected_clients maxclients "
+      "client_recent_max_input_buffer client_recent_max_output_buffer blocked_clients used_memory "
+      "used_memory_human used_memory_rss used_memory_rss_human used_memory_peak "
+      "used_memory_peak_human used_memory_dataset total_system_memory total_system_memory_human "
+      "maxmemory maxmemory_human maxmemory_policy mem_fragmentation_ratio mem_clients_normal "
+      "mem_allocator loading rdb_changes_since_last_save rdb_bgsave_in_progress "
+      "rdb_last_bgsave_status aof_enabled aof_rewrite_in_progress total_connections_received "
+      "total_commands_processed instantaneous_ops_per_sec total_net_input_bytes "
+      "total_net_output_bytes rejected_connections expired_keys evicted_keys evicted_clients "
+      "total_error_replies role connected_slaves master_replid master_repl_offset used_cpu_sys "
+      "used_cpu_user cluster_enabled ram_name ram_cluster ram_role ram_state ram_leader ram_term "
+      "ram_commit ram_stable ram_applied ram_revision ram_members ram_voters ram_waiting_commands "
+      "ram_unread_bytes ram_lease ram_lease_ms ram_lease_reason ram_reads_local ram_reads_waited "
+      "ram_reads_asked ram_reads_refused ram_writes ram_delayed_by ram_delayed_ms "
+      "ram_complete_until ram_waiting_for");
+  for (std::string field; lines >> field;) {
+    EXPECT_NE(info.find("\n" + field + ":"), std::string::npos) << field;
+  }
+}
+
+TEST_F(Facts, KeysThatEndedAreCounted) {
+  ask("SET a 1 PX 100\r\nSET b 2 PX 100\r\nSET c 3 PX 101");
+  EXPECT_NE(ask("INFO stats").find("\r\nexpired_keys:0\r\n"), std::string::npos);
+  pass(std::chrono::milliseconds(100));
+  EXPECT_NE(ask("INFO stats").find("\r\nexpired_keys:2\r\n"), std::string::npos);
+  EXPECT_NE(status().find(in_status("expired_keys") + ":2\r\n"), std::string::npos);
+}
+
+}  // namespace
+}  // namespace ram::resp

@@ -1,0 +1,213 @@
+#include "resp/admin/server_info.h"
+
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <variant>
+
+#include "base/ascii.h"
+#include "base/text.h"
+#include "resp/admin/health.h"
+#include "resp/admin/metrics.h"
+#include "resp/protocol/words.h"
+#include "resp/session/front.h"
+#include "resp/stats/command_stats.h"
+
+namespace ram::resp {
+namespace {
+
+class Lines {
+ public:
+  explicit Lines(std::string& out) : out_(out) {}
+
+  Lines& add(std::string_view field, std::string_view value) {
+    out_.append(field).append(":").append(value).append("\r\n");
+    return *this;
+  }
+  Lines& add(std::string_view field, uint64_t value) { return add(field, std::to_string(value)); }
+  void add(std::string_view whole_lines) { out_.append(whole_lines); }
+
+ private:
+  std::string& out_;
+};
+
+// ---- what Redis' clients look for, and is no fact of its own ----
+
+struct Told {
+  Seen seen;
+  const std::vector<TableInfo>& tables;
+};
+
+void server(const Told& told, Lines lines) {
+  const NodeStatus& node = told.seen.node;
+  const uint64_t up_seconds = node.uptime_ms / 1000;
+  // Redis shows 40 digits; an incarnation has 16.
+  const std::string run_id = std::string(24, '0') + hex_of(node.id);
+  lines.add("redis_mode", "standalone")
+      .add("arch_bits", 8 * sizeof(void*))
+      .add("multiplexing_api", "libuv")
+      .add("process_id", static_cast<uint64_t>(getpid()))
+      .add("run_id", run_id)
+      .add("tcp_port", uint64_t{told.seen.front.options().port})
+      .add("uptime_in_seconds", up_seconds)
+      .add("uptime_in_days", up_seconds / 86'400);
+}
+
+// Memory only; but these fields are how clients learn whether to wait.
+void persistence(const Told& told, Lines lines) {
+  const bool loading = health_of(told.seen.node) == Health::kLoads;
+  lines.add("loading", uint64_t{loading});
+  if (loading) lines.add("loading_eta_seconds", 1);
+  lines.add("rdb_changes_since_last_save", 0)
+      .add("rdb_bgsave_in_progress", 0)
+      .add("rdb_last_bgsave_status", "ok")
+      .add("aof_enabled", 0)
+      .add("aof_rewrite_in_progress", 0);
+}
+
+// Every node takes writes, which is what clients call a master. One that can't is what they know as
+// a replica that has lost its master: nobody writes there, and monitors raise the alarm.
+void replication(const Told& told, Lines lines) {
+  const NodeStatus& node = told.seen.node;
+  const Health health = health_of(node);
+  if (health == Health::kServes) {
+    lines.add("role", "master");
+  } else {
+    const int64_t age_ms = node.age_ms;
+    lines.add("role", "slave")
+        .add("master_host", kNoMaster)
+        .add("master_port", 0)
+        .add("master_link_status", "down")
+        .add("master_last_io_seconds_ago", "-1")
+        .add("master_sync_in_progress", uint64_t{health == Health::kLoads})
+        .add("master_link_down_since_seconds", std::to_string(age_ms < 0 ? -1 : age_ms / 1000))
+        .add("slave_repl_offset", node.applied)
+        .add("slave_read_only", 1);
+  }
+  lines.add("connected_slaves", 0)
+      .add("master_replid", node.cluster.empty() ? std::string(40, '0') : "00000000" + node.cluster)
+      .add("master_repl_offset", node.applied);
+}
+
+void cpu(const Told&, Lines lines) {
+  rusage usage{};
+  getrusage(RUSAGE_SELF, &usage);
+  const auto text = [](const timeval& time) {
+    char line[48];
+    std::snprintf(line, sizeof line, "%lld.%06lld", static_cast<long long>(time.tv_sec),
+                  static_cast<long long>(time.tv_usec));
+    return std::string(line);
+  };
+  lines.add("used_cpu_sys", text(usage.ru_stime)).add("used_cpu_user", text(usage.ru_utime));
+}
+
+void commandstats(const Told& told, Lines lines) {
+  lines.add(commandstats_text(told.seen.front.command_stats()));
+}
+
+void errorstats(const Told& told, Lines lines) {
+  for (const auto& [word, count] : told.seen.front.stats().errors) {
+    lines.add("errorstat_" + word, "count=" + std::to_string(count));
+  }
+}
+
+void latencystats(const Told& told, Lines lines) {
+  lines.add(latencystats_text(told.seen.front.command_stats()));
+}
+
+void cluster(const Told&, Lines lines) {
+  lines.add("cluster_enabled", 0);
+}
+
+// Tables that have a number for a name are what Redis' tools know as databases; the others are
+// shown by RAM.TABLES.
+void keyspace(const Told& told, Lines lines) {
+  for (const TableInfo& table : told.tables) {
+    const bool numbered = !table.name.empty() && table.name.size() <= 5 &&
+                          std::all_of(table.name.begin(), table.name.end(),
+                                      [](char c) { return c >= '0' && c <= '9'; });
+    if (!numbered || table.size == 0) continue;
+    lines.add("db" + table.name, "keys=" + std::to_string(table.size) +
+                                     ",expires=" + std::to_string(table.ending) + ",avg_ttl=0");
+  }
+}
+
+// ---- facts ----
+
+void write(const Fact& fact, const Seen& seen, Lines lines) {
+  const std::string field = info_name(fact);
+  const Value value = fact.get(seen);
+  if (const auto* text = std::get_if<std::string>(&value)) lines.add(field, printable(*text));
+  if (const auto* number = std::get_if<int64_t>(&value)) lines.add(field, std::to_string(*number));
+  if (const auto* number = std::get_if<uint64_t>(&value)) {
+    lines.add(field, *number);
+    if (fact.measure == Measure::kBytes) lines.add(field + "_human", human_bytes(*number));
+  }
+}
+
+// `words`: beside its facts. `always`: also when nobody says which.
+struct Part {
+  Section section;
+  std::string_view title;
+  void (*words)(const Told&, Lines) = nullptr;
+  bool always = true;
+};
+
+constexpr Part kParts[] = {
+    {Section::kServer, "Server", server},
+    {Section::kClients, "Clients"},
+    {Section::kMemory, "Memory"},
+    {Section::kPersistence, "Persistence", persistence},
+    {Section::kStats, "Stats"},
+    {Section::kReplication, "Replication", replication},
+    {Section::kCpu, "CPU", cpu},
+    {Section::kCommandstats, "Commandstats", commandstats, false},
+    {Section::kErrorstats, "Errorstats", errorstats},
+    {Section::kLatencystats, "Latencystats", latencystats, false},
+    {Section::kCluster, "Cluster", cluster},
+    {Section::kKeyspace, "Keyspace", keyspace},
+    {Section::kRam, "Ram"},
+};
+
+}  // namespace
+
+std::string_view policy_of(const FrontOptions& options) {
+  return options.when_full == WhenFull::kRefuse ? "noeviction" : "volatile-ttl";
+}
+
+std::string human_bytes(uint64_t bytes) {
+  constexpr std::string_view kUnits = "BKMGTP";
+  auto amount = static_cast<double>(bytes);
+  size_t unit = 0;
+  for (; amount >= 1024 && unit + 1 < kUnits.size(); ++unit) amount /= 1024;
+  char text[32];
+  std::snprintf(text, sizeof text, unit == 0 ? "%.0f%c" : "%.2f%c", amount, kUnits[unit]);
+  return text;
+}
+
+std::string info_text(const Front& front, const NodeStatus& status,
+                      const std::vector<TableInfo>& tables, std::span<const std::string> names) {
+  const Told told{{front, status}, tables};
+  const auto wanted = [&](const Part& part) {
+    if (names.empty()) return part.always;
+    return std::any_of(names.begin(), names.end(), [&](const std::string& name) {
+      return is_word(name, part.title) || is_word(name, "all") || is_word(name, "everything") ||
+             (is_word(name, "default") && part.always);
+    });
+  };
+  std::string text;
+  for (const Part& part : kParts) {
+    if (!wanted(part)) continue;
+    if (!text.empty()) text += "\r\n";
+    text.append("# ").append(part.title).append("\r\n");
+    for (const Fact& fact : facts()) {
+      if (fact.section == part.section) write(fact, told.seen, Lines(text));
+    }
+    if (part.words != nullptr) part.words(told, Lines(text));
+  }
+  return text;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,195 @@
+// LCS: the longest text that is left of two values when characters are taken out of both.
+//
+// Each character of the first value has a row of bits, one for each character of the second: 0
+// where that makes the longest text of all up to there longer by one. A row comes of the one before
+// it, 64 characters at a time (Hyyrö, "Bit-parallel LCS-length computation revisited", 2004); and
+// from the last one back the rows say which of several such texts Redis would find.
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ascii.h"
+#include "resp/protocol/numbers.h"
+#include "resp/protocol/words.h"
+#include "resp/registry/command_table.h"
+
+namespace ram::resp {
+namespace {
+namespace lcs_family {
+
+using std::string_view;
+
+constexpr size_t kWordBits = 64;
+// Of characters, one of each value: a Redis as it comes configured compares no more.
+constexpr uint64_t kPairsMax = uint64_t{1} << 27U;
+
+bool are_too_long(string_view a, string_view b) {
+  return (a.size() + 1) * std::max(b.size() + 1, kWordBits) > kPairsMax;
+}
+
+// A part that both have, without a gap.
+struct Run {
+  uint64_t a = 0;  // where it begins
+  uint64_t b = 0;
+  uint64_t size = 0;
+};
+
+class Rows {
+ public:
+  Rows(string_view a, string_view b)
+      : width_((b.size() + kWordBits - 1) / kWordBits),
+        words_(std::make_unique_for_overwrite<uint64_t[]>((a.size() + 1) * width_)) {
+    // Where each character of `a` is in `b`.
+    std::array<std::vector<uint64_t>, 256> places;
+    for (const char c : a) places[static_cast<uint8_t>(c)].resize(width_);
+    for (size_t at = 0; at < b.size(); ++at) {
+      std::vector<uint64_t>& its = places[static_cast<uint8_t>(b[at])];
+      if (!its.empty()) its[at / kWordBits] |= uint64_t{1} << at % kWordBits;
+    }
+    uint64_t* row = words_.get();
+    std::fill_n(row, width_, ~uint64_t{0});
+    for (const char c : a) {
+      write_next(row, places[static_cast<uint8_t>(c)]);
+      row += width_;
+    }
+  }
+
+  // Whether, of the first `a` and `b` characters, the last one of the second value counts.
+  bool counts(size_t a, size_t b) const {
+    return (words_[a * width_ + (b - 1) / kWordBits] >> (b - 1) % kWordBits & 1U) == 0;
+  }
+
+ private:
+  void write_next(uint64_t* row, const std::vector<uint64_t>& places) const {
+    bool carry = false;
+    for (size_t i = 0; i < width_; ++i) {
+      const uint64_t met = row[i] & places[i];
+      uint64_t sum = 0;
+      const bool is_over = __builtin_add_overflow(row[i], met, &sum);
+      const bool is_over_by_carry = __builtin_add_overflow(sum, uint64_t{carry}, &sum);
+      carry = is_over || is_over_by_carry;
+      row[width_ + i] = sum | (row[i] & ~met);
+    }
+  }
+
+  const size_t width_;
+  const std::unique_ptr<uint64_t[]> words_;
+};
+
+// The parts that make up the text, the last one first.
+std::vector<Run> runs_of(string_view a, string_view b) {
+  std::vector<Run> runs;
+  if (a.empty() || b.empty()) return runs;
+  const Rows rows(a, b);
+  bool goes_on = false;
+  for (size_t i = a.size(), j = b.size(); i > 0 && j > 0;) {
+    if (a[i - 1] != b[j - 1]) {
+      goes_on = false;
+      rows.counts(i, j) ? --i : --j;
+      continue;
+    }
+    if (!goes_on) runs.emplace_back();
+    goes_on = true;
+    runs.back() = {.a = --i, .b = --j, .size = runs.back().size + 1};
+  }
+  return runs;
+}
+
+struct Wanted {
+  bool length = false;
+  bool places = false;
+  bool sizes = false;
+  uint64_t size_min = 0;  // of parts that are told
+};
+
+// Nothing: the options are good; else the error.
+std::optional<string_view> parse(Words options, Wanted& wanted) {
+  for (size_t i = 0; i < options.size(); ++i) {
+    if (is_word(options[i], "IDX")) {
+      wanted.places = true;
+    } else if (is_word(options[i], "LEN")) {
+      wanted.length = true;
+    } else if (is_word(options[i], "WITHMATCHLEN")) {
+      wanted.sizes = true;
+    } else if (is_word(options[i], "MINMATCHLEN") && i + 1 < options.size()) {
+      const std::optional<int64_t> least = parse_i64(options[++i]);
+      if (!least) return kNotAnInteger;
+      wanted.size_min = static_cast<uint64_t>(std::max<int64_t>(*least, 0));
+    } else {
+      return kSyntaxError;
+    }
+  }
+  if (!wanted.length || !wanted.places) return std::nullopt;
+  return "ERR If you want both the length and indexes, please just use IDX.";
+}
+
+void write_places(std::vector<Run> runs, uint64_t length, const Wanted& wanted, Reply& reply) {
+  std::erase_if(runs, [&wanted](const Run& run) { return run.size < wanted.size_min; });
+  reply.map(2);
+  reply.bulk("matches");
+  reply.array(runs.size());
+  for (const Run& run : runs) {
+    reply.array(wanted.sizes ? 3 : 2);
+    for (const uint64_t begin : {run.a, run.b}) {
+      reply.array(2);
+      reply.integer(begin);
+      reply.integer(begin + run.size - 1);
+    }
+    if (wanted.sizes) reply.integer(run.size);
+  }
+  reply.field("len", length);
+}
+
+bool lcs(ReadCall& call, Reply& reply) {
+  Wanted wanted;
+  if (const auto error = parse(call.words.subspan(3), wanted)) {
+    reply.error(*error);
+    return true;
+  }
+  const std::optional<Found> first = call.get(call.words[1]);
+  const std::optional<Found> second = call.get(call.words[2]);
+  const string_view a = first ? first->value : string_view();
+  const string_view b = second ? second->value : string_view();
+  if (are_too_long(a, b)) {
+    reply.error("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
+    return true;
+  }
+  const std::vector<Run> runs = runs_of(a, b);
+  uint64_t length = 0;
+  for (const Run& run : runs) length += run.size;
+  if (wanted.places) {
+    write_places(runs, length, wanted, reply);
+  } else if (wanted.length) {
+    reply.integer(length);
+  } else {
+    std::string text;
+    std::for_each(runs.rbegin(), runs.rend(),
+                  [&](const Run& run) { text += a.substr(run.a, run.size); });
+    reply.bulk(text);
+  }
+  return true;
+}
+
+const Command kRows[] = {
+    row("lcs", "key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]", -3, kReadonly,
+        {1, 2, 1}, "O(n*m/64), n and m: the lengths of the values",
+        "The longest text that is left of two values when characters are taken out of both. With "
+        "LEN its length; with IDX the parts of the values that make it up, the last one first: "
+        "those of MINMATCHLEN or more, and with WITHMATCHLEN how long each is. The lengths "
+        "multiplied may be 134 217 728 at most.",
+        "bulk; integer for LEN; map for IDX: matches len", lcs, "0.2.0"),
+};
+
+}  // namespace lcs_family
+}  // namespace
+
+std::span<const Command> lcs_commands() {
+  return lcs_family::kRows;
+}
+
+}  // namespace ram::resp

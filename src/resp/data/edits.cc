@@ -1,0 +1,40 @@
+#include "resp/data/edits.h"
+
+#include <optional>
+
+#include "base/limits.h"
+#include "resp/protocol/words.h"
+#include "value/key_events.h"
+
+namespace ram::resp {
+
+std::string_view value_of(const AttemptCall& call, std::string_view key) {
+  const std::optional<Found> found = call.attempt.get(call.table, key);
+  return found ? found->value : std::string_view();
+}
+
+void call_it(AttemptCall& call, std::string_view event) {
+  if (call.names_events) (void)call.attempt.apply(Batch().publish(value::kCalledChannel, event));
+}
+void call_it(WriteCall& call, std::string_view event) {
+  if (call.names_events) call.batch.publish(value::kCalledChannel, event);
+}
+
+void set_value(AttemptCall& call, std::string_view key, std::string_view value,
+               std::string_view event) {
+  call_it(call, event);
+  const std::optional<Found> found = call.attempt.get(call.table, key);
+  // Members of 0.1 know no word for keys that have an end, nor have them.
+  if (!found || !found->ends) return call.attempt.put(call.table, key, value);
+  if (call.attempt.apply(Batch().put_keeping_end(call.table, key, value)).ok()) return;
+  // The attempt has no room left: not for this either, which makes all of it fail.
+  call.attempt.put(call.table, key, value);
+}
+
+bool fits(uint64_t size, Reply& reply) {
+  if (size <= kValueBytesMax) return true;
+  reply.error(value_too_long());
+  return false;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,80 @@
+#include "resp/data/expiry_args.h"
+
+#include <chrono>
+#include <limits>
+#include <string>
+
+#include "base/ascii.h"
+#include "resp/protocol/numbers.h"
+#include "resp/protocol/words.h"
+
+namespace ram::resp {
+
+std::optional<TimeUnit> unit_of(std::string_view word) {
+  if (is_word(word, "EX")) return TimeUnit{.in_seconds = true};
+  if (is_word(word, "PX")) return TimeUnit{};
+  if (is_word(word, "EXAT")) return TimeUnit{.in_seconds = true, .is_wall = true};
+  if (is_word(word, "PXAT")) return TimeUnit{.is_wall = true};
+  return std::nullopt;
+}
+
+std::optional<Until> until(int64_t time, TimeUnit unit, WallMs now) {
+  int64_t ms = time;
+  if (unit.in_seconds && __builtin_mul_overflow(time, 1000, &ms)) return std::nullopt;
+  const std::chrono::milliseconds whole(ms);
+  if (unit.is_wall) return Until(std::chrono::sys_time<std::chrono::milliseconds>(whole));
+  // Redis reckons by the wall clock.
+  if (ms > std::numeric_limits<int64_t>::max() - static_cast<int64_t>(now)) return std::nullopt;
+  return Until(whole);
+}
+
+bool EndWords::take(Words options, size_t& i) {
+  const std::optional<TimeUnit> named = unit_of(options[i]);
+  if (!named || i + 1 == options.size() || (unit && unit != named)) return false;
+  unit = named;
+  time = options[++i];
+  return true;
+}
+
+EndFault parse_end(const EndWords& words, WallMs now, std::optional<Until>& end) {
+  const std::optional<int64_t> time = parse_i64(words.time);
+  if (!time) return EndFault::kMalformed;
+  if (*time > 0) end = until(*time, *words.unit, now);
+  return end ? EndFault::kNone : EndFault::kOutOfRange;
+}
+
+bool read_end(const WriteCall& call, const EndWords& words, std::optional<Until>& end,
+              Reply& error) {
+  if (!words.unit) return true;
+  const EndFault fault = parse_end(words, call.clock.wall(), end);
+  if (fault != EndFault::kNone) refuse_end(fault, call.words, error);
+  return fault == EndFault::kNone;
+}
+
+void put_until(WriteCall& call, std::string_view value, const std::optional<Until>& end,
+               bool keeps) {
+  const std::string_view key = call.words[1];
+  if (end) {
+    call.batch.put(call.table, key, value, *end);
+  } else if (keeps) {
+    call.batch.put_keeping_end(call.table, key, value);
+  } else {
+    call.batch.put(call.table, key, value);
+  }
+}
+
+bool is_beyond(const WriteAnswer& answer, Reply& reply) {
+  if (answer.result.outcome != Outcome::kOverflow) return false;
+  reply.error("ERR invalid expire time");
+  return true;
+}
+
+void refuse_end(EndFault fault, Words words, Reply& error) {
+  fault == EndFault::kMalformed ? error.error(kNotAnInteger) : refuse_time(words, error);
+}
+
+void refuse_time(Words words, Reply& error) {
+  error.error("ERR invalid expire time in '" + to_lower(words[0]) + "' command");
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,162 @@
+// RAM.ONCE: a command that a client may send again when it does not know whether it took effect.
+//
+// Its reply stands in a table of the system's own, under the token that the client chose, and gets
+// there in the same transaction: who comes with the token again, at whichever node, is told the
+// same and changes nothing.
+//
+// Each user has its own tokens. Nodes of version 0.2.0 know only one row for a token, and a retry
+// may reach such a node, or follow a first try there. So the table has three kinds of rows:
+//
+//   the token          the command's hash and its reply, for the first user of the token
+//   user_key(token)    that user's name; missing if 0.2.0 wrote the row, which is then anybody's
+//   own_key(...)       the command's hash and its reply, for each further user of the token
+#include <chrono>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/ascii.h"
+#include "base/limits.h"
+#include "resp/exec/on_attempt.h"
+#include "resp/protocol/dump_format.h"
+#include "resp/protocol/words.h"
+#include "resp/registry/command_table.h"
+#include "script/program.h"
+#include "value/once_table.h"
+
+namespace ram::resp {
+namespace {
+namespace once_family {
+
+constexpr std::chrono::hours kKeptFor{1};
+constexpr size_t kKeptReplyMax = size_t{64} << 10;
+// So that the name of a reply's user never expires, or is evicted, before the reply.
+constexpr auto kUserKeptFor = kKeptFor + std::chrono::minutes(1);
+// Begins the keys that are not tokens.
+constexpr std::string_view kReserved{"\0ram.once\0", 10};
+
+std::string user_key(std::string_view token) {
+  return std::string(kReserved) + "u" + script::sha1_of(token);
+}
+
+std::string own_key(std::string_view user, std::string_view token) {
+  std::string both;
+  append_command(both, {user, token});
+  return std::string(kReserved) + "r" + script::sha1_of(both);
+}
+
+// Where the reply for a user and a token is kept, or is to be kept.
+struct ReplyRow {
+  std::string key;
+  std::optional<Found> found;
+};
+
+ReplyRow find_reply(const AttemptCall& call, std::string_view token) {
+  ReplyRow own{.key = own_key(call.user, token), .found = std::nullopt};
+  own.found = call.attempt.get(value::kOnceTable, own.key);
+  if (own.found) return own;
+  const std::optional<Found> first = call.attempt.get(value::kOnceTable, token);
+  if (first) {
+    // A name of another revision is left over from an earlier use of the token.
+    const std::optional<Found> user = call.attempt.get(value::kOnceTable, user_key(token));
+    if (user && user->revision == first->revision && user->value != call.user) return own;
+  }
+  return {.key = std::string(token), .found = first};
+}
+
+// So that a token that two commands have by mistake answers neither for the other.
+// A script is the same by its text and by its name: clients go from one to the other.
+std::string name_of(std::string_view table, const Command& command, Words words) {
+  std::vector<std::string_view> meant(words.begin(), words.end());
+  std::string sha;
+  if (runs_script(command)) {
+    sha = command.name == "eval" ? script::sha1_of(words[1]) : to_lower(words[1]);
+    meant[0] = "evalsha";
+    meant[1] = sha;
+  }
+  std::string said;
+  append_command(said, {table});
+  append_command(said, meant);
+  return script::sha1_of(said);
+}
+
+// Null, and the error is written: it is no such command.
+const Command* command_of(Words words, bool may_run_scripts, Reply& reply) {
+  const Command* const command = find_command(words);
+  const auto runs_here = [may_run_scripts](const Command& one) {
+    return runs_script(one) ? may_run_scripts : runs_on_attempt(one) && one.name != "ram.once";
+  };
+  if (command == nullptr) {
+    reply.error(unknown_command(words));
+  } else if (!arity_fits(*command, words)) {
+    reply.error(wrong_arity(*command));
+  } else if (!runs_here(*command)) {
+    reply.error("ERR RAM.ONCE runs commands of keys and scripts, one at a time");
+  } else if (command->name == "ram.cas") {
+    reply.error("ERR RAM.CAS needs no RAM.ONCE: RAM.GETREV says whether it took effect");
+  } else if (command->has(kReadonly)) {
+    reply.error("ERR what only reads needs no RAM.ONCE: it may be sent again as it is");
+  } else {
+    return command;
+  }
+  return nullptr;
+}
+
+void once(AttemptCall& call, Reply& reply) {
+  const std::string_view token = call.words[1];
+  const Words words = call.words.subspan(2);
+  const Command* const command = command_of(words, call.run_script != nullptr, reply);
+  if (command == nullptr) return;
+  if (token.size() > kKeyBytesMax) {
+    return reply.error("ERR a token is at most " + std::to_string(kKeyBytesMax) + " bytes");
+  }
+  if (token.starts_with(kReserved)) return reply.error("ERR this token is reserved; use another");
+  std::string kept = name_of(call.table, *command, words);
+  const ReplyRow place = find_reply(call, token);
+  if (const std::optional<Found>& before = place.found) {
+    if (!before->value.starts_with(kept)) {
+      return reply.error("ERR this token came with another command; each command has its own");
+    }
+    if (before->value.size() > kept.size()) return reply.raw(before->value.substr(kept.size()));
+    return reply.error("ERR the command took effect; its reply was too large to be kept");
+  }
+  AttemptCall run{.attempt = call.attempt,
+                  .table = call.table,
+                  .words = words,
+                  .clock = call.clock,
+                  .names_events = call.names_events};
+  const bool is_scripted = runs_script(*command);
+  const std::string answer = is_scripted ? (*call.run_script)(*command, words)
+                                         : reply_on_attempt(*command, run, Version::k2);
+  // An error has changed nothing, and may be another one the next time; but a script may have done
+  // something before it.
+  const bool did_nothing = answer.starts_with(is_scripted ? "-NOSCRIPT" : "-");
+  if (!did_nothing) {
+    if (answer.size() <= kKeptReplyMax) kept += answer;
+    call.attempt.put(value::kOnceTable, place.key, kept, kKeptFor);
+    if (place.key == token) {
+      call.attempt.put(value::kOnceTable, user_key(token), call.user, kUserKeptFor);
+    }
+  }
+  reply.raw(answer);
+}
+
+const Command kRows[] = {
+    row("ram.once", "token command [argument [argument ...]]", -3, kWrite | kDenyOom | kSolo, {},
+        "that of the command",
+        "Runs a write of keys, or a script, unless this user ran one with this token within the "
+        "last hour. So a client "
+        "may send it again that had no answer, at any node.",
+        "the reply of the command, in the form of RESP2; the second time as it was the first", once,
+        "0.2.0"),
+};
+
+}  // namespace once_family
+}  // namespace
+
+std::span<const Command> once_commands() {
+  return once_family::kRows;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,326 @@
+#include "resp/exec/script_commands.h"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/limits.h"
+#include "resp/admin/server_info.h"
+#include "resp/exec/on_attempt.h"
+#include "resp/protocol/numbers.h"
+#include "resp/protocol/words.h"
+
+namespace ram::resp {
+namespace {
+
+// What a script may have in memory, of its own values.
+constexpr size_t kScriptBytesMax = size_t{128} << 20;
+// What took long will do so again: it is put aside at once, for so long.
+constexpr Duration kStaysSlow = std::chrono::seconds(10);
+// Unless it was only kept waiting by a busy machine: each quick run takes so much off.
+constexpr Duration kForgiven = std::chrono::milliseconds(100);
+constexpr size_t kSlowMax = 1'000;
+// To read a longer source takes long by itself.
+constexpr size_t kQuickSourceBytesMax = size_t{256} << 10;
+
+bool is_named(const Command& command) {
+  return std::get<Scripted>(command.handler) == Scripted::kName;
+}
+
+ScriptCommands::End refuse(ScriptJob& job, std::string why) {
+  job.refuse(std::move(why));
+  return ScriptCommands::End::kRefused;
+}
+
+}  // namespace
+
+std::string why_late(const ScriptJob& job, Instant now) {
+  if (job.is_outrun) {
+    return "TRYAGAIN other writes came between, each time; nothing was applied";
+  }
+  const Duration patience = job.deadline - job.asked;
+  const Duration waited = now - job.asked - job.ran;
+  if (waited > patience / 2) {
+    return "TRYAGAIN others kept it waiting until its time was over; nothing was applied";
+  }
+  const auto limit = std::chrono::duration_cast<std::chrono::milliseconds>(patience);
+  return "ERR the script took longer than " + std::to_string(limit.count()) +
+         " ms, its limit (request-timeout); nothing was applied";
+}
+
+ScriptCommands::ScriptCommands(const Clock& clock, Log& log, ScriptSources& sources)
+    : clock_(clock),
+      sources_(sources),
+      host_(clock, log),
+      interpreter_(clock, {.bytes_max = kScriptBytesMax, .redis_version = kRedisVersion},
+                   static_cast<uint64_t>(clock.now().time_since_epoch().count())) {}
+
+void ScriptCommands::begin(Attempt& attempt, ScriptTries& tries) {
+  attempt_ = &attempt;
+  tries_ = &tries;
+  has_flushed_ = false;
+  host_.forget_bytes();
+}
+
+ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
+  job.replies = {};
+  job.unsaid.clear();
+  job.strays = false;
+  began_ = clock_.now();
+  slice_end_ = tries_->slice < job.deadline - began_ ? began_ + tries_->slice : job.deadline;
+  host_.begin(*attempt_, job, /*may_look_at_all=*/!has_slice(job), shares_revision());
+  has_begun_ = false;
+  late_ = nullptr;
+  const End end = run_commands(job);
+  job.ran += clock_.now() - began_;
+  return end;
+}
+
+ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
+  const auto tells = [](const Deferred& one) { return tells_revision(one.command(), one.words()); };
+  if (shares_revision() && std::ranges::any_of(job.said->commands, tells)) return End::kSlow;
+  size_t reply_bytes = 0;
+  for (const Deferred& command : job.said->commands) {
+    if (has_slice(job) && clock_.now() > slice_end_) return End::kLate;
+    if (job.is_row || job.replies.each.empty()) attempt_->begin_portion();
+    std::string& reply = job.replies.each.emplace_back();
+    const End end = run(job, command, reply);
+    if (end != End::kDone) return end;
+    if (job.writes && tries_->pool == ScriptPool::kReading) return End::kWrites;
+    reply_bytes += reply.size();
+    if (reply_bytes > kClientOutputBytesMax) {
+      return refuse(job, "ERR the replies would be larger than " +
+                             std::to_string(kClientOutputBytesMax) + " bytes; nothing was applied");
+    }
+  }
+  return End::kDone;
+}
+
+ScriptCommands::End ScriptCommands::run(ScriptJob& job, const Deferred& command,
+                                        std::string& reply) {
+  const Words words = command.words();
+  const auto* const scripted = std::get_if<Scripted>(&command.command().handler);
+  if (scripted == nullptr) {
+    if (!runs_on_attempt(command.command())) return End::kDone;
+    const bool looks_at_all = command.command().has(kReadonly) && command.command().keys.first == 0;
+    if (has_slice(job) && looks_at_all) return End::kSlow;
+    has_begun_ = true;
+    job.writes |= !command.command().has(kReadonly);
+    End end = End::kDone;
+    const AttemptCall::RunScript run_script = [&](const Command& script, Words its_words) {
+      std::string said;
+      end = this->run_script(job, Deferred(script, command.table(), its_words), Version::k2, said);
+      return said;
+    };
+    AttemptCall call{.attempt = *attempt_,
+                     .table = command.table(),
+                     .words = words,
+                     .clock = clock_,
+                     .names_events = job.names_events,
+                     .looked = job.asks_for_looks ? &job.replies.looked : nullptr,
+                     .owner = job.owner.get(),
+                     .run_script = &run_script,
+                     .user = job.user_name};
+    Written written;
+    reply = reply_on_attempt(command.command(), call, job.version, written);
+    if (written.answer != nullptr) {
+      job.unsaid.emplace_back(job.replies.each.size() - 1, std::move(written));
+    }
+    job.replies.lookups += call.lookups;
+    return end;
+  }
+  const std::string_view source = *scripted == Scripted::kSource ? words[1]
+                                  : *scripted == Scripted::kLoad ? words[2]
+                                                                 : std::string_view();
+  if (has_slice(job) && source.size() > kQuickSourceBytesMax) return End::kSlow;
+  Reply to(reply, job.version);
+  switch (*scripted) {
+    case Scripted::kSource:
+    case Scripted::kName:
+      return run_script(job, command, job.version, reply);
+    case Scripted::kLoad:
+      return load(job, words[2], reply);
+    case Scripted::kExists:
+      to.array(words.size() - 2);
+      for (const std::string_view sha : words.subspan(2)) {
+        to.integer(int64_t{find(to_lower(sha)) != nullptr});
+      }
+      break;
+    case Scripted::kFlush:
+      has_begun_ = job.writes = true;
+      flush(words.subspan(2), to);
+      break;
+  }
+  return End::kDone;
+}
+
+// ---- EVAL and its like: source or name, numkeys [key ...] [argument ...] ----
+
+ScriptCommands::End ScriptCommands::run_script(ScriptJob& job, const Deferred& command,
+                                               Version version, std::string& reply) {
+  const Words words = command.words();
+  const auto answer_with_error = [&](std::string_view line) {
+    Reply(reply, version).error(line);
+    return End::kDone;
+  };
+  const std::optional<int64_t> keys = parse_i64(words[2]);
+  if (!keys) return answer_with_error(kNotAnInteger);
+  if (*keys < 0) return answer_with_error("ERR Number of keys can't be negative");
+  if (static_cast<size_t>(*keys) > words.size() - 3) {
+    return answer_with_error("ERR Number of keys can't be greater than number of args");
+  }
+  ScriptSources::Known known;
+  if (is_named(command.command())) {
+    const std::string sha = to_lower(words[1]);
+    known = find(sha);
+    if (known == nullptr) {
+      sources_.on_missing(sha);
+      return answer_with_error("NOSCRIPT No matching script. Please use EVAL.");
+    }
+  } else {
+    Result<ScriptSources::Known> remembered = sources_.remember(words[1]);
+    if (!remembered.ok()) return answer_with_error("ERR " + remembered.status().message());
+    known = *std::move(remembered);
+  }
+  const script::Program& program = known->program;
+  const bool is_read_only = command.command().has(kReadonly);
+  if (is_read_only && program.has_flags && !program.no_writes) {
+    return answer_with_error("ERR Can not execute a script with write flag using *_ro command.");
+  }
+  const Words named = words.subspan(3, static_cast<size_t>(*keys));
+  host_.begin_script(command.table(), named, !is_read_only && !program.no_writes);
+  return run_program({.program = program,
+                      .keys = named,
+                      .arguments = words.subspan(3 + static_cast<size_t>(*keys)),
+                      .version = static_cast<int>(version),
+                      .host = host_,
+                      .deadline = slice_end_,
+                      .stop = &stop_},
+                     known, job, reply);
+}
+
+ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
+                                                const ScriptSources::Known& known, ScriptJob& job,
+                                                std::string& reply) {
+  if (has_slice(job) && is_slow(*known, job)) return End::kSlow;
+  has_begun_ = true;
+  const Instant began = clock_.now();
+  const std::string& sha = run.program.sha;
+  const bool wrote_before = std::exchange(job.writes, false);
+  stop_ = false;
+  if (is_closing_) stop_ = true;
+  script::Ending ending = interpreter_.run(run, reply);
+  // Also if it was done by then: somebody was told that nothing of it is applied.
+  if (stop_.exchange(true)) ending = script::Ending::kStopped;
+  if (job.writes) known->writes = true;
+  job.writes |= wrote_before;
+  if (ending == script::Ending::kTime && has_slice(job)) {
+    // It, and not what came before it.
+    if (slice_end_ - began > tries_->slice / 2) late_ = known;
+    return End::kLate;
+  }
+  if (ending != script::Ending::kDone && ending != script::Ending::kFailed) {
+    return refuse(job, why_ended(ending, job, sha));
+  }
+  if (host_.wants_to_be_alone()) {
+    known->slow_until = slice_end_ + kStaysSlow;
+    return End::kSlow;
+  }
+  if (host_.is_too_much()) {
+    return refuse(job,
+                  "ERR the script did more than one transaction can hold; nothing was applied");
+  }
+  // What is remembered is forgotten with a flush before it.
+  if (tries_->may_add && (has_flushed_ || sources_.is_wanted(sha))) keep(run.program, job);
+  const Instant slow_until = known->slow_until;
+  if ((!known->has_run || began < slow_until) && clock_.now() - began < kScriptSlice) {
+    known->has_run = true;
+    known->slow_until = slow_until - kForgiven;
+  }
+  return End::kDone;
+}
+
+std::string ScriptCommands::why_ended(script::Ending ending, const ScriptJob& job,
+                                      const std::string& sha) const {
+  std::string why;
+  if (ending == script::Ending::kMemory) {
+    why = "the script wanted more than " + std::to_string(kScriptBytesMax >> 20U) +
+          " MiB of memory, its limit";
+  } else if (ending == script::Ending::kTime) {
+    return why_late(job, began_) + ". script: " + sha;
+  } else if (is_closing_) {
+    why = "this node is stopping";
+  } else {
+    why = "Script killed by user with SCRIPT KILL...";
+  }
+  return "ERR " + why + "; nothing was applied. script: " + sha;
+}
+
+bool ScriptCommands::is_slow(const KnownScript& known, const ScriptJob& job) const {
+  if (began_ < known.slow_until.load()) return true;
+  if (known.has_run || slow_clients_.empty()) return false;
+  const auto client = slow_clients_.find(job.client);
+  return client != slow_clients_.end() && began_ < client->second;
+}
+
+void ScriptCommands::remember_slow(const ScriptJob& job) {
+  if (late_ == nullptr) return;
+  if (slow_clients_.size() >= kSlowMax) slow_clients_.clear();
+  const Instant until = slice_end_ + kStaysSlow;
+  late_->slow_until = until;
+  slow_clients_[job.client] = until;
+}
+
+// ---- SCRIPT ----
+
+ScriptSources::Known ScriptCommands::find(std::string_view sha) {
+  return has_flushed_ ? sources_.find_loaded(sha, *attempt_) : sources_.find(sha, *attempt_);
+}
+
+void ScriptCommands::keep(const script::Program& program, ScriptJob& job) {
+  if (attempt_->get(kScriptsTable, program.sha)) return sources_.on_loaded(program.sha);
+  if (!has_room_for_script(*attempt_, program.source.size())) return;
+  job.writes = true;
+  attempt_->put(kScriptsTable, program.sha, program.source);
+  tries_->has_added = true;
+}
+
+ScriptCommands::End ScriptCommands::load(ScriptJob& job, std::string_view source,
+                                         std::string& reply) {
+  Reply to(reply, job.version);
+  const Result<script::Program> program = script::Program::read(std::string(source));
+  if (!program.ok()) {
+    to.error("ERR " + program.status().message());
+    return End::kDone;
+  }
+  const script::Ending ending = interpreter_.check(*program, slice_end_, reply);
+  if (ending == script::Ending::kFailed) return End::kDone;
+  if (ending == script::Ending::kTime && has_slice(job)) return End::kLate;
+  if (ending != script::Ending::kDone) return refuse(job, why_ended(ending, job, program->sha));
+  has_begun_ = job.writes = true;
+  if (!attempt_->get(kScriptsTable, program->sha)) {
+    if (!has_room_for_script(*attempt_, source.size())) {
+      to.error("ERR " + std::to_string(kScriptsMax) + " scripts, or " +
+               std::to_string(kScriptsBytesMax >> 20U) +
+               " MiB of them, are the most that can be loaded; SCRIPT FLUSH makes room");
+      return End::kDone;
+    }
+    attempt_->put(kScriptsTable, program->sha, source);
+  }
+  to.bulk(program->sha);
+  return End::kDone;
+}
+
+void ScriptCommands::flush(Words how, Reply& reply) {
+  if (!how.empty() && !is_word(how[0], "SYNC") && !is_word(how[0], "ASYNC")) {
+    return reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+  }
+  (void)attempt_->apply(Batch().clear(kScriptsTable));
+  attempt_->put(kScriptsTable, kScriptsFlushedKey, "");
+  has_flushed_ = true;
+  reply.ok();
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,101 @@
+#include "resp/exec/script_group.h"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <utility>
+
+namespace ram::resp {
+namespace {
+
+// Of what goes together: beyond, the others have the next turn.
+constexpr Duration kTogether = std::chrono::milliseconds(4);
+constexpr size_t kTogetherBytes = size_t{1} << 20;
+
+// Whether what it watches has not changed, and does not until this takes effect.
+bool keeps_watched(const ScriptJob& job, Attempt& attempt) {
+  if (job.said->watches.empty()) return true;
+  Batch conditions;
+  job.said->guard(conditions);
+  const Result<BatchResult> held = attempt.apply(std::move(conditions));
+  return held.ok() && held->outcome == ram::Outcome::kApplied;
+}
+
+}  // namespace
+
+void ScriptGroup::run(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Jobs& later) {
+  for (bool is_first = true; !run_once(jobs, attempt, tries, later, is_first); is_first = false) {
+    attempt.undo();
+  }
+}
+
+// False: all that are left have to run again, as somebody has left who had done something. However
+// many do, the first time shows it; who does so later has those behind it wait for the next turn.
+bool ScriptGroup::run_once(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Jobs& later,
+                           bool is_first) {
+  const Instant began = clock_.now();
+  commands_.begin(attempt, tries);
+  is_clean_ = true;
+  Jobs stay;
+  Jobs next_time;
+  auto job = jobs.begin();
+  for (; job != jobs.end(); ++job) {
+    const bool has_others = job != jobs.begin();
+    if (has_others && (clock_.now() - began > kTogether || commands_.bytes() > kTogetherBytes)) {
+      break;
+    }
+    if (!is_clean_ && !is_first) break;
+    if (stays(*job, attempt, is_first, has_others, next_time)) stay.push_back(std::move(*job));
+  }
+  std::move(job, jobs.end(), std::back_inserter(next_time));
+  later.insert(later.begin(), std::make_move_iterator(next_time.begin()),
+               std::make_move_iterator(next_time.end()));
+  jobs = std::move(stay);
+  return is_clean_;
+}
+
+bool ScriptGroup::stays(ScriptJob& job, Attempt& attempt, bool is_first, bool has_others,
+                        Jobs& later) {
+  if (!keeps_watched(job, attempt)) {
+    // It was changed; or will be, by those before, if they take effect: that is seen next time.
+    if (attempt.changes()) {
+      later.push_back(std::move(job));
+    } else {
+      job.refuse({});
+      job.answer();
+    }
+    return false;
+  }
+  using End = ScriptCommands::End;
+  End end = commands_.run(job);
+  if (end == End::kLate && is_first) {
+    // Perhaps the processor was elsewhere. That it is in time now says little, as it finds what it
+    // did itself: whoever is late again when all run anew is slow.
+    is_clean_ = false;
+    end = commands_.run(job);
+  }
+  const bool is_row = has_several(job);
+  if (end == End::kDone) {
+    if (!is_clean_ || (!has_others && !is_row)) return true;
+    // Not if commands of it failed since others had spent what an attempt can hold.
+    if (attempt.apply(Batch()).ok()) return true;
+  }
+  // Not if it ended at a limit only for what somebody did who has left.
+  const bool is_told = is_clean_ && end == End::kRefused;
+  is_clean_ &= !commands_.has_begun();
+  if (is_row) {
+    pass_on_(std::move(job), ScriptPool::kOneByOne);
+  } else if (end == End::kDone) {
+    later.push_back(std::move(job));
+  } else if (end == End::kWrites) {
+    pass_on_(std::move(job), ScriptPool::kWriting);
+  } else if (is_told) {
+    job.answer();
+  } else {
+    if (end == End::kLate) commands_.remember_slow(job);
+    pass_on_(std::move(job), ScriptPool::kSlow);
+  }
+  return false;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,239 @@
+#include "resp/exec/script_runner.h"
+
+#include <algorithm>
+#include <chrono>
+#include <functional>
+#include <iterator>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <variant>
+
+#include "base/ascii.h"
+#include "base/check.h"
+#include "base/limits.h"
+#include "resp/exec/on_attempt.h"
+#include "resp/registry/command_table.h"
+#include "resp/registry/key_words.h"
+
+namespace ram::resp {
+namespace {
+
+constexpr Duration kAllItHas = std::chrono::hours(24);
+// More would not be done sooner: a few cores are all there are.
+constexpr size_t kSlowThreadsMax = 4;
+// What goes together at most: as much as a round trip to the others is worth.
+constexpr size_t kTogetherMax = 512;
+// So long those that name a contended key go where the others are that do: from two pools they
+// would outrun each other.
+constexpr Duration kStaysContended = std::chrono::seconds(1);
+
+std::optional<size_t> hash_of_first_key(const Transaction& said) {
+  for (const Deferred& one : said.commands) {
+    const Command& command = one.command();
+    const auto first = static_cast<size_t>(command.keys.first);
+    Words keys = first == 0 ? Words() : one.words().subspan(std::min(first, one.words().size()));
+    if (runs_script(command)) keys = keys_of_script(one.words());
+    const std::hash<std::string_view> hash;
+    if (!keys.empty()) return hash(one.table()) + hash(keys[0]);
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+bool has_scripts(const Transaction& said) {
+  return std::ranges::any_of(said.commands, [](const Deferred& one) {
+    if (one.command().name != "ram.once") return is_script(one.command());
+    const Command* const inner = find_command(one.words().subspan(2));
+    return inner != nullptr && runs_script(*inner);
+  });
+}
+
+ScriptRunner::Pools ScriptRunner::make_pools() {
+  return {{{ScriptPool::kWriting, 1, kTogetherMax, kScriptSlice},
+           {ScriptPool::kReading, 1, kTogetherMax, kScriptSlice},
+           {ScriptPool::kSlow, kSlowThreadsMax, 1, kAllItHas},
+           {ScriptPool::kContended, 1, kTogetherMax, kScriptSlice}}};
+}
+
+ScriptRunner::ScriptRunner(Node& node, const Clock& clock, Log& log, size_t waiting_bytes_max)
+    : node_(node),
+      clock_(clock),
+      log_(log),
+      waiting_bytes_max_(waiting_bytes_max),
+      scripted_(make_pools()),
+      plain_(make_pools()) {
+  for (Pools* const pools : {&scripted_, &plain_}) {
+    for (Pool& pool : *pools) all_.push_back(&pool);
+  }
+}
+
+ScriptRunner::~ScriptRunner() {
+  {
+    const std::lock_guard lock(mutex_);
+    is_closing_ = true;
+    for (Pool* const pool : all_) {
+      for (const auto& worker : pool->workers) worker->close();
+      pool->changed.notify_all();
+    }
+  }
+  for (std::thread& thread : threads_) thread.join();
+  // Who is told may have more that waits, in any of them.
+  for (bool found = true; found;) {
+    found = false;
+    for (Pool* const pool : all_) {
+      if (pool->jobs.empty()) continue;
+      found = true;
+      ScriptJob job = std::move(pool->jobs.take(1).front());
+      job.refuse("LOADING this node is stopping");
+      job.answer();
+    }
+  }
+}
+
+void ScriptRunner::run(ScriptJob job) {
+  Pools& pools = pools_of(job);
+  ScriptPool to = pool_for(job);
+  {
+    const std::lock_guard lock(mutex_);
+    const Instant* const until = to == ScriptPool::kWriting ? contended_until(job) : nullptr;
+    if (until != nullptr && job.asked < *until) to = ScriptPool::kContended;
+    size_t bytes = 0;
+    for (const Pool& pool : pools) bytes += pool.jobs.bytes();
+    if (bytes == 0 || bytes + job.said->bytes <= waiting_bytes_max_) {
+      pools[static_cast<size_t>(to)].jobs.push(std::move(job));
+      is_given_ = true;
+      return;
+    }
+  }
+  job.refuse("TRYAGAIN too much waits for scripts to end at this node; nothing was applied");
+  job.answer();
+}
+
+void ScriptRunner::go() {
+  if (!is_given_.exchange(false)) return;
+  const std::lock_guard lock(mutex_);
+  for (Pool* const pool : all_) wake(*pool);
+}
+
+bool ScriptRunner::kill() {
+  const std::lock_guard lock(mutex_);
+  bool found = false;
+  const Pool& slow = scripted_[static_cast<size_t>(ScriptPool::kSlow)];
+  for (const auto& worker : slow.workers) found |= worker->kill();
+  return found;
+}
+
+ScriptPool ScriptRunner::pool_for(const ScriptJob& job) {
+  const bool reads = std::ranges::all_of(job.said->commands,
+                                         [this](const Deferred& said) { return only_reads(said); });
+  return reads ? ScriptPool::kReading : ScriptPool::kWriting;
+}
+
+Instant* ScriptRunner::contended_until(const ScriptJob& job) {
+  const std::optional<size_t> hash = hash_of_first_key(*job.said);
+  return hash ? &contended_until_[*hash % contended_until_.size()] : nullptr;
+}
+
+// As far as is known: who is wrong there is passed on.
+bool ScriptRunner::only_reads(const Deferred& said) {
+  const Command& command = said.command();
+  if (command.has(kReadonly)) return true;
+  const auto* const scripted = std::get_if<Scripted>(&command.handler);
+  if (scripted == nullptr) return !runs_on_attempt(command);
+  if (*scripted == Scripted::kSource) return sources_.only_reads(said.words()[1]);
+  return *scripted == Scripted::kName && sources_.named_only_reads(to_lower(said.words()[1]));
+}
+
+void ScriptRunner::pass_on(ScriptJob job, ScriptPool to) {
+  if (to == ScriptPool::kOneByOne) {
+    job.replies = {};
+    return run_one_by_one(std::make_shared<ScriptJob>(std::move(job)));
+  }
+  Pool& pool = pools_of(job)[static_cast<size_t>(to)];
+  const std::lock_guard lock(mutex_);
+  Instant* const until = to == ScriptPool::kContended ? contended_until(job) : nullptr;
+  if (until != nullptr) *until = clock_.now() + kStaysContended;
+  pool.jobs.push(std::move(job));
+  wake(pool);
+}
+
+// Requires: mutex_ is held.
+void ScriptRunner::wake(Pool& pool) {
+  size_t free = pool.idle;
+  for (; pool.jobs.size() > free && pool.workers.size() < pool.threads_max && !is_closing_;
+       ++free) {
+    ScriptWorker& worker = *pool.workers.emplace_back(std::make_unique<ScriptWorker>(
+        node_, clock_, log_, sources_,
+        [this](ScriptJob passed, ScriptPool to) { pass_on(std::move(passed), to); }));
+    threads_.emplace_back([this, &pool, &worker] { work(pool, worker); });
+  }
+  if (!pool.jobs.empty()) pool.changed.notify_all();
+}
+
+void ScriptRunner::work(Pool& pool, ScriptWorker& worker) {
+  std::unique_lock lock(mutex_);
+  for (;;) {
+    ++pool.idle;
+    pool.changed.wait(lock, [this, &pool] { return is_closing_ || !pool.jobs.empty(); });
+    --pool.idle;
+    if (is_closing_) return;
+    std::vector<ScriptJob> jobs = pool.jobs.take(pool.at_once);
+    lock.unlock();
+    std::vector<ScriptJob> later = worker.work(std::move(jobs), pool.slice, pool.kind);
+    lock.lock();
+    pool.jobs.put_back(std::move(later));
+  }
+}
+
+void ScriptRunner::run_one_by_one(const std::shared_ptr<ScriptJob>& row) {
+  const size_t count = row->said->commands.size();
+  std::vector<std::string>& replies = row->replies.each;
+  // They wait for the last of them.
+  size_t bytes = 0;
+  for (const std::string& reply : replies) bytes += reply.size();
+  while (bytes > kClientOutputBytesMax && replies.size() < count) {
+    Reply(replies.emplace_back(), row->version)
+        .error("ERR the replies before are larger than " + std::to_string(kClientOutputBytesMax) +
+               " bytes; nothing was applied");
+  }
+  if (replies.size() == count) return row->answer();
+  const Deferred& next = row->said->commands[replies.size()];
+  auto said = std::make_shared<Transaction>();
+  said->table = next.table();
+  RAM_CHECK(said->add(next.command(), next.words()));
+  // Each has as much time as if it had been asked for now.
+  const Instant now = clock_.now();
+  run({.said = std::move(said),
+       .version = row->version,
+       .reads = row->reads,
+       .names_events = row->names_events,
+       .asks_for_looks = row->asks_for_looks,
+       .user = row->user,
+       .user_name = row->user_name,
+       .client = row->client,
+       .asked = now,
+       .deadline = now + (row->deadline - row->asked),
+       .done =
+           [this, row](ScriptJob::Replies its) {
+             std::string& reply = row->replies.each.emplace_back();
+             if (its.is_refused) {
+               Reply(reply, row->version).error(its.refusal);
+             } else {
+               reply = std::move(its.each.at(0));
+             }
+             row->replies.lookups += its.lookups;
+             std::ranges::move(its.looked, std::back_inserter(row->replies.looked));
+             if (row->replies.denied.empty()) {
+               row->replies.denied = its.denied;
+               row->replies.denied_object = std::move(its.denied_object);
+             }
+             run_one_by_one(row);
+           },
+       .replies = {}});
+  go();
+}
+
+}  // namespace ram::resp

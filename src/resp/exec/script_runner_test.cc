@@ -1,0 +1,154 @@
+// The threads of scripts, against the stand-in for a node.
+#include "resp/exec/script_runner.h"
+
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <chrono>
+#include <future>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "resp/registry/command_table.h"
+#include "resp/testing/fake_node.h"
+
+namespace ram::resp {
+namespace {
+namespace script_runner_test {
+
+// Time passes as it is looked at, by whichever thread.
+class PassingClock final : public Clock {
+ public:
+  Instant now() const override { return Instant(std::chrono::microseconds(now_ += 10)); }
+  WallMs wall() const override { return FakeNode::kWallAtStart; }
+
+ private:
+  mutable std::atomic<int64_t> now_ = 3'600'000'000;
+};
+
+class ScriptRunning : public testing::Test {
+ protected:
+  ScriptRunning() : node_(std::move(*Node::start({.name = "n1"}))) { fake_node().serve(); }
+
+  std::future<std::string> run(const std::string& source) { return run_row({source}); }
+  // Scripts that came together: their replies are one.
+  std::future<std::string> run_row(const std::vector<std::string>& sources) {
+    std::vector<std::vector<std::string_view>> commands;
+    commands.reserve(sources.size());
+    for (const std::string& source : sources) commands.push_back({"EVAL", source, "0"});
+    return run_all(commands, /*is_row=*/true);
+  }
+  std::future<std::string> run_all(const std::vector<std::vector<std::string_view>>& commands,
+                                   bool is_row = false) {
+    auto said = std::make_shared<Transaction>();
+    said->table = "0";
+    for (const Words words : commands) EXPECT_TRUE(said->add(*find_command(words), words));
+    auto promise = std::make_shared<std::promise<std::string>>();
+    std::future<std::string> reply = promise->get_future();
+    const Instant now = clock_.now();
+    runner_->run({.said = std::move(said),
+                  .is_row = is_row,
+                  .version = Version::k2,
+                  .reads = Reads::kLocal,
+                  .user = users_.find(access::kDefaultUser),
+                  .asked = now,
+                  .deadline = now + std::chrono::hours(1),
+                  .done =
+                      [promise](const ScriptJob::Replies& replies) {
+                        std::string all = replies.is_refused ? "-" + replies.refusal : "";
+                        for (const std::string& each : replies.each) all += each;
+                        promise->set_value(std::move(all));
+                      },
+                  .replies = {}});
+    runner_->go();
+    return reply;
+  }
+
+  const std::unique_ptr<Node> node_;
+  PassingClock clock_;
+  NoLog log_;
+  access::Users users_{*node_, catalogue()};
+  std::unique_ptr<ScriptRunner> runner_ = std::make_unique<ScriptRunner>(*node_, clock_, log_);
+};
+
+constexpr const char* kForEver = "redis.call('SET', 'a', 1) while true do end";
+
+TEST_F(ScriptRunning, ManyThreadsAddToOneKey) {
+  constexpr int kThreads = 4;
+  constexpr int kEach = 50;
+  std::vector<std::thread> threads;
+  threads.reserve(kThreads);
+  for (int i = 0; i < kThreads; ++i) {
+    threads.emplace_back([this] {
+      for (int j = 0; j < kEach; ++j) run("return redis.call('INCR', 'n')").wait();
+    });
+  }
+  for (std::thread& thread : threads) thread.join();
+  EXPECT_EQ(run("return redis.call('GET', 'n')").get(), "$3\r\n200\r\n");
+}
+
+TEST_F(ScriptRunning, NobodyWaitsForOneThatTakesLong) {
+  std::future<std::string> slow = run(kForEver);
+  for (int i = 0; i < 100; ++i) {
+    EXPECT_EQ(run("return redis.call('EXISTS', 'a')").get(), ":0\r\n");
+  }
+  while (!runner_->kill()) std::this_thread::yield();
+  EXPECT_TRUE(slow.get().starts_with("-ERR Script killed by user with SCRIPT KILL"));
+  EXPECT_EQ(run("return redis.call('EXISTS', 'a')").get(), ":0\r\n");
+}
+
+TEST_F(ScriptRunning, WhoRunsNoScriptWaitsForNone) {
+  std::vector<std::future<std::string>> slow(8);
+  for (std::future<std::string>& reply : slow) reply = run(kForEver);
+  EXPECT_EQ(run_all({{"SET", "b", "1"}, {"DBSIZE"}}).get(), "+OK\r\n:1\r\n");
+  for (const std::future<std::string>& reply : slow) {
+    EXPECT_EQ(reply.wait_for(std::chrono::seconds(0)), std::future_status::timeout);
+  }
+}
+
+TEST_F(ScriptRunning, WhatWaitsForItsCommitIsNotKilled) {
+  bool killed = true;
+  fake_node().write_status = [&] {
+    killed = runner_->kill();
+    return Status();
+  };
+  const char* const slow =
+      "for i = 1, 5000 do string.rep('x', 65536) end return redis.call('INCR', 'n')";
+  EXPECT_EQ(run(slow).get(), ":1\r\n");
+  EXPECT_FALSE(killed);
+}
+
+TEST_F(ScriptRunning, ThoseThatCameTogetherDoNotFailTogether) {
+  constexpr const char* kAdd = "return redis.call('INCR', 'n')";
+  std::future<std::string> replies = run_row({kAdd, kForEver, kAdd});
+  while (!runner_->kill()) std::this_thread::yield();
+  const std::string all = replies.get();
+  EXPECT_TRUE(all.starts_with(":1\r\n-ERR Script killed by user")) << all;
+  EXPECT_TRUE(all.ends_with("\r\n:2\r\n")) << all;
+}
+
+TEST_F(ScriptRunning, NoMoreWaitsThanThereIsRoomFor) {
+  runner_ = std::make_unique<ScriptRunner>(*node_, clock_, log_, /*waiting_bytes_max=*/10'000);
+  const std::string slow = kForEver + std::string(1'000, ' ');
+  std::vector<std::future<std::string>> replies;
+  do {
+    replies.push_back(run(slow));
+  } while (replies.back().wait_for(std::chrono::seconds(0)) != std::future_status::ready);
+  EXPECT_EQ(replies.back().get(),
+            "-TRYAGAIN too much waits for scripts to end at this node; nothing was applied");
+  runner_.reset();
+}
+
+TEST_F(ScriptRunning, AllAreAnsweredWhenItEnds) {
+  std::vector<std::future<std::string>> replies(20);
+  for (std::future<std::string>& reply : replies) reply = run_row({kForEver, kForEver});
+  runner_.reset();
+  for (std::future<std::string>& reply : replies) EXPECT_TRUE(reply.get().starts_with("-"));
+}
+
+}  // namespace script_runner_test
+}  // namespace
+}  // namespace ram::resp

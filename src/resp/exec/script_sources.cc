@@ -1,0 +1,123 @@
+#include "resp/exec/script_sources.h"
+
+#include <optional>
+#include <utility>
+
+namespace ram::resp {
+namespace {
+
+constexpr size_t kRememberedMax = 500;  // and as many older ones
+constexpr size_t kRememberedBytesMax = size_t{16} << 20;
+constexpr size_t kWantedMax = 1'000;
+constexpr size_t kShaDigits = 40;
+// Longer ones are not looked for where others wait.
+constexpr size_t kLookedUpBytesMax = 16'384;
+
+}  // namespace
+
+bool has_room_for_script(const Moment& moment, size_t bytes) {
+  constexpr size_t kAtOnce = 1'024;
+  size_t count = 0;
+  uint64_t cursor = 0;
+  do {
+    cursor = moment.scan(kScriptsTable, cursor, kAtOnce, [&](std::string_view, const Found& found) {
+      ++count;
+      bytes += found.value.size();
+    });
+  } while (cursor != 0);
+  return count < kScriptsMax && bytes <= kScriptsBytesMax;
+}
+
+Result<ScriptSources::Known> ScriptSources::remember(std::string_view source) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (Known known = recall(&Scripts::by_source, source)) return known;
+  }
+  Result<script::Program> program = script::Program::read(std::string(source));
+  if (!program.ok()) return program.status();
+  Known known = std::make_shared<KnownScript>(*std::move(program));
+  const std::lock_guard lock(mutex_);
+  keep(known);
+  return known;
+}
+
+ScriptSources::Known ScriptSources::find(std::string_view sha, const Moment& moment) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (Known known = recall(&Scripts::by_name, sha)) return known;
+  }
+  return find_loaded(sha, moment);
+}
+
+ScriptSources::Known ScriptSources::find_loaded(std::string_view sha, const Moment& moment) {
+  if (sha.size() != kShaDigits) return nullptr;
+  const std::optional<Found> loaded = moment.get(kScriptsTable, sha);
+  if (!loaded) return nullptr;
+  Result<script::Program> program = script::Program::read(std::string(loaded->value));
+  if (!program.ok()) return nullptr;  // it would not have been loaded
+  Known known = std::make_shared<KnownScript>(*std::move(program));
+  const std::lock_guard lock(mutex_);
+  keep(known);
+  return known;
+}
+
+void ScriptSources::follow(const Moment& moment) {
+  const std::optional<Found> found = moment.get(kScriptsTable, kScriptsFlushedKey);
+  const uint64_t revision = found ? found->revision : 0;
+  const std::lock_guard lock(mutex_);
+  if (revision <= flushed_) return;  // other threads may have later moments
+  flushed_ = revision;
+  newer_ = {};
+  older_ = {};
+}
+
+bool ScriptSources::only_reads(std::string_view source) {
+  if (source.size() > kLookedUpBytesMax) return false;
+  const std::lock_guard lock(mutex_);
+  const Known known = recall(&Scripts::by_source, source);
+  return known != nullptr && known->has_run && !known->writes;
+}
+
+bool ScriptSources::named_only_reads(std::string_view sha) {
+  const std::lock_guard lock(mutex_);
+  const Known known = recall(&Scripts::by_name, sha);
+  return known != nullptr && known->has_run && !known->writes;
+}
+
+void ScriptSources::on_missing(const std::string& sha) {
+  const std::lock_guard lock(mutex_);
+  if (wanted_.size() >= kWantedMax) wanted_.clear();
+  wanted_.insert(sha);
+}
+
+bool ScriptSources::is_wanted(const std::string& sha) {
+  const std::lock_guard lock(mutex_);
+  return !wanted_.empty() && wanted_.contains(sha);
+}
+
+void ScriptSources::on_loaded(const std::string& sha) {
+  const std::lock_guard lock(mutex_);
+  wanted_.erase(sha);
+}
+
+ScriptSources::Known ScriptSources::recall(Index Scripts::*index, std::string_view key) {
+  if (const auto known = (newer_.*index).find(key); known != (newer_.*index).end()) {
+    return known->second;
+  }
+  const auto known = (older_.*index).find(key);
+  if (known == (older_.*index).end()) return nullptr;
+  Known found = known->second;
+  keep(found);
+  return found;
+}
+
+void ScriptSources::keep(const Known& known) {
+  const size_t bytes = known->program.source.size();
+  if (newer_.by_name.size() >= kRememberedMax || newer_.bytes + bytes > kRememberedBytesMax) {
+    older_ = std::exchange(newer_, {});
+  }
+  if (newer_.by_name.emplace(known->program.sha, known).second) newer_.bytes += bytes;
+  newer_.by_source.emplace(known->program.source, known);
+}
+
+}  // namespace ram::resp

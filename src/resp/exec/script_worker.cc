@@ -1,0 +1,281 @@
+#include "resp/exec/script_worker.h"
+
+#include <algorithm>
+#include <chrono>
+#include <future>
+#include <iterator>
+#include <memory>
+#include <string>
+#include <thread>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/limits.h"
+#include "resp/exec/await.h"
+#include "resp/protocol/numbers.h"
+#include "resp/session/options.h"
+
+namespace ram::resp {
+namespace {
+
+// Who only reads gets so long in any case: others may have used up its time.
+constexpr Duration kToRead = std::chrono::milliseconds(100);
+// So often a group may be outrun before those are looked for who are the reason.
+constexpr uint32_t kOutrunsTogether = 3;
+
+// Nothing was applied, perhaps for what went with it.
+bool may_be_anothers(const Status& why) {
+  return why.code() == Code::kInvalid || why.code() == Code::kOutOfMemory;
+}
+
+void refuse_job(ScriptJob& job, std::string why) {
+  job.refuse(std::move(why));
+  job.answer();
+}
+
+// Nothing: it is no script, or it names too many.
+std::optional<Words> named_keys(const ScriptJob& job) {
+  const Deferred& said = job.said->commands[0];
+  if (job.said->commands.size() != 1 || !runs_script(said.command())) return std::nullopt;
+  const Words words = said.words();
+  const auto count = parse_i64(words[2]);
+  const auto most = static_cast<int64_t>(std::min(words.size() - 3, kNamedKeysMax));
+  if (!count || *count < 0 || *count > most) return std::nullopt;
+  return words.subspan(3, static_cast<size_t>(*count));
+}
+
+// What all of them ask for.
+Reads reads_of(const ScriptWorker::Jobs& jobs) {
+  const auto is_stale = [](const ScriptJob& job) { return job.reads == Reads::kStale; };
+  if (std::ranges::all_of(jobs, is_stale)) return Reads::kStale;
+  Reads reads = Reads::kLocal;
+  for (const ScriptJob& job : jobs) {
+    if (!is_stale(job)) reads = std::max(reads, job.reads);
+  }
+  return reads;
+}
+
+}  // namespace
+
+ScriptWorker::ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSources& sources,
+                           PassOn pass_on)
+    : node_(node),
+      clock_(clock),
+      sources_(sources),
+      pass_on_(pass_on),
+      group_(clock, log, sources, std::move(pass_on)),
+      random_(reinterpret_cast<uintptr_t>(this) ^
+              static_cast<uint64_t>(clock.now().time_since_epoch().count())),
+      turns_(node, clock, random_.next()) {}
+
+ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool) {
+  ScriptTries tries{.slice = slice, .pool = pool, .pauses = Pauses(random_.next())};
+  const bool only_reads = pool == ScriptPool::kReading;
+  Jobs later;
+  if (only_reads) {
+    for (ScriptJob& job : jobs) job.deadline = std::max(job.deadline, clock_.now() + kToRead);
+  }
+  drop_late(jobs, tries);
+  look_up(jobs);
+  tries.is_fresh = node_.may_read_all({.reads = reads_of(jobs), .timeout = std::nullopt});
+  while (!jobs.empty()) {
+    if (only_reads && !tries.is_fresh) {
+      read_named(jobs, tries, later);
+      if (jobs.empty() || !fence(jobs, tries)) break;
+    }
+    if (!only_reads) turns_.give_way();
+    tries.has_added = false;
+    std::optional<Batch> batch;
+    {
+      Attempt attempt = node_.attempt();
+      group_.run(jobs, attempt, tries, later);
+      if (attempt.changes()) {
+        if (tries.may_add) tries.has_added |= turns_.take(attempt);
+        batch = attempt.batch();
+      }
+    }
+    if (batch) {
+      const Instant now = clock_.now();
+      const auto is_late = [&](const ScriptJob& job) { return has_no_time_to_commit(job, now); };
+      if (!std::ranges::all_of(jobs, is_late) && take_effect(jobs, *std::move(batch), tries, later))
+        break;
+    } else if (jobs.empty() || tries.is_fresh || !fence(jobs, tries)) {
+      break;
+    }
+    drop_late(jobs, tries);
+    if (pool == ScriptPool::kWriting && tries.pauses.outrun() >= kOutrunsTogether) {
+      sort_out(jobs, tries, later);
+    }
+  }
+  for (ScriptJob& job : jobs) job.answer();
+  return later;
+}
+
+// Each is a transaction of its own, all in one round trip. None of them is left.
+// Requires: tries.is_fresh.
+void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
+  const Duration patience = patience_of(jobs);
+  std::vector<Node::Call> calls;
+  std::vector<std::pair<Jobs, std::future<Result<BatchResult>>>> sent;
+  for (ScriptJob& job : std::exchange(jobs, {})) {
+    Jobs alone;
+    alone.push_back(std::move(job));
+    Attempt attempt = node_.attempt();
+    group_.run(alone, attempt, tries, later);
+    if (alone.empty()) continue;
+    if (!attempt.changes()) {
+      alone[0].answer();
+      continue;
+    }
+    const auto promise = std::make_shared<std::promise<Result<BatchResult>>>();
+    sent.emplace_back(std::move(alone), promise->get_future());
+    calls.push_back({attempt.batch(),
+                     [promise](Result<BatchResult> done) { promise->set_value(std::move(done)); }});
+  }
+  if (calls.empty()) return;
+  node_.commit(std::move(calls), {.timeout = patience});
+  for (auto& [alone, future] : sent) {
+    const Result<BatchResult> done = future.get();
+    if (done.ok() && done->outcome == ram::Outcome::kApplied) {
+      alone[0].answer();
+    } else if (done.ok() || done.status().code() == Code::kInvalid) {
+      // What is invalid may not be without what was added to it: that is found out there, too.
+      pass_on_(std::move(alone[0]), ScriptPool::kContended);
+    } else {
+      work_apart(alone, done.status(), tries, later);
+    }
+  }
+}
+
+// False: it may in another attempt. Else there are only those left that did.
+bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later) {
+  const Duration patience = patience_of(jobs);
+  const Instant sent = clock_.now();
+  const Result<BatchResult> done = committed(node_, std::move(batch), patience);
+  if (done.ok()) round_trips_.note(clock_.now() - sent);
+  if (!done.ok()) {
+    if (tries.has_added && done.status().code() == Code::kInvalid) {
+      tries.may_add = false;
+      return false;
+    }
+    work_apart(jobs, done.status(), tries, later);
+    return true;
+  }
+  if (done->outcome == ram::Outcome::kApplied) {
+    for (ScriptJob& job : jobs) job.revision = done->revision;
+    turns_.on_done();
+    return true;
+  }
+  // By now this node has what came between.
+  tries.is_fresh = true;
+  for (ScriptJob& job : jobs) job.is_outrun = true;
+  std::this_thread::sleep_for(tries.pauses.next(patience));  // tidy: sleep: others get ahead
+  turns_.on_outrun(tries.pauses.outrun());
+  return false;
+}
+
+// They were refused, perhaps for what one of them did: each is told by itself.
+void ScriptWorker::work_apart(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later) {
+  const bool is_alone = jobs.size() == 1;
+  for (ScriptJob& job : std::exchange(jobs, {})) {
+    if (!job.writes) {
+      pass_on_(std::move(job), ScriptPool::kReading);
+    } else if (may_be_anothers(why) && has_several(job)) {
+      pass_on_(std::move(job), ScriptPool::kOneByOne);
+    } else if (is_alone || !may_be_anothers(why)) {
+      refuse_job(job, error_line(why));
+    } else {
+      Jobs alone;
+      alone.push_back(std::move(job));
+      std::ranges::move(work(std::move(alone), tries.slice, tries.pool), std::back_inserter(later));
+    }
+  }
+}
+
+// Answers those that read only what they named, if nobody is writing that just now: like GET, they
+// wait for nothing.
+void ScriptWorker::read_named(Jobs& jobs, ScriptTries& tries, Jobs& later) {
+  const auto rest = std::stable_partition(jobs.begin(), jobs.end(), [this](const ScriptJob& job) {
+    const std::optional<Words> keys = named_keys(job);
+    const ReadOptions options{.reads = job.reads, .timeout = std::nullopt};
+    return keys && node_.may_read(job.said->commands[0].table(), *keys, options);
+  });
+  Jobs named(std::make_move_iterator(jobs.begin()), std::make_move_iterator(rest));
+  jobs.erase(jobs.begin(), rest);
+  if (named.empty()) return;
+  Attempt attempt = node_.attempt();
+  group_.run(named, attempt, tries, later);
+  for (ScriptJob& job : named) {
+    if (job.strays) {
+      jobs.push_back(std::move(job));
+    } else {
+      job.answer();
+    }
+  }
+}
+
+// Waits until this node has all that was acknowledged before now. False: all were refused.
+bool ScriptWorker::fence(Jobs& jobs, ScriptTries& tries) {
+  const Status passed = fenced(node_, {.reads = reads_of(jobs), .timeout = patience_of(jobs)});
+  if (!passed.ok()) {
+    for (ScriptJob& job : std::exchange(jobs, {})) refuse_job(job, error_line(passed));
+  }
+  tries.is_fresh = true;
+  return passed.ok();
+}
+
+// Sees to it that what is asked for by name is known if it was loaded anywhere.
+void ScriptWorker::look_up(const Jobs& jobs) {
+  std::vector<std::string> names;
+  for (const ScriptJob& job : jobs) {
+    for (const Deferred& command : job.said->commands) {
+      const auto* const scripted = std::get_if<Scripted>(&command.command().handler);
+      if (scripted == nullptr) continue;
+      if (*scripted == Scripted::kName) names.push_back(to_lower(command.words()[1]));
+      if (*scripted != Scripted::kExists) continue;
+      for (const std::string_view word : command.words().subspan(2)) {
+        names.push_back(to_lower(word));
+      }
+    }
+  }
+  if (!names.empty()) {
+    std::vector<std::string_view> keys(names.begin(), names.end());
+    keys.push_back(kScriptsFlushedKey);
+    std::erase_if(keys, [](std::string_view key) { return key.size() > kKeyBytesMax; });
+    if (!node_.may_read(kScriptsTable, keys, {.reads = Reads::kLocal, .timeout = std::nullopt})) {
+      // If it fails, so will what follows.
+      (void)fenced(node_, {.reads = Reads::kLocal, .timeout = kClientPatience});
+    }
+  }
+  // In any case: what these bring is not to be forgotten for a flush before them.
+  sources_.follow(node_.moment());
+}
+
+// What the most patient of them has left.
+Duration ScriptWorker::patience_of(const Jobs& jobs) const {
+  Duration patience = std::chrono::milliseconds(1);
+  for (const ScriptJob& job : jobs) patience = std::max(patience, job.deadline - clock_.now());
+  return patience;
+}
+
+// Who was outrun had better be told that than be left in doubt.
+bool ScriptWorker::has_no_time_to_commit(const ScriptJob& job, Instant now) const {
+  return job.is_outrun && job.deadline - now < round_trips_.needed(job.deadline - job.asked);
+}
+
+// Those that have waited too long for their turn. Perhaps they only want to read.
+void ScriptWorker::drop_late(Jobs& jobs, const ScriptTries& tries) const {
+  const Instant now = clock_.now();
+  std::erase_if(jobs, [&](ScriptJob& job) {
+    const bool commits = tries.pool != ScriptPool::kReading;
+    if (now < job.deadline && !(commits && has_no_time_to_commit(job, now))) return false;
+    if (!job.writes && writes_together(tries.pool)) {
+      pass_on_(std::move(job), ScriptPool::kReading);
+    } else {
+      refuse_job(job, why_late(job, now));
+    }
+    return true;
+  });
+}
+
+}  // namespace ram::resp

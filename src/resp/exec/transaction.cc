@@ -1,0 +1,65 @@
+#include "resp/exec/transaction.h"
+
+#include <algorithm>
+
+#include "base/limits.h"
+#include "resp/registry/bootstrap.h"
+
+namespace ram::resp {
+
+Deferred::Deferred(const Command& command, std::string_view table, Words words)
+    : command_(&command) {
+  size_t size = table.size();
+  for (const std::string_view word : words) size += word.size();
+  bytes_ = std::make_unique_for_overwrite<char[]>(size);
+  words_.reserve(words.size());
+  table_ = {bytes_.get(), table.size()};
+  char* at = std::copy(table.begin(), table.end(), bytes_.get());
+  for (const std::string_view word : words) {
+    words_.emplace_back(at, word.size());
+    at = std::copy(word.begin(), word.end(), at);
+  }
+}
+
+bool Transaction::add(const Command& command, Words words) {
+  // Nothing of it will be applied.
+  if (is_refused) return true;
+  size_t more = sizeof(Deferred) + table.size();
+  for (const std::string_view word : words) more += sizeof(std::string_view) + word.size();
+  if (bytes + more > kTransactionBytesMax) return false;
+  bytes += more;
+  commands.emplace_back(command, table, words);
+  if (command.name == "select" && is_clients_table(words[1])) table = words[1];
+  return true;
+}
+
+bool Transaction::watch(const Moment& moment, std::string_view of, std::string_view key) {
+  const size_t more = sizeof(decltype(watches)::value_type) + of.size() + key.size();
+  if (bytes + more > kTransactionBytesMax) return false;
+  // Who watches a key twice wants to know what happens from the first time on.
+  const bool is_new =
+      watches
+          .try_emplace({std::string(of), std::string(key)},
+                       Watch{moment.last_change(of, key), moment.get(of, key).has_value()})
+          .second;
+  if (is_new) bytes += more;
+  return true;
+}
+
+bool Transaction::holds(const Moment& moment) const {
+  return std::ranges::all_of(watches, [&moment](const auto& watched) {
+    const auto& [name, watch] = watched;
+    return moment.last_change(name.first, name.second) == watch.change;
+  });
+}
+
+void Transaction::guard(Batch& batch) const {
+  for (const auto& [name, watch] : watches) {
+    const auto& [of, key] = name;
+    // Where it does, a word that older members know.
+    watch.exists ? batch.if_revision(of, key, watch.change)
+                 : batch.if_unchanged(of, key, watch.change);
+  }
+}
+
+}  // namespace ram::resp

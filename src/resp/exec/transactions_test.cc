@@ -1,0 +1,459 @@
+// MULTI, EXEC and WATCH over the machine of a real node, in every order of answers.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "base/limits.h"
+#include "resp/testing/fake_cluster.h"
+#include "resp/testing/test_support.h"
+
+namespace ram::resp {
+namespace {
+
+using testing::HasSubstr;
+using testing::StartsWith;
+
+class Transactions : public FrontTest {
+ protected:
+  // What EXEC says to `lines`, each of which is a command.
+  std::string run(TestClient& client, const std::string& lines) {
+    const std::string replies = ask(client, "MULTI\r\n" + lines + "EXEC\r\n");
+    const size_t last = replies.rfind("+QUEUED\r\n");
+    return last == std::string::npos ? replies.substr(5) : replies.substr(last + 9);
+  }
+  // Somebody else does so before each of the next writes.
+  static void come_between(int times, const Batch& write) {
+    fake_node().write_status = [times, write]() mutable {
+      if (times-- > 0) (void)fake_node().cluster().commit(Batch(write));
+      return Status();
+    };
+  }
+  // What it is told until that ends so: other threads work on it.
+  std::string all_of(TestClient& client, std::string_view end) {
+    std::string replies;
+    while (!replies.ends_with(end)) {
+      settle();
+      replies += client.replies();
+    }
+    return replies;
+  }
+  std::string run(const std::string& lines) {
+    if (clients_.empty()) connect();
+    return run(*clients_.front(), lines);
+  }
+};
+
+TEST_F(Transactions, AreAppliedTogetherAndAnswerEachCommand) {
+  EXPECT_EQ(ask(connect(), "MULTI\r\nSET a 1\r\nINCR a\r\nGET a\r\n"),
+            "+OK\r\n+QUEUED\r\n+QUEUED\r\n+QUEUED\r\n");
+  TestClient& other = connect();
+  EXPECT_EQ(ask(other, "GET a\r\n"), "$-1\r\n");
+  EXPECT_EQ(ask("EXEC"), "*3\r\n+OK\r\n:2\r\n$1\r\n2\r\n");
+  EXPECT_EQ(ask(other, "GET a\r\n"), "$1\r\n2\r\n");
+  EXPECT_EQ(ask("EXEC"), "-ERR EXEC without MULTI\r\n");
+}
+
+// Nothing can come between, and so nobody has to try again: one commit, whatever others do.
+TEST_F(Transactions, WritesAndReadsOfKeysAreOneCommit) {
+  ask("SET n 5");
+  const size_t commits = fake_node().commits;
+  TestClient& client = *clients_.front();
+  client.type("MULTI\r\nINCR n\r\nGET n\r\nTTL n\r\nEXISTS n none n\r\nMGET n none\r\nEXEC\r\n");
+  front_->turn();
+  ask(connect(), "INCR n\r\n");
+  settle();
+  EXPECT_THAT(client.replies(),
+              HasSubstr("*5\r\n:6\r\n$1\r\n6\r\n:-1\r\n:2\r\n*2\r\n$1\r\n6\r\n$-1"));
+  EXPECT_EQ(fake_node().commits, commits + 2);
+}
+
+TEST_F(Transactions, ACommandThatFailsLeavesTheOthersStanding) {
+  ask("SET text x");
+  EXPECT_EQ(
+      run("SET a 1\r\nINCR text\r\nSET a 1 q\r\nSETNX a 2\r\nINCR a\r\n"),
+      "*5\r\n+OK\r\n-ERR value is not an integer or out of range\r\n-ERR syntax error\r\n:0\r\n"
+      ":2\r\n");
+  EXPECT_EQ(ask("MGET a text"), "*2\r\n$1\r\n2\r\n$1\r\nx\r\n");
+}
+
+TEST_F(Transactions, AWrongCommandRefusesAll) {
+  const std::string aborted = "-EXECABORT Transaction discarded because of previous errors.\r\n";
+  EXPECT_EQ(run("NOSUCH\r\nSET a 1\r\n"), aborted);
+  EXPECT_EQ(ask("MULTI\r\nSET a 1\r\nSET a\r\nEXEC"),
+            "+OK\r\n+QUEUED\r\n-ERR wrong number of arguments for 'set' command\r\n" + aborted);
+  EXPECT_EQ(ask("EXISTS a"), ":0\r\n");
+  EXPECT_EQ(
+      ask("MULTI\r\nSET a 1\r\nEXEC now\r\nEXISTS a"),
+      "+OK\r\n+QUEUED\r\n-EXECABORT Transaction discarded because of: wrong number of arguments "
+      "for 'exec' command\r\n:0\r\n");
+  EXPECT_EQ(ask("MULTI\r\nSET a 1\r\nDISCARD\r\nEXISTS a"), "+OK\r\n+QUEUED\r\n+OK\r\n:0\r\n");
+  EXPECT_EQ(ask("MULTI\r\nSET a 1\r\nRESET\r\nEXISTS a"), "+OK\r\n+QUEUED\r\n+RESET\r\n:0\r\n");
+}
+
+TEST_F(Transactions, WhatMayStandOutsideMayStandInside) {
+  EXPECT_EQ(run("SET a 1\r\nKEYS *\r\nDBSIZE\r\nDEL a\r\nSCAN 0\r\nSET b 2\r\n"),
+            "*6\r\n+OK\r\n*1\r\n$1\r\na\r\n:1\r\n:1\r\n*2\r\n$1\r\n0\r\n*0\r\n+OK\r\n");
+  EXPECT_EQ(run("PING\r\nECHO x\r\nSET a 1 NX GET\r\nSET a 2 NX GET\r\nWAIT 1 0\r\n"),
+            "*5\r\n+PONG\r\n$1\r\nx\r\n$-1\r\n$1\r\n1\r\n:2\r\n");
+  EXPECT_THAT(run("INFO server\r\nGET a\r\n"), HasSubstr("redis_version"));
+  EXPECT_EQ(run("SELECT u\r\nSET a 3\r\nSELECT 0\r\nGET a\r\nSELECT u\r\n"),
+            "*5\r\n+OK\r\n+OK\r\n+OK\r\n$1\r\n1\r\n+OK\r\n");
+  EXPECT_EQ(ask("GET a"), "$1\r\n3\r\n");
+  EXPECT_EQ(
+      run("EXPIRE a 100\r\nTTL a\r\nPERSIST a\r\nPTTL a\r\nGETEX a\r\nTYPE a\r\nSTRLEN a\r\n"),
+      "*7\r\n:1\r\n:100\r\n:1\r\n:-1\r\n$1\r\n3\r\n+string\r\n:1\r\n");
+  EXPECT_THAT(run("RAM.GETREV a\r\nRAM.CAS a 0 1\r\nFLUSHALL\r\nFLUSHALL x\r\n"),
+              testing::EndsWith("$-1\r\n+OK\r\n-ERR syntax error\r\n"));
+  EXPECT_EQ(run(""), "*0\r\n");
+}
+
+TEST_F(Transactions, WhatOnlyReadsIsOfOneMomentAndSendsNoWrite) {
+  ask("MSET a 1 b 1");
+  const size_t commits = fake_node().commits;
+  TestClient& client = *clients_.front();
+  client.type("MULTI\r\nGET a\r\nGET b\r\nEXEC\r\n");
+  settle();
+  EXPECT_THAT(client.replies(), testing::EndsWith("*2\r\n$1\r\n1\r\n$1\r\n1\r\n"));
+  EXPECT_EQ(fake_node().commits, commits);
+  EXPECT_GT(fake_node().fences, 0u);
+}
+
+// The walk sees a moment; if somebody writes until it is committed, it is another.
+TEST_F(Transactions, WhatLooksAtAWholeTableRunsAgainWhenThatChanges) {
+  TestClient& client = connect();
+  come_between(1, Batch().put("0", "theirs", "1"));
+  client.type("MULTI\r\nDBSIZE\r\nSET mine 1\r\nDBSIZE\r\nEXEC\r\n");
+  EXPECT_THAT(all_of(client, ":2\r\n"), testing::EndsWith("*3\r\n:1\r\n+OK\r\n:2\r\n"));
+}
+
+TEST_F(Transactions, FailAsAWholeWhenTheNodeDoes) {
+  connect();
+  fake_node().write_status = [] { return Status::unavailable("no majority"); };
+  EXPECT_EQ(run("SET a 1\r\nPING\r\n"), "-CLUSTERDOWN no majority\r\n");
+  fake_node().write_status = [] { return Status::unknown_outcome("perhaps"); };
+  EXPECT_EQ(run("SET a 1\r\nDBSIZE\r\n"), "-INDOUBT perhaps\r\n");
+  fake_node().write_status = nullptr;
+  fake_node().fence_status = [] { return Status::joining("not yet"); };
+  EXPECT_EQ(run("GET a\r\n"), "-LOADING not yet\r\n");
+  fake_node().fence_status = nullptr;
+  EXPECT_EQ(ask("GET a"), "$-1\r\n");
+}
+
+// As members of 0.1 would have it: steps are more than they can read.
+TEST_F(Transactions, DoWithoutStepsWhereTheLogHasNone) {
+  connect();
+  int refused = 0;
+  fake_node().write_status = [&refused] {
+    return ++refused == 1 ? Status::invalid("needs ram 0.2 on all nodes; n2 runs 0.1.0") : Status();
+  };
+  EXPECT_EQ(run("SET a 1\r\nINCR a\r\nGET a\r\n"), "*3\r\n+OK\r\n:2\r\n$1\r\n2\r\n");
+  refused = 0;
+  fake_node().write_status = [] { return Status::invalid("needs ram 0.2 on all nodes"); };
+  EXPECT_EQ(run("SET a 1 EX 5\r\n"), "-ERR needs ram 0.2 on all nodes\r\n");
+}
+
+// ---- commands that are attempts ----
+
+TEST_F(Transactions, AnAttemptAloneIsAnsweredWhenItHasTakenEffect) {
+  ask("SET a hello");
+  TestClient& client = *clients_.front();
+  client.type("SETRANGE a 1 ipp\r\nGET a\r\n");
+  front_->turn();
+  fake_node().run_fences();
+  front_->turn();
+  EXPECT_EQ(client.replies(), "");
+  settle();
+  EXPECT_EQ(client.replies(), ":5\r\n$5\r\nhippo\r\n");
+  EXPECT_EQ(ask("SETRANGE a -1 x"), "-ERR offset is out of range\r\n");
+  fake_node().write_status = [] { return Status::unknown_outcome("perhaps"); };
+  EXPECT_EQ(ask("SETRANGE a 1 x"), "-INDOUBT perhaps\r\n");
+}
+
+// A node hears nothing of the time while no key ends and nobody writes.
+TEST_F(Transactions, AnEndThatWasJustSetIsPassedOnAsItWasAskedFor) {
+  fake_node().write_status = [] {
+    fake_node().pass(std::chrono::seconds(3));
+    return Status();
+  };
+  run("SET t v PX 2000\r\nRENAME t a\r\nCOPY a b\r\nSET c v\r\nPEXPIRE c 2000\r\nMOVE c u\r\n");
+  EXPECT_EQ(ask("PTTL a\r\nPTTL b"), ":2000\r\n:2000\r\n");
+  EXPECT_EQ(ask(connect(), "SELECT u\r\nPTTL c\r\n"), "+OK\r\n:2000\r\n");
+  // One that was there before stays the very same, though it looks like a new one.
+  fake_node().write_status = [] {
+    fake_node().pass(std::chrono::milliseconds(500));
+    return Status();
+  };
+  run("SET t v PX 2000\r\nRENAME a d\r\n");
+  EXPECT_EQ(ask("PTTL t\r\nPTTL d"), ":2000\r\n:1500\r\n");
+}
+
+TEST_F(Transactions, AnAttemptThatDoesTooMuchIsRefused) {
+  for (const char* key : {"a", "b", "c"}) ask("SETRANGE " + std::string(key) + " 12582912 x");
+  ask("SET t v EX 1000");
+  EXPECT_THAT(run("APPEND a x\r\nAPPEND b x\r\nAPPEND c x\r\nSETRANGE t 0 w\r\n"),
+              StartsWith("-ERR"));
+  EXPECT_EQ(ask("GET t"), "$1\r\nv\r\n");
+}
+
+TEST_F(Transactions, AnAttemptRunsAgainWhenOthersCameBetween) {
+  ask("SET a ....");
+  const size_t commits = fake_node().commits;
+  TestClient& client = *clients_.front();
+  come_between(1, Batch().append("0", "a", "!"));
+  client.type("SETRANGE a 0 x\r\n");
+  EXPECT_EQ(all_of(client, ":5\r\n"), ":5\r\n");
+  EXPECT_EQ(ask("GET a"), "$5\r\nx...!\r\n");
+  EXPECT_GT(fake_node().commits, commits + 1);
+}
+
+// Then it runs where scripts do, whose attempts let each other go ahead.
+TEST_F(Transactions, AnAttemptThatIsAlwaysOutrunGetsThereInTheEnd) {
+  ask("SET a ....");
+  TestClient& client = *clients_.front();
+  come_between(10, Batch().append("0", "a", "!"));
+  client.type("MULTI\r\nSETRANGE a 0 x\r\nPING\r\nGET a\r\nEXEC\r\n");
+  EXPECT_THAT(all_of(client, "!\r\n"),
+              testing::EndsWith("*3\r\n:14\r\n+PONG\r\n$14\r\nx...!!!!!!!!!!\r\n"));
+}
+
+TEST_F(Transactions, MeanTheSameWhenTheyAreOutrunOrHaveAScript) {
+  TestClient& client = connect();
+  come_between(1, Batch().append("0", "a", "!"));
+  for (const std::string first : {"SETRANGE a 0 x", "EVAL \"return 1\" 0"}) {
+    client.type("MULTI\r\n" + first +
+                "\r\nDEL c\r\nRAM.CAS c 0 v\r\nRAM.OWN o v\r\nECHO end\r\nEXEC\r\n");
+    const std::string replies = all_of(client, "end\r\n");
+    const std::string revision =
+        ":" + std::to_string(node_->moment().last_change("0", "c")) + "\r\n";
+    EXPECT_THAT(replies, testing::EndsWith(revision + revision + "$3\r\nend\r\n")) << first;
+  }
+}
+
+TEST_F(Transactions, AnAttemptThatTakesLongHoldsUpNobody) {
+  TestClient& client = connect();
+  TestClient& other = connect();
+  fake_node().lease = true;
+  client.type("MULTI\r\nSETRANGE a 0 xxx\r\nSETRANGE a 1 y\r\nGET a\r\nEXEC\r\n");
+  other.type("PING\r\n");
+  clock_.run(std::chrono::milliseconds(1));
+  front_->turn();
+  clock_.run({});
+  front_->turn();
+  EXPECT_EQ(other.replies(), "+PONG\r\n");
+  std::string replies = client.replies();
+  EXPECT_THAT(replies, testing::EndsWith("+QUEUED\r\n"));
+  while (!replies.ends_with("xyx\r\n")) {
+    settle();
+    replies += client.replies();
+  }
+  EXPECT_THAT(replies, testing::EndsWith("*3\r\n:3\r\n:3\r\n$3\r\nxyx\r\n"));
+}
+
+TEST_F(Transactions, WhatRunsOnceIsAnsweredAgain) {
+  EXPECT_EQ(ask("RAM.ONCE t1 INCR a"), ":1\r\n");
+  EXPECT_EQ(ask("RAM.ONCE t1 INCR a"), ":1\r\n");
+  EXPECT_EQ(ask(connect(), "RAM.ONCE t1 INCR a\r\n"), ":1\r\n");
+  EXPECT_EQ(ask("RAM.ONCE t2 INCR a"), ":2\r\n");
+  EXPECT_THAT(ask("RAM.ONCE t2 INCR b"), StartsWith("-ERR this token came with another command"));
+  ask("SET word x");
+  EXPECT_THAT(ask("RAM.ONCE t3 INCR word"), StartsWith("-ERR value is not an integer"));
+  ask("SET word 7");
+  EXPECT_EQ(ask("RAM.ONCE t3 INCR word"), ":8\r\n");
+  EXPECT_EQ(run("INCR a\r\nRAM.ONCE t4 INCR a\r\nRAM.ONCE t4 INCR a\r\n"),
+            "*3\r\n:3\r\n:4\r\n:4\r\n");
+  EXPECT_EQ(ask("DBSIZE"), ":2\r\n");
+}
+
+TEST_F(Transactions, WhatRunsOnceIsACommandOfKeys) {
+  EXPECT_THAT(ask("RAM.ONCE t SCRIPT FLUSH"), StartsWith("-ERR RAM.ONCE runs commands of keys"));
+  EXPECT_THAT(ask("RAM.ONCE t PING"), StartsWith("-ERR RAM.ONCE runs commands of keys"));
+  EXPECT_THAT(ask("RAM.ONCE t RAM.ONCE u INCR a"), StartsWith("-ERR RAM.ONCE runs"));
+  EXPECT_THAT(ask("RAM.ONCE t GET"), HasSubstr("wrong number of arguments for 'get'"));
+  EXPECT_THAT(ask("RAM.ONCE t KEYS *"), StartsWith("-ERR what only reads needs no RAM.ONCE"));
+  EXPECT_THAT(ask("RAM.ONCE t NONSENSE a"), StartsWith("-ERR unknown command"));
+  ask("SETRANGE long 69999 x");
+  EXPECT_THAT(ask("RAM.ONCE t GETDEL long"), StartsWith("$70000\r\n"));
+  EXPECT_THAT(ask("RAM.ONCE t GETDEL long"), HasSubstr("took effect"));
+}
+
+TEST_F(Transactions, AnAttemptLeavesWhatIsWatched) {
+  ask("WATCH a");
+  ask("SETRANGE b 0 x");
+  ask(connect(), "SET a 1\r\n");
+  EXPECT_EQ(run("GET b\r\n"), "*-1\r\n");
+}
+
+TEST_F(Transactions, AnAttemptIsAPartLikeAnyOther) {
+  EXPECT_EQ(run("SET a hello\r\nSETRANGE a 1 ipp\r\nGET a\r\nSETRANGE a x x\r\nSET a 1 NX GET\r\n"
+                "SELECT u\r\nSETRANGE a 2 x\r\nSELECT 0\r\nSTRLEN a\r\n"),
+            "*9\r\n+OK\r\n:5\r\n$5\r\nhippo\r\n-ERR value is not an integer or out of range\r\n"
+            "$5\r\nhippo\r\n+OK\r\n:3\r\n+OK\r\n:5\r\n");
+}
+
+TEST_F(Transactions, ReplyInResp3AsWell) {
+  ask("HELLO 3");
+  EXPECT_EQ(run("GET none\r\nCONFIG GET save\r\n"), "*2\r\n_\r\n%1\r\n$4\r\nsave\r\n$0\r\n\r\n");
+  ask("WATCH a");
+  ask(connect(), "SET a 1\r\n");
+  EXPECT_EQ(run("GET a\r\n"), "_\r\n");
+}
+
+TEST_F(Transactions, AClientThatWantsNoReplyGetsNone) {
+  EXPECT_EQ(ask("MULTI\r\nSET a 1"), "+OK\r\n+QUEUED\r\n");
+  EXPECT_EQ(ask("EXEC\r\nCLIENT REPLY SKIP\r\nMULTI\r\nGET a\r\nEXEC"),
+            "*1\r\n+OK\r\n+QUEUED\r\n*1\r\n$1\r\n1\r\n");
+}
+
+TEST_F(Transactions, AConnectionMayGoWhileItsTransactionIsUnderWay) {
+  for (const char* lines : {"SET a 1\r\n", "GET a\r\n", "SET a 1\r\nKEYS *\r\n", "INFO\r\n"}) {
+    TestClient& client = connect();
+    client.type("MULTI\r\n" + std::string(lines) + "EXEC\r\n");
+    front_->turn();
+    clients_.pop_back();
+    settle();
+  }
+  EXPECT_EQ(front_->waiting_commands(), 0u);
+}
+
+// ---- WATCH ----
+
+TEST_F(Transactions, WatchSeesEveryChange) {
+  const auto is_seen = [this](const std::string& before, const std::string& change) {
+    TestClient& client = connect();
+    TestClient& other = connect();
+    ask(other, "FLUSHALL\r\nSET bystander 1 EX 1000\r\n" + before);
+    ask(client, "WATCH k\r\n");
+    ask(other, change);
+    const std::string exec = run(client, "SET done 1\r\n");
+    EXPECT_EQ(ask(other, "EXISTS done\r\n"), exec == "*1\r\n+OK\r\n" ? ":1\r\n" : ":0\r\n");
+    return exec == "*-1\r\n";
+  };
+  EXPECT_TRUE(is_seen("SET k 1\r\n", "SET k 2\r\n"));
+  EXPECT_TRUE(is_seen("SET k 1\r\n", "SET k 1\r\n"));
+  EXPECT_TRUE(is_seen("SET k 1\r\n", "DEL k\r\n"));
+  EXPECT_TRUE(is_seen("SET k 1\r\n", "DEL k\r\nSET k 1\r\n"));
+  EXPECT_TRUE(is_seen("SET k 1\r\n", "FLUSHALL\r\n"));
+  EXPECT_TRUE(is_seen("SET k 1\r\n", "EXPIRE k 100\r\n"));
+  EXPECT_TRUE(is_seen("SET k 1 EX 100\r\n", "EXPIRE k 200\r\n"));
+  EXPECT_TRUE(is_seen("SET k 1 EX 100\r\n", "PERSIST k\r\n"));
+  EXPECT_TRUE(is_seen("", "SET k 1\r\n"));
+  EXPECT_TRUE(is_seen("", "SET k 1\r\nDEL k\r\n"));
+  EXPECT_TRUE(is_seen("SET k 1\r\nDEL k\r\n", "SET k 1\r\nDEL k\r\n"));
+
+  EXPECT_FALSE(is_seen("SET k 1\r\n", "GET k\r\nSETNX k 2\r\nSET other 1\r\nDEL bystander\r\n"));
+  EXPECT_FALSE(is_seen("", "DEL k\r\nSET other 1\r\nPERSIST k\r\n"));
+  EXPECT_FALSE(is_seen("SET k 1\r\n", "SELECT u\r\nSET k 2\r\nSELECT 0\r\n"));
+}
+
+TEST_F(Transactions, WatchSeesAKeyEnd) {
+  ask("SET k 1 PX 50");
+  ask("WATCH k");
+  pass(std::chrono::milliseconds(60));
+  EXPECT_EQ(run("SET done 1\r\n"), "*-1\r\n");
+  ask("WATCH k");
+  EXPECT_EQ(run("SET done 1\r\n"), "*1\r\n+OK\r\n");
+}
+
+// The change and EXEC are under way at once: the log decides.
+TEST_F(Transactions, AChangeThatIsUnderWayIsSeen) {
+  TestClient& client = connect();
+  TestClient& other = connect();
+  for (const std::string change : {"SET k 1\r\n", "SET k 2\r\nDEL k\r\n"}) {
+    ask(client, "WATCH k\r\n");
+    other.type(change);
+    front_->turn();
+    client.type("MULTI\r\nSET done 1\r\nEXEC\r\n");
+    front_->turn();
+    settle();
+    EXPECT_THAT(client.replies(), testing::EndsWith("*-1\r\n"));
+    other.replies();
+  }
+}
+
+// Who does not look at the answer must not overwrite what he has not seen.
+TEST_F(Transactions, AfterAWatchThatWasRefusedNothingIsApplied) {
+  TestClient& client = connect();
+  const auto refuse = [&](const std::string& key, const char* why) {
+    EXPECT_THAT(ask(client, request({"WATCH", key})), HasSubstr(why));
+    fake_node().fence_status = nullptr;
+    EXPECT_EQ(run(client, "SET k 1\r\n"), "*-1\r\n") << why;
+    EXPECT_EQ(run(client, "SET k 1\r\n"), "*1\r\n+OK\r\n") << why;
+  };
+  const auto no_majority = [] { return Status::unavailable("no majority"); };
+  fake_node().fence_status = no_majority;
+  refuse("k", "no majority");
+  refuse(std::string(kKeyBytesMax + 1, 'k'), "a key is at most");
+  // Where there are users, it is their rights that are asked for first.
+  ask(connect(), "ACL SETUSER app on >pw ~k +@all\r\n");
+  EXPECT_EQ(ask(client, "AUTH app pw\r\n"), "+OK\r\n");
+  refuse("other", "NOPERM");
+  fake_node().fence_status = no_majority;
+  refuse("k", "no majority");
+}
+
+TEST_F(Transactions, WatchingEndsWithTheNextTransaction) {
+  TestClient& client = connect();
+  TestClient& other = connect();
+  const auto exec_after = [&](const std::string& said) {
+    ask(client, "WATCH k\r\n" + said);
+    ask(other, "INCR k\r\n");
+    return run(client, "GET none\r\n");
+  };
+  const std::string applied = "*1\r\n$-1\r\n";
+  EXPECT_EQ(exec_after(""), "*-1\r\n");
+  EXPECT_EQ(run(client, "GET none\r\n"), applied);
+  EXPECT_EQ(exec_after("UNWATCH\r\n"), applied);
+  EXPECT_EQ(exec_after("MULTI\r\nDISCARD\r\n"), applied);
+  EXPECT_EQ(exec_after("MULTI\r\nSET\r\nEXEC\r\n"), applied);
+  EXPECT_EQ(exec_after("WATCH other\r\n"), "*-1\r\n");
+  EXPECT_EQ(ask(client, "WATCH k\r\nINCR k\r\nMULTI\r\nEXEC\r\n"), "+OK\r\n:6\r\n+OK\r\n*-1\r\n");
+  EXPECT_EQ(ask(client, "MULTI\r\nWATCH k\r\nEXEC\r\n"),
+            "+OK\r\n-ERR WATCH inside MULTI is not allowed\r\n*0\r\n");
+  EXPECT_EQ(ask("MULTI\r\nWATCH a\r\nGET none\r\nEXEC"),
+            "+OK\r\n-ERR WATCH inside MULTI is not allowed\r\n+QUEUED\r\n*1\r\n$-1\r\n");
+}
+
+// ---- bounds ----
+
+class SmallTransactions : public Transactions {
+ protected:
+  SmallTransactions() {
+    FrontOptions options;
+    options.reply_bytes_max = 2'000;
+    options.keys_per_turn = 16;
+    options.turn_bytes_max = 500;
+    make_front(std::move(options));
+  }
+};
+
+TEST_F(SmallTransactions, TakeAsManyTurnsAsTheyNeed) {
+  std::string sets;
+  for (int i = 0; i < 100; ++i) sets += "SET key:" + std::to_string(i) + " 1\r\n";
+  EXPECT_THAT(run(sets), StartsWith("*100\r\n+OK\r\n"));
+  EXPECT_EQ(run("DBSIZE\r\nSET a 1\r\nDBSIZE\r\nDEL key:0 key:1\r\nDBSIZE\r\n"),
+            "*5\r\n:100\r\n+OK\r\n:101\r\n:2\r\n:99\r\n");
+  const std::string keys = run("KEYS key:*\r\nGET a\r\n");
+  EXPECT_THAT(keys, StartsWith("*2\r\n*98\r\n$"));
+  EXPECT_THAT(keys, testing::EndsWith("\r\n$1\r\n1\r\n"));
+}
+
+TEST_F(SmallTransactions, CountATableWithoutWalkingThroughIt) {
+  for (int i = 0; i < 200; ++i) ask("SET key:" + std::to_string(i) + " 1");
+  fake_node().lease = true;
+  TestClient& client = *clients_.front();
+  ask("MULTI\r\nDBSIZE");
+  client.type("EXEC\r\n");
+  front_->turn();
+  EXPECT_EQ(client.replies(), "*1\r\n:200\r\n");
+}
+
+TEST_F(SmallTransactions, RepliesThatAreTooLargeRefuseAll) {
+  ask("SET large " + std::string(900, 'x'));
+  EXPECT_THAT(run("SET a 1\r\nGET large\r\nDBSIZE\r\nGET large\r\nGET large\r\n"),
+              StartsWith("-ERR the replies would be larger than 2000 bytes"));
+  EXPECT_EQ(ask("EXISTS a"), ":0\r\n");
+}
+
+}  // namespace
+}  // namespace ram::resp

@@ -1,0 +1,98 @@
+// Which clients of this server subscribe to what, and the way of a message to them.
+//
+// The node is asked for each name once, however many clients want it, and hands each message over
+// once. Its bytes are made once for each protocol; if they are many, connections share them.
+//
+// Nothing is skipped without a word: who does not read what it subscribed to is closed
+// (Connection::tell), and so is everybody whose subscription has ended at the node.
+//
+// Loop thread only.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/bytes.h"
+#include "base/log.h"
+#include "ram/node.h"
+#include "ram/status.h"
+#include "resp/protocol/reply.h"
+#include "resp/push/completions.h"
+#include "resp/push/sentinel_events.h"
+#include "resp/push/topic.h"
+
+namespace ram::resp {
+
+class Connection;
+
+class Channels {
+ public:
+  // `node` and `log` outlive this.
+  Channels(Node& node, std::shared_ptr<Completions> completions, Log& log);
+
+  // Not OK: the node takes no subscription now, and says why. Both may be said again.
+  Status subscribe(Connection& connection, const Topic& topic);
+  void unsubscribe(Connection& connection, const Topic& topic);
+  // From all.
+  void forget(Connection& connection);
+
+  // How many names of that kind clients of this server subscribe to.
+  size_t topics(ChannelKind kind) const { return topics_[static_cast<size_t>(kind)]; }
+  // Of messages that connections share: each counts once, until the last of them has sent it.
+  size_t unread_bytes() const { return *unread_bytes_; }
+  // Makes such a message of `bytes`.
+  SharedBytes share(std::string bytes) const;
+
+  // What the node told; or that there was more than could wait for this.
+  void deliver(const Completed::Heard& heard);
+  void miss();
+  // As if the node had told it, but to clients of this server alone.
+  void tell_here(std::string_view channel, std::string_view text);
+  // `client` was closed, as it left so much unsent.
+  void was_slow(const std::string& client, size_t unsent);
+  // Each second or so.
+  void sweep();
+
+ private:
+  // Who subscribes to one thing.
+  struct Crowd {
+    uint64_t number = 0;                      // by which the node calls it
+    std::optional<Subscription> at_node;      // none: it has ended, or is not taken yet
+    std::map<uint64_t, Connection*> clients;  // by id
+  };
+  using Crowds = std::map<Topic, Crowd>;
+
+  Status listen(const Topic& topic, Crowd& crowd);
+  void leave(Connection& connection, Crowds::iterator crowd);
+  void drop(Crowds::iterator crowd);
+  static void count(Crowd& crowd);
+  void tell(const Topic& topic, const Crowd& crowd, const Completed::Heard& heard);
+  SharedBytes encode(const Topic& topic, const Completed::Heard& heard, Version version) const;
+  void end(const Topic& topic, Crowd& crowd);
+
+  Node& node_;
+  const std::shared_ptr<Completions> completions_;
+  Log& log_;
+  MasterNews master_news_;
+  Crowds crowds_;
+  std::map<uint64_t, Crowds::iterator> by_number_;
+  uint64_t last_number_ = MasterNews::kNumber;
+  std::array<size_t, 3> topics_{};
+  bool some_wait_ = false;  // of Sentinel's topics, to be taken by the node
+  // Shared: with the messages, which may outlive this.
+  const std::shared_ptr<size_t> unread_bytes_ = std::make_shared<size_t>(0);
+
+  // Since the last sweep().
+  size_t slow_ = 0;
+  std::string last_slow_;
+  size_t ended_ = 0;
+  std::string why_ended_;
+};
+
+}  // namespace ram::resp

@@ -1,0 +1,242 @@
+// What is published, and who of a server's clients hears it.
+#include "resp/push/channels.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "base/limits.h"
+#include "resp/testing/test_listeners.h"
+
+namespace ram::resp {
+namespace {
+
+class ChannelsTest : public ListenersTest {};
+
+TEST_F(ChannelsTest, AMessageReachesThoseThatSubscribe) {
+  EXPECT_EQ(say(one, "SUBSCRIBE news weather"), "*3 subscribe news :1 *3 subscribe weather :2");
+  EXPECT_EQ(say(one, "PSUBSCRIBE n*"), "*3 psubscribe n* :3");
+  EXPECT_EQ(say(one, "SSUBSCRIBE news"), "*3 ssubscribe news :1");
+  EXPECT_EQ(say(two, "PUBLISH news hello"), ":2");
+  EXPECT_EQ(heard(one), "*3 message news hello *4 pmessage n* news hello");
+  EXPECT_EQ(say(two, "SPUBLISH news hello"), ":1");
+  EXPECT_EQ(heard(one), "*3 smessage news hello");
+  EXPECT_EQ(say(two, "PUBLISH other hello"), ":0");
+  EXPECT_EQ(heard(one), "");
+  EXPECT_EQ(say(one, "UNSUBSCRIBE news never"), "*3 unsubscribe news :2 *3 unsubscribe never :2");
+  EXPECT_EQ(say(two, "PUBLISH news hello"), ":1");
+  EXPECT_EQ(heard(one), "*4 pmessage n* news hello");
+  EXPECT_EQ(say(one, "PUNSUBSCRIBE"), "*3 punsubscribe n* :1");
+  EXPECT_EQ(say(one, "PUNSUBSCRIBE"), "*3 punsubscribe $-1 :1");
+}
+
+TEST_F(ChannelsTest, OnlyListensInResp2AndSaysAnythingInResp3) {
+  say(one, "SUBSCRIBE a");
+  EXPECT_EQ(say(one, "GET a"),
+            "-ERR Can't execute 'get': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / "
+            "RESET are allowed in this context");
+  EXPECT_EQ(ask(one, "PING\r\n"), "*2\r\n$4\r\npong\r\n$0\r\n\r\n");
+  EXPECT_EQ(say(one, "PING x"), "*2 pong x");
+  say(one, "UNSUBSCRIBE");
+  EXPECT_EQ(say(one, "PING"), "+PONG");
+
+  say(two, "HELLO 3");
+  EXPECT_EQ(say(two, "SUBSCRIBE a"), ">3 subscribe a :1");
+  EXPECT_EQ(say(two, "GET a"), "_");
+  EXPECT_EQ(say(two, "PING"), "+PONG");
+  EXPECT_EQ(say(two, "PUBLISH a b"), ">3 message a b :1") << "its own, too, and before the answer";
+  EXPECT_EQ(say(two, "RESET"), "+RESET");
+  EXPECT_EQ(say(one, "PUBLISH a b"), ":0");
+}
+
+TEST_F(ChannelsTest, PublishStandsInTransactions) {
+  say(one, "SUBSCRIBE a");
+  EXPECT_EQ(say(two, "MULTI"), "+OK");
+  say(two, "SET k v");
+  say(two, "PUBLISH a 1");
+  EXPECT_EQ(heard(one), "");
+  EXPECT_EQ(say(two, "EXEC"), "*2 +OK :1");
+  EXPECT_EQ(heard(one), "*3 message a 1");
+  // Where it is all that changes anything, and where others came between.
+  say(two, "WATCH k");
+  say(two, "MULTI");
+  say(two, "GET k");
+  say(two, "PUBLISH a 2");
+  EXPECT_EQ(say(two, "EXEC"), "*2 v :1");
+  EXPECT_EQ(heard(one), "*3 message a 2");
+  say(two, "WATCH k");
+  say(connect(), "SET k w");
+  say(two, "MULTI");
+  say(two, "PUBLISH a 3");
+  EXPECT_EQ(say(two, "EXEC"), "*-1");
+  EXPECT_EQ(heard(one), "");
+}
+
+TEST_F(ChannelsTest, NoMessageComesBeforeTheReplyOfExec) {
+  one.type("MULTI\r\nSUBSCRIBE a\r\nRAM.STATUS\r\nEXEC\r\n");
+  front_->turn();
+  front_->turn();
+  two.type("PUBLISH a 1\r\n");
+  front_->turn();
+  fake_node().run_writes();
+  front_->turn();
+  EXPECT_EQ(heard(one), "+OK +QUEUED +QUEUED");
+  settle();
+  EXPECT_TRUE(heard(one).starts_with("*2 *3 subscribe a :1 "));
+  EXPECT_EQ(heard(two), ":0");
+  EXPECT_EQ(say(two, "PUBLISH a 2"), ":1");
+  EXPECT_EQ(heard(one), "*3 message a 2");
+}
+
+TEST_F(ChannelsTest, PubsubTellsWhoSubscribes) {
+  say(one, "SUBSCRIBE news weather");
+  say(one, "PSUBSCRIBE n* m*");
+  say(one, "SSUBSCRIBE shard");
+  TestClient& three = connect();
+  say(three, "SUBSCRIBE news");
+  EXPECT_TRUE(say(two, "PUBSUB CHANNELS").starts_with("*2 "));
+  EXPECT_EQ(say(two, "PUBSUB CHANNELS w*"), "*1 weather");
+  EXPECT_EQ(say(two, "PUBSUB NUMSUB news never weather"), "*6 news :2 never :0 weather :1");
+  EXPECT_EQ(say(two, "PUBSUB NUMSUB"), "*0");
+  EXPECT_EQ(say(two, "PUBSUB NUMPAT"), ":2");
+  EXPECT_EQ(say(two, "PUBSUB SHARDCHANNELS"), "*1 shard");
+  EXPECT_EQ(say(two, "PUBSUB SHARDNUMSUB shard news"), "*4 shard :1 news :0");
+  EXPECT_NE(say(two, "PUBSUB HELP").find("NUMPAT"), std::string::npos);
+  EXPECT_NE(say(two, "CLIENT LIST TYPE pubsub").find(" flags=P db=0 sub=2 psub=2 ssub=1 "),
+            std::string::npos);
+  EXPECT_EQ(say(two, "CLIENT KILL TYPE pubsub"), ":2");
+  clients_.erase(clients_.begin());
+  clients_.pop_back();
+  EXPECT_EQ(say(two, "PUBSUB CHANNELS"), "*0");
+}
+
+TEST_F(ChannelsTest, WhoDoesNotReadIsClosedAndNobodyElse) {
+  front_->options().subscriber_unsent_bytes_max = 1'000;
+  say(one, "SUBSCRIBE a");
+  TestClient& other = connect();
+  say(other, "SUBSCRIBE a");
+  one.wire.reads = false;
+  for (int i = 0; i < 4; ++i) {
+    EXPECT_EQ(say(two, "PUBLISH a " + std::string(300, 'x')), ":2");
+  }
+  EXPECT_TRUE(one.wire.closed);
+  EXPECT_FALSE(other.wire.closed);
+  EXPECT_EQ(other.replies().size(), 4 * 332U);
+  front_->sweep();
+  EXPECT_TRUE(log_.lines.back().starts_with("closed subscribers=1 that did not read"))
+      << log_.lines.back();
+}
+
+TEST_F(ChannelsTest, WhatManyHaveNotReadCountsOnceForAllTogether) {
+  front_->options().all_unread_bytes_max = 10'000;
+  std::vector<TestClient*> deaf;
+  for (int i = 0; i < 5; ++i) {
+    deaf.push_back(&connect());
+    say(*deaf.back(), "SUBSCRIBE a");
+    deaf.back()->wire.reads = false;
+  }
+  const auto closed = [&deaf] {
+    return std::ranges::count_if(deaf, [](const TestClient* each) { return each->wire.closed; });
+  };
+  say(two, "PUBLISH a " + std::string(4'000, 'x'));
+  say(two, "PUBLISH a " + std::string(4'000, 'x'));
+  EXPECT_GT(front_->unread_bytes(), 8'000U);
+  EXPECT_LT(front_->unread_bytes(), 9'000U);
+  EXPECT_EQ(closed(), 0);
+  say(two, "PUBLISH a " + std::string(4'000, 'x'));
+  EXPECT_EQ(closed(), 5) << "nothing is given back before the last of them is gone";
+  EXPECT_EQ(front_->unread_bytes(), 0U);
+}
+
+TEST_F(ChannelsTest, WhoWantsNoRepliesIsToldWhatItSubscribesTo) {
+  EXPECT_EQ(say(one, "CLIENT REPLY OFF"), "");
+  EXPECT_EQ(say(one, "SUBSCRIBE a"), "*3 subscribe a :1");
+  EXPECT_EQ(say(two, "PUBLISH a 1"), ":1");
+  EXPECT_EQ(heard(one), "*3 message a 1");
+  EXPECT_EQ(say(one, "PING"), "");
+}
+
+TEST_F(ChannelsTest, ManyMessagesTakeTurnsWithOtherClients) {
+  front_->options().turn_bytes_max = 200;
+  say(one, "SUBSCRIBE a");
+  std::string all;
+  std::string wanted;
+  for (int i = 100; i < 140; ++i) {
+    all += "PUBLISH a " + std::to_string(i) + "\r\n";
+    wanted += (wanted.empty() ? "*3 message a " : " *3 message a ") + std::to_string(i);
+  }
+  two.type(all);
+  front_->turn();
+  fake_node().run_writes();
+  TestClient& other = connect();
+  other.type("PING\r\n");
+  for (int turn = 0; turn < 3; ++turn) {
+    front_->turn();
+    fake_node().run_all();
+  }
+  EXPECT_EQ(heard(other), "+PONG");
+  const std::string first = heard(one);
+  EXPECT_FALSE(first.empty());
+  EXPECT_LT(first.size(), wanted.size());
+  settle();
+  EXPECT_EQ(first + " " + heard(one), wanted);
+}
+
+TEST_F(ChannelsTest, WhoMayHaveMissedSomethingIsClosed) {
+  say(one, "SUBSCRIBE a");
+  TestClient& sentinels = connect();
+  say(sentinels, "SUBSCRIBE +switch-master");
+  TestClient& calls = connect();
+  say(calls, "SUBSCRIBE +49170");
+  fake_node().miss_messages();
+  settle();
+  EXPECT_TRUE(one.wire.closed);
+  EXPECT_TRUE(calls.wire.closed) << "no channel of Sentinel's";
+  EXPECT_FALSE(two.wire.closed);
+  EXPECT_FALSE(sentinels.wire.closed);
+  front_->sweep();
+  EXPECT_TRUE(log_.lines.back().starts_with("closed subscribers=2, so that")) << log_.lines.back();
+  clients_.erase(clients_.begin());
+  EXPECT_EQ(say(two, "SUBSCRIBE a"), "*3 subscribe a :1");
+  EXPECT_EQ(say(connect(), "PUBLISH a 1"), ":1");
+  EXPECT_EQ(heard(two), "*3 message a 1");
+  std::vector<Node::Call> publish;  // clients may not publish there
+  publish.push_back({Batch().publish("+switch-master", "1"), [](const Result<BatchResult>&) {}});
+  node_->commit(std::move(publish), {});
+  settle();
+  EXPECT_EQ(heard(sentinels), "*3 message +switch-master 1") << "it subscribed again by itself";
+}
+
+TEST_F(ChannelsTest, ARightThatIsTakenAwayEndsWhatItAllowed) {
+  say(two, "ACL SETUSER bob on nopass resetchannels &news +@all");
+  EXPECT_EQ(say(one, "AUTH bob x"), "+OK");
+  EXPECT_EQ(say(one, "SUBSCRIBE weather"),
+            "-NOPERM this user has no permissions to access one of the channels used as arguments");
+  EXPECT_EQ(say(one, "SUBSCRIBE news"), "*3 subscribe news :1");
+  EXPECT_EQ(say(two, "PUBLISH news 1"), ":1");
+  EXPECT_EQ(heard(one), "*3 message news 1");
+  say(two, "ACL SETUSER bob resetchannels");
+  EXPECT_TRUE(one.wire.closed) << "before anything is published";
+  EXPECT_EQ(heard(one), "");
+}
+
+// As another node did.
+TEST_F(ChannelsTest, ARightThatIsTakenAwayElsewhereIsMissedWithinASecond) {
+  say(one, "SUBSCRIBE news");
+  front_->guard().users().set_passwords({std::string(64, '0')});
+  front_->sweep();
+  EXPECT_TRUE(one.wire.closed);
+  EXPECT_FALSE(two.wire.closed) << "it listens to nothing";
+}
+
+TEST_F(ChannelsTest, NamesHaveABound) {
+  const std::string name(kKeyBytesMax + 1, 'n');
+  EXPECT_EQ(brief(ask(one, request({"PUBLISH", name, "x"}))),
+            "-ERR a channel's name is at most 65535 bytes");
+  EXPECT_EQ(brief(ask(one, request({"SUBSCRIBE", name}))),
+            "-ERR a channel's name has at most 65535 bytes");
+}
+
+}  // namespace
+}  // namespace ram::resp

@@ -1,0 +1,144 @@
+// What the node answered, on its way from the node's thread to the loop's.
+//
+// The node's callbacks only move their result in here; the loop is woken by the first of them and
+// takes all there are. A hop between threads costs more than most commands, so it is shared by as
+// many as possible.
+//
+// The node may answer after the server is gone: while answers are outstanding a Completions keeps
+// itself alive (shared_ptr for that reason). A callback so needs only a plain pointer and a number,
+// which std::function stores without an allocation.
+//
+// The pushes are thread-safe, the rest is for the loop thread.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "ram/batch.h"
+#include "ram/change.h"
+#include "ram/message.h"
+#include "ram/status.h"
+#include "resp/protocol/reply.h"
+
+namespace ram::resp {
+
+// Writes the reply of a call; runs on the loop thread.
+using AnswerFunction = std::function<void(Reply&)>;
+
+// A change as clients are told it. Immutable; shared by all who watch it.
+struct ChangeText {
+  Place place;
+  std::string bytes;
+};
+
+// Everything that was answered since the last take().
+struct Completed {
+  struct Write {
+    uint32_t call;
+    Result<BatchResult> result;
+  };
+  struct Call {
+    uint32_t call;
+    AnswerFunction answer;
+  };
+  struct Fence {
+    uint64_t number;
+    Status status;
+  };
+  // What a subscription or a watch heard; it has a number (channels.h, watchers.h).
+  struct Heard {
+    uint64_t topic;
+    std::string channel;
+    std::string text;
+    Status ended;                                // not OK: why it will hear no more
+    std::shared_ptr<const ChangeText> change{};  // of a watch, in the place of `text`
+  };
+  std::vector<Write> writes;
+  std::vector<Call> calls;
+  std::vector<Fence> fences;
+  std::vector<uint64_t> lost;  // clients whose keys may be another's
+  std::vector<Heard> heard;
+  size_t heard_bytes = 0;
+  bool missed = false;  // there was more to be heard than may wait
+
+  bool empty() const {
+    return writes.empty() && calls.empty() && fences.empty() && lost.empty() && heard.empty() &&
+           !missed;
+  }
+  void clear();
+};
+
+class Completions {
+ public:
+  // `wake` is called from any thread, when there was nothing to take and now there is.
+  static std::shared_ptr<Completions> create(std::function<void()> wake);
+
+  // `count` more answers will come, one push for each.
+  void expect(size_t count);
+  // One of those expected will not come.
+  void expect_one_less();
+
+  void push(uint32_t call, Result<BatchResult> result);
+  void push(uint32_t call, AnswerFunction answer);
+  void push_fence(uint64_t number, Status status);
+
+  // Nobody expects it.
+  void push_lost(uint64_t client);
+  // Of what nobody asked for just now, so much may wait (kMessagesWaitingBytesMax).
+  void push_heard(uint64_t topic, const Result<Message>& heard);
+  // The same. A change that is pushed for one watch after the other counts once.
+  void push_change(uint64_t watch, std::shared_ptr<const ChangeText> change);
+
+  // Moves all to `out`, which has no answers; what was heard only if it has nothing of that left.
+  void take(Completed& out);
+
+  // Nobody will take any more: what comes is dropped, and `wake` is not called again.
+  void close();
+
+ private:
+  explicit Completions(std::function<void()> wake) : wake_(std::move(wake)) {}
+
+  // Adds by `add` to what waits.
+  template <class Add>
+  void push_one(Add add);
+  void push_unasked(Completed::Heard entry);
+
+  std::mutex mutex_;
+  // Under mutex_, wake_ while it is called as well: so that it is not called after close().
+  std::function<void()> wake_;
+  bool closed_ = false;
+  Completed waiting_;
+  const ChangeText* counted_ = nullptr;  // the last one in waiting_
+  size_t expected_ = 0;
+  std::shared_ptr<Completions> self_;  // while expected_ > 0
+  std::weak_ptr<Completions> weak_;    // for self_
+};
+
+// The promise of one answer to a call, kept by whoever the node calls back.
+class Finish {
+ public:
+  Finish(Completions* completions, uint32_t call) : completions_(completions), call_(call) {}
+  // Once; from any thread.
+  void operator()(AnswerFunction answer) const { completions_->push(call_, std::move(answer)); }
+
+ private:
+  Completions* completions_;
+  uint32_t call_;
+};
+
+// A callback of a Result: `write` replies with its value; without one, its error is the reply.
+template <class Write>
+auto answer_with(Finish finish, Write write) {
+  return [finish, write = std::move(write)](auto result) {
+    finish([result = std::move(result), write](Reply& reply) {
+      result.ok() ? write(*result, reply) : reply.error(result.status());
+    });
+  };
+}
+
+}  // namespace ram::resp

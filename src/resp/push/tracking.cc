@@ -1,0 +1,299 @@
+#include "resp/push/tracking.h"
+
+#include <algorithm>
+#include <array>
+#include <iterator>
+#include <utility>
+
+#include "base/bytes.h"
+#include "base/prefixes.h"
+#include "resp/protocol/reply.h"
+#include "resp/registry/command_table.h"
+#include "resp/registry/key_words.h"
+#include "resp/session/connection.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+
+// What clients are to forget. Its bytes are made once for each protocol.
+struct Outdated {
+  CachedKeys::Stale stale;
+  bool is_all = false;
+  std::array<SharedBytes, 2> bytes;
+};
+
+namespace {
+
+// Others have their turn then.
+constexpr size_t kToldAtOnce = 1'024;
+// Who would have more to forget later, or looks at more at once, is to forget everything.
+constexpr size_t kLateMax = 1'024;
+constexpr size_t kKnownMax = 10'000;
+
+std::shared_ptr<Outdated> everything() {
+  auto all = std::make_shared<Outdated>();
+  all->is_all = true;
+  return all;
+}
+
+// Whether nobody else changed anything meanwhile. It is not enough that the last change is its own:
+// that may build on another's, as APPEND does.
+bool has_written_all(const Tracked& tracked, uint64_t first, uint64_t last) {
+  for (uint64_t revision = first; revision <= last; ++revision) {
+    if (!tracked.has_written(revision)) return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+Tracking::Tracking(Front& front, std::function<void()> wake)
+    : front_(front), wake_(wake), keys_(std::make_shared<CachedKeys>(std::move(wake))) {}
+
+Tracking::~Tracking() {
+  keys_->close();
+}
+
+// ---- who wants to know ----
+
+// Who knew something before has missed what changed since the last time.
+Status Tracking::listen() {
+  (void)keys_->take_news();  // of nobody's; so the next one wakes
+  Result<Watch> watch =
+      front_.node().watch([keys = keys_](const Result<Change>& heard) { keys->hear(heard); });
+  if (!watch.ok()) return watch.status();
+  watch_ = *std::move(watch);
+  return {};
+}
+
+Status Tracking::begin(Connection& connection, Tracked tracked) {
+  if (!watch_) {
+    if (Status heard = listen(); !heard.ok()) return heard;
+    if (clients_ > 0) keys_->doubt();
+  }
+  Client& client = connection.client();
+  if (client.tracked != nullptr) {
+    // What it was to be told is still to be said.
+    tracked.own = std::move(client.tracked->own);
+    tracked.late = std::move(client.tracked->late);
+    tracked.is_late = client.tracked->is_late;
+    end(connection);
+  }
+  for (const std::string& prefix : tracked.prefixes) {
+    keys_->follow(prefix, 1);
+    broadcasts_[prefix].insert(client.id);
+  }
+  ++clients_;
+  client.tracked = std::make_unique<Tracked>(std::move(tracked));
+  return {};
+}
+
+void Tracking::end(Connection& connection) {
+  const std::unique_ptr<Tracked> tracked = std::move(connection.client().tracked);
+  if (tracked == nullptr) return;
+  for (const std::string& prefix : tracked->prefixes) {
+    keys_->follow(prefix, -1);
+    const auto found = broadcasts_.find(prefix);
+    found->second.erase(connection.client().id);
+    if (found->second.empty()) broadcasts_.erase(found);
+  }
+  --clients_;
+}
+
+void Tracking::sweep() {
+  if (clients_ == 0) {
+    watch_.reset();
+    stale_.clear();
+    return keys_->clear();
+  }
+  if (!watch_) {
+    if (!listen().ok()) return;
+    keys_->doubt();
+  }
+  // A node that is cut off hears of no change.
+  if (front_.node().may_read_all({.reads = Reads::kLocal, .timeout = std::nullopt})) return;
+  front_.node().fence({.reads = Reads::kLocal, .timeout = front_.options().request_timeout},
+                      [keys = keys_](const Status& passed) {
+                        if (!passed.ok()) keys->doubt();
+                      });
+}
+
+void Tracking::note(const Connection& connection, const Command& command, Words words,
+                    std::string_view table) {
+  for_each_key(command, words,
+               [&](std::string_view key) { keys_->note(table, key, connection.client().id); });
+}
+
+void Tracking::follow(Connection& connection, std::span<const Looked> known) {
+  if (known.size() > kKnownMax) return tell(connection, everything());
+  for (const Looked& each : known) keys_->note(each.table, each.key, connection.client().id);
+  // After that, so that no change is between the two.
+  const Moment now = front_.node().moment();
+  for (const Looked& each : known) {
+    const std::optional<Found> found = now.get(each.table, each.key);
+    if ((found ? std::optional(found->revision) : std::nullopt) == each.revision) continue;
+    if (found && each.revision &&
+        has_written_all(*connection.client().tracked, *each.revision + 1, found->revision)) {
+      continue;
+    }
+    auto other = std::make_shared<Outdated>();
+    other->stale.table = each.table;
+    other->stale.key = each.key;
+    tell(connection, other);
+  }
+}
+
+// ---- what they are told ----
+
+Connection* Tracking::find(uint64_t client) const {
+  const auto found = front_.connections().find(client);
+  if (found == front_.connections().end() || found->second->closing()) return nullptr;
+  return found->second;
+}
+
+void Tracking::turn() {
+  if (clients_ == 0 && !watch_) return;
+  // What comes meanwhile is left where it is bounded.
+  const bool has_rest = !stale_.empty();
+  if (!has_rest) take_news();
+  for (size_t told = 0; told < kToldAtOnce && !stale_.empty(); stale_.pop_front()) {
+    told += 1 + tell_who_cares(std::move(stale_.front()));
+  }
+  if (has_rest || !stale_.empty()) wake_();
+}
+
+void Tracking::take_news() {
+  CachedKeys::News news = keys_->take_news();
+  if (!news.ended.ok()) {
+    watch_.reset();
+    (void)listen();  // else sweep() does
+  }
+  if (news.is_all) tell_all();
+  std::ranges::move(news.stale, std::back_inserter(stale_));
+}
+
+void Tracking::tell_all() {
+  stale_.clear();
+  if (mistakes_.goes_on_deaf) return;
+  const std::shared_ptr<Outdated> all = everything();
+  for (const auto& [id, connection] : front_.connections()) {
+    if (connection->client().tracked != nullptr && !connection->closing()) tell(*connection, all);
+  }
+}
+
+// Returns how many were looked at for it.
+size_t Tracking::tell_who_cares(CachedKeys::Stale stale) {
+  const auto what = std::make_shared<Outdated>();
+  what->stale = std::move(stale);
+  const auto tell_each = [&](const auto& clients, bool by_prefix) {
+    for (const uint64_t client : clients) {
+      Connection* const connection = find(client);
+      const Tracked* const tracked =
+          connection == nullptr ? nullptr : connection->client().tracked.get();
+      // It may have changed how it wants to know.
+      if (tracked != nullptr && tracked->broadcasts == by_prefix) tell(*connection, what);
+    }
+    return clients.size();
+  };
+  size_t told = tell_each(what->stale.clients, /*by_prefix=*/false);
+  if (what->stale.revision == 0) return told;
+  for_each_prefix(broadcasts_, what->stale.key, [&](const std::set<uint64_t>& clients) {
+    told += tell_each(clients, /*by_prefix=*/true);
+  });
+  return told;
+}
+
+// Requires: the client tracks.
+void Tracking::tell(Connection& connection, const std::shared_ptr<Outdated>& what) {
+  Tracked& tracked = *connection.client().tracked;
+  const uint64_t behind = mistakes_.tells_early ? 0 : connection.under_way();
+  if (behind == 0 && tracked.late.empty()) return pass_on(connection, *what);
+  if (!std::exchange(tracked.is_late, true)) late_.push_back(connection.client().id);
+  // With everything it forgets this, too.
+  if (!tracked.late.empty() && tracked.late.back().what->is_all &&
+      tracked.late.back().behind == behind) {
+    return;
+  }
+  if (tracked.late.size() < kLateMax) return tracked.late.push({what, behind});
+  tracked.late = {};
+  tracked.late.push({everything(), behind});
+}
+
+void Tracking::settle() {
+  if (late_.empty()) return;
+  std::erase_if(late_, [this](uint64_t client) { return settle(client); });
+}
+
+// Whether there is nothing left.
+bool Tracking::settle(uint64_t client) {
+  Connection* const connection = find(client);
+  if (connection == nullptr || connection->client().tracked == nullptr) return true;
+  Tracked& tracked = *connection->client().tracked;
+  while (!tracked.late.empty() && connection->has_answered(tracked.late.front().behind)) {
+    const std::shared_ptr<Outdated> what = std::move(tracked.late.front().what);
+    tracked.late.pop();
+    pass_on(*connection, *what);
+  }
+  tracked.is_late = !tracked.late.empty();
+  return !tracked.is_late;
+}
+
+// With NOLOOP a client knows what it wrote, but not what others have made of it since.
+void Tracking::pass_on(Connection& connection, Outdated& what) {
+  const Tracked& tracked = *connection.client().tracked;
+  const CachedKeys::Stale& stale = what.stale;
+  if (!tracked.has_written(stale.revision)) return send(connection, what);
+  if (tracked.broadcasts || mistakes_.drops_own) return;
+  const Looked known{stale.table, stale.key,
+                     stale.is_there ? std::optional(stale.revision) : std::nullopt};
+  follow(connection, {&known, 1});
+}
+
+void Tracking::send(Connection& connection, Outdated& what) {
+  Tracked& tracked = *connection.client().tracked;
+  if (tracked.broadcasts && !what.is_all && !may_know(connection, what.stale)) return;
+  Connection* const to = tracked.redirect == 0 ? &connection : find(tracked.redirect);
+  if (to == nullptr) {
+    tracked.is_broken = true;
+    if (connection.client().version == Version::k2) return;
+    std::string bytes;
+    Reply reply(bytes, Version::k3);
+    reply.push(2);
+    reply.bulk("tracking-redir-broken");
+    reply.integer(tracked.redirect);
+    return connection.tell(front_.channels().share(std::move(bytes)));
+  }
+  // RESP2 has no word for what nobody asked for, but messages.
+  const Version version = to->client().version;
+  const bool by_message = version == Version::k2;
+  if (by_message && (to == &connection || to->client().topics.empty())) return;
+  SharedBytes& mine = what.bytes[by_message ? 0 : 1];
+  if (mine.empty()) {
+    std::string bytes;
+    Reply reply(bytes, version);
+    reply.push(by_message ? 3 : 2);
+    reply.bulk(by_message ? "message" : "invalidate");
+    if (by_message) reply.bulk(kInvalidationChannel);
+    if (what.is_all) {
+      reply.null();
+    } else {
+      reply.array(1);
+      reply.bulk(what.stale.key);
+    }
+    mine = front_.channels().share(std::move(bytes));
+  }
+  to->tell(mine);
+}
+
+// BCAST tells names of keys that the client has not asked for: only those that it might read.
+bool Tracking::may_know(Connection& connection, const CachedKeys::Stale& stale) {
+  const access::User* const user = connection.user();
+  if (user == nullptr) return false;
+  if (user->rights.are_all()) return true;
+  static const Command& get = *find_command("get");
+  const std::string_view words[] = {get.name, stale.key};
+  return front_.guard().request().check(user->rights, get, words, stale.table).denial ==
+         access::Denial::kNone;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,266 @@
+// CLIENT TRACKING: who caches a key is told when it changes, and never before what it had read.
+#include <gtest/gtest.h>
+
+#include "resp/push/tracking.h"
+#include "resp/testing/test_support.h"
+
+namespace ram::resp {
+namespace {
+
+class TrackingTest : public FrontTest {
+ protected:
+  static std::string stale(std::string_view key) {
+    return ">2\r\n$10\r\ninvalidate\r\n*1\r\n$" + std::to_string(key.size()) + "\r\n" +
+           std::string(key) + "\r\n";
+  }
+  std::string say(TestClient& client, std::string_view line) {
+    return ask(client, std::string(line) + "\r\n");
+  }
+  void begin(std::string_view options) {
+    say(one, "HELLO 3");
+    ASSERT_EQ(say(one, "CLIENT TRACKING ON" + std::string(options)), "+OK\r\n");
+  }
+
+  const std::string kAll = ">2\r\n$10\r\ninvalidate\r\n_\r\n";
+  TestClient& one = connect();
+  TestClient& two = connect();
+};
+
+TEST_F(TrackingTest, WhoReadAKeyIsToldOnceThatItChanged) {
+  begin("");
+  EXPECT_EQ(say(one, "GET a"), "_\r\n");
+  say(two, "SET b 1");
+  EXPECT_EQ(one.replies(), "");
+  say(two, "SET a 1");
+  EXPECT_EQ(one.replies(), stale("a"));
+  say(two, "SET a 2");
+  EXPECT_EQ(one.replies(), "");
+  say(one, "MGET a b");
+  say(two, "MSET a 1 b 1");
+  EXPECT_EQ(one.replies(), stale("a") + stale("b"));
+  say(one, "GET a");
+  say(two, "SELECT 1");
+  say(two, "SET a 1");
+  EXPECT_EQ(one.replies(), "") << "of another table";
+  say(two, "FLUSHDB");
+  EXPECT_EQ(one.replies(), kAll);
+  say(one, "GET a");
+  say(one, "CLIENT TRACKING OFF");
+  say(two, "SELECT 0");
+  say(two, "SET a 1");
+  EXPECT_EQ(one.replies(), "");
+}
+
+TEST_F(TrackingTest, ReadsOfATransactionAreFollowed) {
+  begin("");
+  say(one, "MULTI\r\nGET a\r\nSET b 1\r\nEXEC");
+  say(two, "MSET a 1 b 1");
+  EXPECT_EQ(one.replies(), stale("a"));
+}
+
+TEST_F(TrackingTest, WhatTakesTurnsIsToldAfterwards) {
+  front_->options().keys_per_turn = 2;
+  std::string keys;
+  for (int i = 0; i < 100; ++i) keys += " k" + std::to_string(i);
+  begin("");
+  one.type("MGET" + keys + "\r\n");
+  front_->turn();
+  fake_node().run_all();
+  front_->turn();
+  front_->turn();
+  two.type("SET k99 new\r\n");
+  front_->turn();
+  fake_node().run_all();
+  front_->turn();
+  front_->turn();
+  EXPECT_EQ(one.replies(), "");
+  settle();
+  const std::string heard = one.replies();
+  EXPECT_TRUE(heard.starts_with("*100\r\n_\r\n"));
+  EXPECT_EQ(heard.find("new"), std::string::npos);
+  EXPECT_TRUE(heard.ends_with("_\r\n" + stale("k99"))) << heard.substr(heard.size() - 40);
+}
+
+TEST_F(TrackingTest, ClientsChooseWhatIsFollowed) {
+  begin(" OPTIN");
+  say(one, "GET a");
+  say(one, "CLIENT CACHING YES");
+  say(one, "GET b\r\nGET c");
+  say(two, "MSET a 1 b 1 c 1");
+  EXPECT_EQ(one.replies(), stale("b"));
+  say(one, "CLIENT CACHING YES");
+  say(one, "MULTI\r\nGET a\r\nGET b\r\nEXEC\r\nGET c");
+  say(two, "MSET a 1 b 1 c 1");
+  EXPECT_EQ(one.replies(), stale("a") + stale("b"));
+  say(one, "CLIENT TRACKING OFF");
+  begin(" OPTOUT");
+  say(one, "CLIENT CACHING NO");
+  say(one, "GET a\r\nGET b");
+  say(two, "MSET a 1 b 1");
+  EXPECT_EQ(one.replies(), stale("b"));
+}
+
+TEST_F(TrackingTest, WhoBroadcastsIsToldOfAllThatBeginsSo) {
+  begin(" BCAST PREFIX user: PREFIX x");
+  say(two, "MSET user:1 1 user 2 x 3 y 4 w 5");
+  EXPECT_EQ(one.replies(), stale("user:1") + stale("x"));
+  say(one, "CLIENT TRACKING OFF");
+  begin(" BCAST");
+  say(two, "SET y 1");
+  EXPECT_EQ(one.replies(), stale("y"));
+  say(two, "SET y 1");
+  EXPECT_EQ(one.replies(), stale("y"));
+}
+
+TEST_F(TrackingTest, BroadcastsTellNobodyOfKeysThatItMayNotRead) {
+  say(two, "ACL SETUSER bob on nopass ~mine* &* +@all");
+  say(one, "HELLO 3 AUTH bob x");
+  begin(" BCAST");
+  say(two, "MSET mine 1 secret 2");
+  EXPECT_EQ(one.replies(), stale("mine"));
+}
+
+TEST_F(TrackingTest, OnesOwnWritesAreKnownWithNoloop) {
+  begin(" NOLOOP");
+  say(one, "GET a");
+  EXPECT_EQ(say(one, "SET a 1"), "+OK\r\n");
+  say(two, "SET a 2");
+  EXPECT_EQ(one.replies(), stale("a")) << "it may have kept what it wrote";
+  say(one, "GET a");
+  EXPECT_EQ(say(one, "DEL a"), ":1\r\n");
+  say(two, "SET a 2");
+  EXPECT_EQ(one.replies(), stale("a"));
+  // While a write of its own is under way, the change may be that one.
+  say(one, "GET a\r\nGET b");
+  two.type("SET b 3\r\n");
+  front_->turn();
+  one.type("SET a 3\r\n");
+  front_->turn();
+  fake_node().run_writes(1);
+  front_->turn();
+  EXPECT_EQ(one.replies(), "");
+  settle();
+  EXPECT_EQ(one.replies(), "+OK\r\n" + stale("b"));
+}
+
+TEST_F(TrackingTest, WhoWroteAKeyTwiceKnowsThat) {
+  begin(" NOLOOP");
+  EXPECT_EQ(say(one, "GET a\r\nSET a 1\r\nSET a 2"), "_\r\n+OK\r\n+OK\r\n");
+  say(two, "SET a 3");
+  EXPECT_EQ(one.replies(), stale("a"));
+}
+
+TEST_F(TrackingTest, WhoWroteAKeyIsToldWhatOthersMadeOfItMeanwhile) {
+  begin(" NOLOOP");
+  say(one, "GET a");
+  one.type("SET a 1\r\n");
+  front_->turn();
+  two.type("SET a 2\r\n");
+  front_->turn();
+  EXPECT_EQ(fake_node().run_writes(), 2U);
+  settle();
+  EXPECT_EQ(one.replies(), "+OK\r\n" + stale("a"));
+}
+
+TEST_F(TrackingTest, AnotherConnectionMayHearIt) {
+  const std::string id = std::to_string(two.connection.client().id);
+  EXPECT_EQ(say(one, "CLIENT TRACKING ON REDIRECT " + id), "+OK\r\n");
+  EXPECT_EQ(say(one, "CLIENT GETREDIR"), ":" + id + "\r\n");
+  TestClient& three = connect();
+  say(one, "GET a");
+  say(three, "SET a 1");
+  EXPECT_EQ(two.replies(), "") << "it does not listen";
+  say(two, "SUBSCRIBE __redis__:invalidate");
+  say(one, "GET a");
+  say(three, "SET a 1");
+  const std::string message = "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n";
+  EXPECT_EQ(two.replies(), message + "*1\r\n$1\r\na\r\n");
+  say(three, "FLUSHALL");
+  EXPECT_EQ(two.replies(), message + "$-1\r\n");
+  EXPECT_EQ(one.replies(), "");
+  say(one, "HELLO 3");
+  say(one, "GET a");
+  two.connection.kill();
+  say(three, "SET a 1");
+  EXPECT_EQ(one.replies(), ">2\r\n$21\r\ntracking-redir-broken\r\n:" + id + "\r\n");
+  EXPECT_NE(say(one, "CLIENT TRACKINGINFO").find("broken_redirect"), std::string::npos);
+}
+
+TEST_F(TrackingTest, WhatIsNotFollowedAnyMoreIsTold) {
+  EXPECT_EQ(ask("CONFIG SET tracking-table-max-keys 2"), "+OK\r\n");
+  begin("");
+  EXPECT_EQ(say(one, "GET a\r\nGET b"), "_\r\n_\r\n");
+  EXPECT_EQ(say(one, "GET c"), "_\r\n" + stale("a"));
+  EXPECT_EQ(front_->tracking().keys().size(), 2U);
+}
+
+TEST_F(TrackingTest, SettingItAnewForgetsNoNews) {
+  front_->options().keys_per_turn = 2;
+  begin("");
+  one.type("MGET a b c d e f\r\nCLIENT TRACKING ON NOLOOP\r\n");
+  front_->turn();
+  fake_node().run_all();
+  front_->turn();
+  two.type("SET a new\r\n");
+  settle();
+  EXPECT_EQ(one.replies(), "*6\r\n_\r\n_\r\n_\r\n_\r\n_\r\n_\r\n+OK\r\n" + stale("a"));
+}
+
+TEST_F(TrackingTest, WhoHasTooMuchToForgetForgetsAll) {
+  constexpr int kMany = 3'000;
+  std::vector<std::string> read = {"MGET"}, write = {"MSET"};
+  for (int i = 0; i < kMany; ++i) {
+    read.push_back("k" + std::to_string(i));
+    write.insert(write.end(), {read.back(), "new"});
+  }
+  front_->options().keys_per_turn = 100;
+  begin("");
+  one.type(request(read));
+  front_->turn();
+  fake_node().run_all();
+  front_->turn();
+  two.type(request(write));
+  settle();
+  const std::string heard = one.replies();
+  EXPECT_TRUE(heard.starts_with("*3000\r\n_\r\n"));
+  EXPECT_TRUE(heard.ends_with("_\r\n" + kAll));
+  EXPECT_EQ(heard.find('>'), heard.size() - kAll.size());
+}
+
+TEST_F(TrackingTest, ANodeThatIsCutOffHasItsClientsForgetAll) {
+  begin("");
+  say(one, "GET a");
+  front_->sweep();
+  settle();
+  EXPECT_EQ(one.replies(), "");
+  fake_node().fence_status = [] { return Status::unavailable("no majority"); };
+  front_->sweep();
+  settle();
+  EXPECT_EQ(one.replies(), kAll);
+}
+
+TEST_F(TrackingTest, WhoMayHaveMissedSomethingForgetsAll) {
+  begin("");
+  say(one, "GET a");
+  fake_node().miss_changes();
+  settle();
+  EXPECT_EQ(one.replies(), kAll);
+  say(one, "GET a");
+  say(two, "SET a 1");
+  EXPECT_EQ(one.replies(), stale("a")) << "it goes on";
+}
+
+TEST_F(TrackingTest, ResettingEndsIt) {
+  begin("");
+  say(one, "GET a");
+  say(one, "RESET");
+  say(two, "SET a 1");
+  EXPECT_EQ(one.replies(), "");
+  EXPECT_EQ(say(one, "CLIENT TRACKINGINFO"),
+            "*6\r\n$5\r\nflags\r\n*1\r\n$3\r\noff\r\n$8\r\nredirect\r\n:-1\r\n$8\r\nprefixes\r\n*0"
+            "\r\n");
+  EXPECT_EQ(front_->tracking().clients(), 0U);
+}
+
+}  // namespace
+}  // namespace ram::resp

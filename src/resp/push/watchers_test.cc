@@ -1,0 +1,161 @@
+// Clients that watch keys.
+#include "resp/push/watchers.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/limits.h"
+#include "resp/testing/test_listeners.h"
+
+namespace ram::resp {
+namespace {
+
+class WatchersTest : public ListenersTest {
+  // Places without their cluster.
+  std::string_view told(std::string_view line) const override {
+    return line.substr(0, line.find('@'));
+  }
+};
+
+TEST_F(WatchersTest, AClientHearsWhatChanges) {
+  say(one, "HELLO 3");
+  EXPECT_EQ(say(two, "SET a 0"), "+OK");
+  EXPECT_EQ(say(one, "RAM.WATCH a"), "1");
+  EXPECT_EQ(say(one, "ram.watch b prefix"), "1");
+  EXPECT_EQ(say(two, "SET a 1"), "+OK");
+  EXPECT_EQ(heard(one), ">3 ram.change a *5 2 put 0 a 1");
+  EXPECT_EQ(say(two, "MSET b1 x b2 y"), "+OK");
+  EXPECT_EQ(heard(one), ">3 ram.change b *5 3-1 put 0 b1 x >3 ram.change b *5 3 put 0 b2 y");
+  EXPECT_EQ(say(one, "DEL a"), ">3 ram.change a *4 4 erased 0 a :1");
+  EXPECT_EQ(say(one, "GET a"), "_");
+  EXPECT_EQ(say(two, "FLUSHDB"), "+OK");
+  EXPECT_EQ(heard(one).substr(0, 36), ">3 ram.change a *4 5 cleared 0  >3 r");
+  EXPECT_EQ(say(one, "RAM.UNWATCH a"), ":1");
+  EXPECT_EQ(say(one, "RAM.UNWATCH a"), ":0");
+  EXPECT_EQ(say(two, "SET a 1"), "+OK");
+  EXPECT_EQ(heard(one), "");
+  EXPECT_EQ(say(one, "RAM.UNWATCH"), ":1");
+}
+
+TEST_F(WatchersTest, GoesOnAfterAPlace) {
+  const std::string begin = ask(one, "RAM.WATCH a\r\n");
+  say(two, "SET a 1");
+  say(two, "SET other 2");
+  say(two, "SET a 3");
+  EXPECT_EQ(heard(one), "*3 ram.change a *5 1 put 0 a 1 *3 ram.change a *5 3 put 0 a 3");
+  const std::string place =
+      begin.substr(begin.find('\n') + 1, begin.rfind('\r') - begin.find('\n') - 1);
+  EXPECT_EQ(say(two, "RAM.WATCH a AFTER " + place),
+            "0 *3 ram.change a *5 1 put 0 a 1 *3 ram.change a *5 3 put 0 a 3");
+  EXPECT_EQ(say(two, "RAM.WATCH a AFTER 1"), "1 *3 ram.change a *5 3 put 0 a 3");
+}
+
+TEST_F(WatchersTest, WhatCannotBeIsRefused) {
+  EXPECT_TRUE(say(one, "RAM.WATCH a AFTER 99").starts_with("-GONE what came after this place"));
+  EXPECT_TRUE(say(one, "RAM.WATCH a AFTER x").starts_with("-ERR this is no place"));
+  EXPECT_EQ(say(one, "RAM.WATCH a AFTER"), "-ERR syntax error");
+  EXPECT_EQ(say(one, "RAM.UNWATCH a b"), "-ERR syntax error");
+  say(one, "MULTI");
+  say(one, "RAM.WATCH a");
+  EXPECT_EQ(say(one, "EXEC"), "*1 -ERR a watch begins outside of MULTI");
+  // In RESP2 a client that watches something says nothing else.
+  say(one, "RAM.WATCH a");
+  EXPECT_TRUE(say(one, "GET a").starts_with("-ERR Can't execute 'get'"));
+  EXPECT_EQ(say(one, "RESET"), "+RESET");
+  EXPECT_EQ(say(one, "GET a"), "$-1");
+}
+
+TEST_F(WatchersTest, OfTheTableThatTheClientSelected) {
+  say(one, "SELECT 7");
+  say(one, "RAM.WATCH a");
+  say(two, "SET a 1");
+  EXPECT_EQ(heard(one), "");
+  say(two, "SELECT 7");
+  say(two, "SET a 2");
+  EXPECT_EQ(heard(one), "*3 ram.change a *5 2 put 7 a 2");
+}
+
+TEST_F(WatchersTest, TakesTheRightToReadWhatIsWatched) {
+  constexpr std::string_view kNoKey =
+      "-NOPERM this user has no permissions to access one of the keys used as arguments";
+  say(two, "ACL SETUSER app on >pw ~app:* +@all");
+  say(one, "AUTH app pw");
+  EXPECT_EQ(say(one, "RAM.WATCH other"), kNoKey);
+  EXPECT_EQ(say(one, "RAM.WATCH app PREFIX"), kNoKey);
+  EXPECT_EQ(say(one, "RAM.WATCH app:x PREFIX"), "1");
+  EXPECT_EQ(say(one, "RAM.WATCH app:y"), "1");
+  say(two, "SET app:y 1");
+  EXPECT_EQ(heard(one), "*3 ram.change app:y *5 2 put 0 app:y 1");
+  // What is taken away is not heard any more.
+  say(two, "ACL SETUSER app resetkeys ~other");
+  say(two, "SET app:y 2");
+  EXPECT_EQ(heard(one), "");
+  EXPECT_TRUE(one.wire.closed);
+}
+
+TEST_F(WatchersTest, WhoDoesNotReadIsToldSoAndClosedAndNobodyElse) {
+  FrontOptions options;
+  options.subscriber_unsent_bytes_max = 1'000;
+  make_front(options);
+  TestClient& slow = connect();
+  TestClient& quick = connect();
+  TestClient& writer = connect();
+  say(slow, "RAM.WATCH a");
+  say(quick, "RAM.WATCH a");
+  slow.wire.reads = false;
+  for (int i = 0; i < 20; ++i) say(writer, "SET a " + std::string(100, 'x'));
+  EXPECT_TRUE(slow.wire.finished);
+  EXPECT_FALSE(slow.wire.closed) << "which would throw away what it is told";
+  EXPECT_LE(slow.wire.unsent, 1'000U);
+  EXPECT_TRUE(
+      heard(slow).ends_with("x *2 ram.end the client left too much unread of what it watches"));
+  EXPECT_FALSE(quick.wire.closed || quick.wire.finished);
+  EXPECT_GT(quick.replies().size(), 20U * 100);
+}
+
+TEST_F(WatchersTest, AChangeCountsOnceForAllWhoWatchIt) {
+  const std::string value(size_t{1} << 20, 'x');
+  std::vector<TestClient*> crowd;
+  while (crowd.size() * value.size() <= kMessagesWaitingBytesMax) {
+    crowd.push_back(&connect());
+    say(*crowd.back(), "RAM.WATCH a");
+    crowd.back()->wire.reads = false;
+  }
+  say(one, "SUBSCRIBE news");
+  EXPECT_EQ(ask(two, "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1048576\r\n" + value + "\r\n"), "+OK\r\n");
+  for (TestClient* const each : crowd) {
+    ASSERT_TRUE(heard(*each) == "*3 ram.change a *5 1 put 0 a " + value);
+  }
+  EXPECT_GT(front_->unread_bytes(), value.size());
+  EXPECT_LT(front_->unread_bytes(), 2 * value.size());
+  EXPECT_FALSE(one.wire.closed);
+}
+
+TEST_F(WatchersTest, EachHearsAChangeByItsOwnNameAndInItsProtocol) {
+  TestClient& prefix = connect();
+  TestClient& newer = connect();
+  say(newer, "HELLO 3");
+  say(one, "RAM.WATCH ab");
+  say(newer, "RAM.WATCH ab");
+  say(prefix, "RAM.WATCH a PREFIX");
+  for (TestClient* const each : {&one, &newer, &prefix}) each->wire.reads = false;
+  say(two, "SET ab 1");
+  EXPECT_EQ(heard(one), "*3 ram.change ab *5 1 put 0 ab 1");
+  EXPECT_EQ(heard(newer), ">3 ram.change ab *5 1 put 0 ab 1");
+  EXPECT_EQ(heard(prefix), "*3 ram.change a *5 1 put 0 ab 1");
+}
+
+TEST_F(WatchersTest, AWatchThatEndsSaysWhy) {
+  say(one, "RAM.WATCH a");
+  fake_node().miss_messages();
+  settle();
+  EXPECT_EQ(heard(one), "*2 ram.end changes were missed");
+  EXPECT_TRUE(one.wire.closed);
+  EXPECT_FALSE(two.wire.closed);
+}
+
+}  // namespace
+}  // namespace ram::resp

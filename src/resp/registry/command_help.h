@@ -1,0 +1,18 @@
+// HELP of a command that has subcommands: what their rows say.
+#pragma once
+
+#include <string_view>
+
+#include "resp/registry/command_table.h"
+
+namespace ram::resp {
+
+void command_help(LocalCall& call, Reply& reply);
+
+// `name`: "object|help".
+constexpr Command help_row(std::string_view name) {
+  return row(name, "", 2, kLoading | kStale, "O(n), n: subcommands", "Prints this help.",
+             "array of lines", command_help, "0.2.0");
+}
+
+}  // namespace ram::resp

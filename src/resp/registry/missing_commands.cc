@@ -1,0 +1,91 @@
+#include "resp/registry/missing_commands.h"
+
+#include "base/ascii.h"
+
+namespace ram::resp {
+namespace {
+
+using std::string_view;
+
+constexpr string_view kNoStrings = "(not supported by ram yet: values are strings)";
+
+constexpr MissingCommands kMissing[] = {
+    {.why = kNoStrings,
+     .names = "HDEL HEXISTS HGET HGETALL HINCRBY HINCRBYFLOAT HKEYS HLEN HMGET HMSET HRANDFIELD "
+              "HSCAN HSET HSETNX HSTRLEN HVALS "
+              "BLMPOP LINDEX LINSERT LLEN LMOVE LMPOP LPOP LPOS LPUSH LPUSHX LRANGE LREM LSET "
+              "LTRIM RPOP RPOPLPUSH RPUSH RPUSHX "
+              "SADD SCARD SDIFF SDIFFSTORE SINTER SINTERCARD SINTERSTORE SISMEMBER SMEMBERS "
+              "SMISMEMBER SMOVE SPOP SRANDMEMBER SREM SSCAN SUNION SUNIONSTORE "
+              "BZMPOP ZADD ZCARD ZCOUNT ZDIFF ZDIFFSTORE ZINCRBY ZINTER ZINTERCARD ZINTERSTORE "
+              "ZLEXCOUNT ZMPOP ZMSCORE ZPOPMAX ZPOPMIN ZRANDMEMBER ZRANGE ZRANGEBYLEX "
+              "ZRANGEBYSCORE ZRANGESTORE ZRANK ZREM ZREMRANGEBYLEX ZREMRANGEBYRANK "
+              "ZREMRANGEBYSCORE ZREVRANGE ZREVRANGEBYLEX ZREVRANGEBYSCORE ZREVRANK ZSCAN ZSCORE "
+              "ZUNION ZUNIONSTORE "
+              "XACK XADD XAUTOCLAIM XCLAIM XDEL XGROUP XINFO XLEN XPENDING XRANGE XREAD XREADGROUP "
+              "XREVRANGE XSETID XTRIM "
+              "PFADD PFCOUNT PFDEBUG PFMERGE PFSELFTEST "
+              "GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO "
+              "GEORADIUS_RO GEOSEARCH GEOSEARCHSTORE"},
+    {.why = kNoStrings,
+     .names = "BLMOVE BLPOP BRPOP BRPOPLPUSH BZPOPMAX BZPOPMIN",
+     .for_scripts = false},
+    {.why = "(not supported by ram yet)",
+     .names = "COMMAND|GETKEYSANDFLAGS DEBUG FCALL FCALL_RO FUNCTION|DELETE FUNCTION|KILL "
+              "FUNCTION|LOAD FUNCTION|RESTORE "
+              "LOLWUT MONITOR RAM.CREATE RAM.RANGE SORT SORT_RO"},
+    {.why = "(not supported by ram yet: only WAIT blocks, no longer than it was told to)",
+     .names = "CLIENT|UNBLOCK"},
+    {.why = "(not supported by ram: a node may leave, and another lead, while clients write)",
+     .names = "CLIENT|PAUSE CLIENT|UNPAUSE"},
+    {.why = "(not supported by ram: users are part of the data, on every node)",
+     .names = "ACL|LOAD ACL|SAVE"},
+    {.why = "(not supported by ram: there are no modules)",
+     .names = "MODULE|LOAD MODULE|LOADEX MODULE|UNLOAD"},
+    {.why = "(not supported by ram: it is in memory only, and every node takes every command)",
+     .names = "ASKING BGREWRITEAOF BGSAVE FAILOVER LASTSAVE MIGRATE PSYNC REPLCONF REPLICAOF "
+              "RESTORE-ASKING SAVE SHUTDOWN SLAVEOF SWAPDB SYNC",
+     .for_scripts = false},
+};
+
+// Further names from COMMAND LIST of Redis 7.0, Redis 8.8 and Valkey 9.1, for ACL rules alone.
+constexpr MissingCommands kOnlyInRules = {
+    .why = {},
+    .names =
+        "ARCOUNT ARDEL ARDELRANGE ARGET ARGETRANGE ARGREP ARINFO ARINSERT ARLASTITEMS ARLEN ARMGET "
+        "ARMSET ARNEXT AROP ARRING ARSCAN ARSEEK ARSET CLIENT|CAPA CLIENT|IMPORT-SOURCE "
+        "CLUSTERSCAN COMMANDLOG DELEX DELIFEQ DIGEST HEXPIRE HEXPIREAT HEXPIRETIME HGETDEL HGETEX "
+        "HOTKEYS HPERSIST HPEXPIRE HPEXPIREAT HPEXPIRETIME HPTTL HSETEX HTTL INCREX MSETEX "
+        "SCRIPT|SHOW TRIMSLOTS VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER "
+        "VRANGE VREM VSETATTR VSIM WAITAOF XACKDEL XCFGSET XDELEX XIDMPRECORD XNACK"};
+
+}  // namespace
+
+std::span<const MissingCommands> missing_commands() {
+  return kMissing;
+}
+
+const MissingCommands* find_missing(string_view name) {
+  for (const MissingCommands& missing : kMissing) {
+    bool found = false;
+    missing.for_each_name([&](string_view each) { found |= is_word(name, each); });
+    if (found) return &missing;
+  }
+  return nullptr;
+}
+
+string_view why_missing(string_view name) {
+  const MissingCommands* const missing = find_missing(name);
+  return missing == nullptr ? string_view() : missing->why;
+}
+
+bool exists_elsewhere(string_view name) {
+  // CLUSTER has no subcommands here: all are refused alike.
+  constexpr string_view kOfCluster = "CLUSTER|";
+  bool found =
+      name.size() > kOfCluster.size() && is_word(name.substr(0, kOfCluster.size()), kOfCluster);
+  kOnlyInRules.for_each_name([&](string_view each) { found |= is_word(name, each); });
+  return found || find_missing(name) != nullptr;
+}
+
+}  // namespace ram::resp

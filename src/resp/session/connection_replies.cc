@@ -1,0 +1,215 @@
+// What a client is answered: from the front of the queue, as far as it is known.
+#include <algorithm>
+#include <array>
+#include <memory>
+#include <utility>
+
+#include "base/check.h"
+#include "resp/exec/execution.h"
+#include "resp/exec/on_attempt.h"
+#include "resp/push/tracking.h"
+#include "resp/session/connection.h"
+#include "resp/session/failed_watch.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+
+bool Connection::reply(FunctionRef<bool(Reply&)> write) {
+  const size_t before = output_.size();
+  const bool skip = std::exchange(client_.skip_next_reply, false);
+  Reply to(output_, client_.version);
+  if (!write(to)) {
+    RAM_CHECK(output_.size() == before);
+    client_.skip_next_reply = skip;
+    return false;
+  }
+  if (output_.size() > before && output_[before] == '-') {
+    front_.stats().count_error(std::string_view(output_).substr(before + 1));
+  }
+  if (skip || client_.replies_off) output_.resize(before);
+  return true;
+}
+
+void Connection::append_pieces(Progress& progress) {
+  pieces_bytes_ += output_.size() + progress.bytes;
+  pieces_.push_back(std::move(output_));
+  output_.clear();
+  for (std::string& piece : progress.pieces) pieces_.push_back(std::move(piece));
+}
+
+bool Connection::drain() {
+  if (queue_.empty()) return false;
+  const uint64_t before = done_;
+  const size_t unsent = wire_.unsent_bytes();
+  const auto may_answer = [&] {
+    // What has a Moment goes on with it, whether the client reads or not: it must not keep it.
+    return slow_ != nullptr || execution_ != nullptr ||
+           unsent_output() + unsent < front_.output_bytes_max();
+  };
+  std::optional<Taken> taken;
+  const Instant begun = front_.clock().now();
+  bool has_slow = false;
+  while (!queue_.empty() && !gone_ && may_answer()) {
+    if (keys_budget_ == 0 || bytes_budget_ == 0) {
+      front_.again(*this);
+      break;
+    }
+    Queued& queued = queue_.front();
+    const size_t before_it = unsent_output();
+    const uint64_t errors_before_it = front_.stats().errors_replied;
+    if (!answer(queued, taken)) break;
+    const bool has_failed = front_.stats().errors_replied != errors_before_it;
+    front_.command_stats().answered(*queued.command, queued.asked, has_failed);
+    if (has_failed) on_failed(*queued.command, client_);
+    // Those behind it in a pipeline have waited for the same, and would fill the log.
+    if (!has_slow) {
+      // What ran alone may have taken long here.
+      const Duration took = (queued.exclusive ? front_.clock().now() : begun) - queued.asked;
+      has_slow = front_.slow_log().is_slow(took);
+      if (has_slow) log_slow(queued, took);
+    }
+    bytes_budget_ -= std::min(bytes_budget_, unsent_output() - before_it);
+    keys_budget_ -= std::min<size_t>(keys_budget_, queued.words);
+    dequeue();
+  }
+  return done_ != before;
+}
+
+void Connection::log_slow(const Queued& queued, Duration took) {
+  if (queued.command->name == "wait") return;  // on purpose
+  front_.slow_log().add(
+      {.id = 0,
+       .at = static_cast<int64_t>(front_.clock().wall()) / 1000,
+       .microseconds = std::chrono::duration_cast<std::chrono::microseconds>(took).count(),
+       .words = queued.said.words(*queued.command),
+       .address = client_.address,
+       .name = client_.name});
+}
+
+bool Connection::answer(Queued& queued, std::optional<Taken>& taken) {
+  if (execution_ != nullptr) return answer_exec(queued);
+  switch (queued.kind) {
+    case Kind::kRead:
+      return answer_read(queued, taken);
+    case Kind::kWrite:
+      return answer_write(queued);
+    case Kind::kCall:
+      return answer_call(queued);
+  }
+  RAM_CHECK(false);
+}
+
+bool Connection::answer_read(Queued& read, std::optional<Taken>& taken) {
+  if (read.fence != 0) {
+    const Status* fenced = front_.fence_status(read.fence);
+    if (fenced == nullptr) return false;
+    if (!fenced->ok()) {
+      return reply([&](Reply& to) {
+        to.error(*fenced);
+        return true;
+      });
+    }
+  }
+  // A read of many keys, or of much, takes several turns, and keeps its Moment for them: what it
+  // conflicts with waits for it.
+  if (read.is_tracked && slow_ == nullptr) {
+    // First, and then in a moment that is not older: no change after it is missed.
+    front_.tracking().note(*this, *read.command, words_of(read), client_.table);
+    taken.reset();
+  }
+  const bool own_moment = read.exclusive || slow_ != nullptr;
+  if (own_moment && slow_ == nullptr) slow_ = std::make_unique<Taken>(front_.node());
+  if (!own_moment && !taken.has_value()) taken.emplace(front_.node());
+  Taken& state = own_moment ? *slow_ : *taken;
+  if (prefetched_ <= done_ && queue_.size() > 1) prefetch_reads(state.moment);
+  ReadCall call{.moment = state.moment,
+                .table = client_.table,
+                .words = words_of(read),
+                .progress = state.progress,
+                .reply_bytes_max = front_.options().reply_bytes_max,
+                .keys_per_turn = front_.options().keys_per_turn,
+                .turn_bytes_max = front_.options().turn_bytes_max,
+                .own_moment = own_moment,
+                .client = &client_,
+                .lookups = front_.stats().lookups};
+  const size_t before = output_.size();
+  const bool answered =
+      reply([&](Reply& to) { return std::get<ReadHandler>(read.command->handler)(call, to); });
+  if (!answered) {
+    if (!own_moment) slow_ = std::make_unique<Taken>(front_.node());
+    front_.again(*this);
+    return false;
+  }
+  if (front_.key_events().have_misses()) {
+    std::vector<Looked> looked;
+    note_looks(*read.command, call, looked);
+    front_.miss(looked);
+  }
+  // Nothing was written if the client wants no replies.
+  if (own_moment && !state.progress.pieces.empty() && output_.size() > before) {
+    append_pieces(state.progress);
+  }
+  slow_.reset();
+  return true;
+}
+
+// The first keys of the next reads of a pipeline: they wait for memory together.
+void Connection::prefetch_reads(const Moment& moment) {
+  std::array<std::string_view, 32> keys;
+  const size_t commands = std::min(queue_.size(), keys.size());
+  size_t count = 0;
+  for (size_t i = 0, word = 0; i < commands; word += queue_[i++].words) {
+    const Queued& queued = queue_[i];
+    const auto first = static_cast<size_t>(queued.command->keys.first);
+    if (queued.kind != Kind::kRead || first == 0 || first >= queued.words) continue;
+    const Span key = words_[word + first];
+    keys[count++] = {input_.from(queued.begin).data() + key.offset, key.size};
+  }
+  prefetched_ = done_ + commands;
+  moment.prefetch(client_.table, std::span(keys).first(count));
+}
+
+bool Connection::answer_write(Queued& write) {
+  const Front::Call& call = front_.call(write.call);
+  if (!call.done) return false;
+  const bool answered = reply([&](Reply& to) {
+    if (!call.result.ok()) {
+      to.error(call.result.status());
+      return true;
+    }
+    return write.answer({.result = *call.result,
+                         .node = &front_.node(),
+                         .table = client_.table,
+                         .words = words_of(write)},
+                        to);
+  });
+  if (answered) return true;
+
+  RAM_CHECK(write.exclusive);
+  Batch batch;
+  WriteCall again{
+      .table = client_.table, .words = words_of(write), .batch = batch, .clock = front_.clock()};
+  std::string error;
+  Reply to(error, client_.version);
+  if (!std::get<WriteHandler>(write.command->handler)(again, to)) {
+    // What was a time is none any more.
+    return reply([&](Reply& out) {
+      out.raw(error);
+      return true;
+    });
+  }
+  front_.release_call(write.call);
+  write.call = front_.commit(*this, std::move(batch), 0);
+  return false;
+}
+
+bool Connection::answer_call(Queued& queued) {
+  Front::Call& call = front_.call(queued.call);
+  if (!call.done) return false;
+  return reply([&](Reply& to) {
+    call.answer(to);
+    return true;
+  });
+}
+
+}  // namespace ram::resp

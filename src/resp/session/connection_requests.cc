@@ -1,0 +1,294 @@
+// What a client sends: requests are parsed, refused, or put on their way.
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "base/large_pages.h"
+#include "base/limits.h"
+#include "resp/registry/bootstrap.h"
+#include "resp/registry/command_table.h"
+#include "resp/registry/key_words.h"
+#include "resp/session/connection.h"
+#include "resp/session/failed_watch.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+namespace {
+
+bool may_read_now(const Node& node, const Client& client, const Command& command, Words words) {
+  const ReadOptions options{.reads = client.reads, .timeout = std::nullopt};
+  if (command.keys.first == 0) return node.may_read_all(options);
+  const size_t count = count_keys(command, words);
+  const auto first = static_cast<size_t>(command.keys.first);
+  if (count == 1) return node.may_read(client.table, words[first], options);
+  RAM_CHECK(command.keys.step == 1);
+  return node.may_read(client.table, words.subspan(first, count), options);
+}
+
+bool a_key_is_too_long(const Command& command, Words words) {
+  bool found = false;
+  for_each_key(command, words, [&](std::string_view key) { found |= key.size() > kKeyBytesMax; });
+  return found;
+}
+
+// What browsers and scrapers say first: nobody of ours does.
+bool is_http(Words words) {
+  if (words[0] == "POST" || words[0] == "Host:") return true;
+  const bool a_method = words[0] == "GET" || words[0] == "HEAD" || words[0] == "PUT";
+  return a_method && words.size() == 3 && words[2].starts_with("HTTP/1.");
+}
+
+// A long request is read where it will stay.
+void expect(Input& input, uint64_t end) {
+  input.expect(end);
+  if (end - input.end() < kLargePageBytes) return;
+  const std::span<char> space = input.space();
+  prefer_large_pages(space.data(), space.size());
+}
+
+}  // namespace
+
+bool Connection::parse() {
+  bool taken = false;
+  stalled_ = true;
+  while (!closing() && !stopped_ && (!solo_ || scripts_ != nullptr) &&
+         output_bytes() < output_bytes_max()) {
+    if (!held_) {
+      const Parser::Progress progress = parser_.next(input_.from(parsed_));
+      if (progress == Parser::Progress::kIncomplete) {
+        stalled_ = false;
+        expect(input_, parsed_ + parser_.size_at_least());
+        break;
+      }
+      if (progress == Parser::Progress::kMalformed) {
+        if (refuse("ERR " + parser_.error())) closing_ = true;
+        break;
+      }
+      held_ = true;
+    }
+    if (budget_ == 0) {
+      front_.again(*this);
+      break;
+    }
+    // Only a script may join others.
+    if (scripts_ != nullptr && !is_next_script()) break;
+    if (!dispatch()) break;
+    --budget_;
+    taken = true;
+    parsed_ += parser_.size();
+    parser_.accept();
+    held_ = false;
+  }
+  return taken;
+}
+
+// The words of the request that the parser has.
+Words Connection::request() {
+  const std::span<char> input = input_.from(parsed_);
+  std::vector<std::string_view>& words = front_.scratch();
+  words.clear();
+  for (const Span span : parser_.words()) {
+    words.emplace_back(input.data() + span.offset, span.size);
+  }
+  return words;
+}
+
+bool Connection::dispatch() {
+  const Words words = request();
+  if (words.empty()) return true;
+  const Command* command = find_command(words);
+  const auto on_rejected = [&] {
+    front_.command_stats().rejected(*command);
+    if (arity_fits(*command, words)) on_failed(*command, client_);  // else it named no key
+  };
+  const auto reject = [&](std::string_view error) {
+    if (!refuse(error)) return false;
+    if (command != nullptr) on_rejected();
+    return true;
+  };
+  if (command == nullptr || !arity_fits(*command, words)) {
+    if (is_http(words)) {
+      // What follows was never meant as commands.
+      if (!refuse("ERR this port speaks the Redis protocol, not HTTP")) return false;
+      closing_ = true;
+      return true;
+    }
+    if (command != nullptr && std::holds_alternative<Executor>(command->handler)) {
+      if (!reject("EXECABORT Transaction discarded because of: " +
+                  wrong_arity(*command).substr(4))) {
+        return false;
+      }
+      client_.transaction.reset();
+      return true;
+    }
+    return reject(command == nullptr ? unknown_command(words) : wrong_arity(*command));
+  }
+  if (const Admission admission = admit(*command, words); admission != Admission::kTaken) {
+    if (admission == Admission::kRefused) on_rejected();
+    return admission == Admission::kRefused;
+  }
+  if (client_.only_listens() && !command->has(kListening)) {
+    return reject("ERR Can't execute '" + std::string(command->name) +
+                  "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in "
+                  "this context");
+  }
+  if (a_key_is_too_long(*command, words)) {
+    return reject("ERR a key is at most " + std::to_string(kKeyBytesMax) + " bytes");
+  }
+  if (!command->has(kLoading) && !front_.serves()) {
+    return reject("LOADING waiting for " + std::string(kFoundingFromDump));
+  }
+  if (client_.in_multi() && !command->has(kUnqueued)) return defer(*command, words);
+
+  struct Run {
+    Connection& self;
+    const Command& command;
+    Words words;
+    bool operator()(std::monostate) { RAM_CHECK(false); }
+    bool operator()(LocalHandler) { return self.dispatch_local(command, words); }
+    bool operator()(ReadHandler) { return self.dispatch_read(command, words); }
+    bool operator()(WriteHandler) { return self.dispatch_write(command, words); }
+    bool operator()(AttemptHandler) { return self.dispatch_attempt(command, words); }
+    bool operator()(NodeHandler) { return self.dispatch_call(command, words); }
+    bool operator()(Executor) { return self.dispatch_exec(command, words); }
+    bool operator()(Scripted) { return self.dispatch_script(command, words); }
+  };
+  client_.last_command = command;
+  const uint64_t last_queued = number_;
+  const uint64_t errors_before = front_.stats().errors_replied;
+  if (!std::visit(Run{*this, *command, words}, command->handler)) return false;
+  if (client_.tracked != nullptr && !client_.in_multi() && !command->name.starts_with("client")) {
+    client_.tracked->caching.reset();
+  }
+  if (number_ == last_queued) {
+    front_.command_stats().answered(*command, client_.active_at,
+                                    front_.stats().errors_replied != errors_before);
+  }
+  ++front_.stats().commands_processed;
+  return true;
+}
+
+bool Connection::refuse(std::string_view error) {
+  if (!queue_.empty()) return false;
+  if (client_.in_multi()) client_.transaction->is_refused = true;
+  return reply([&](Reply& to) {
+    to.error(error);
+    return true;
+  });
+}
+
+bool Connection::dispatch_local(const Command& command, Words words) {
+  if (!queue_.empty()) return false;
+  const auto run = [&](Reply& to) {
+    LocalCall call{front_, *this, words};
+    std::get<LocalHandler>(command.handler)(call, to);
+    return true;
+  };
+  if (!command.name.ends_with("subscribe")) return reply(run);
+  // What confirms a subscription is a message like those that follow: CLIENT REPLY ends neither.
+  const bool replies_off = std::exchange(client_.replies_off, false);
+  client_.skip_next_reply = false;
+  reply(run);
+  client_.replies_off = replies_off;
+  return true;
+}
+
+bool Connection::dispatch_read(const Command& command, Words words) {
+  const bool solo =
+      command.has(kSolo) ||
+      count_keys(command, words) > std::min(front_.options().keys_per_turn, kReadKeysAtOnce);
+  if (solo && !queue_.empty()) return false;
+  if (must_wait(command, words) || !has_room()) return false;
+  const bool now = may_read_now(front_.node(), client_, command, words);
+  const uint64_t fence = now ? 0 : front_.join_fence(*this);
+  enqueue({.command = &command,
+           .kind = Kind::kRead,
+           .exclusive = solo,
+           .is_tracked = client_.tracked != nullptr && client_.tracked->remembers(),
+           .words = static_cast<uint32_t>(words.size()),
+           .call = 0,
+           .fence = fence,
+           .answer = nullptr,
+           .begin = parsed_},
+          words);
+  return true;
+}
+
+// What it owns goes with it, however it closes.
+const Owner* Connection::owner_for(const Command& command) {
+  if (!command.has(kOwns)) return nullptr;
+  if (!owner_) {
+    Result<Owner> owner = front_.owner(client_.id);
+    if (owner.ok()) owner_ = std::make_shared<const Owner>(std::move(*owner));
+  }
+  return owner_.get();
+}
+
+bool Connection::dispatch_write(const Command& command, Words words) {
+  const bool solo = command.has(kSolo);
+  if (solo && !queue_.empty()) return false;
+  if (must_wait(command, words) || !has_room()) return false;
+
+  Batch batch;
+  WriteCall call{.table = client_.table,
+                 .words = words,
+                 .batch = batch,
+                 .clock = front_.clock(),
+                 .exclusive = solo,
+                 .names_events = front_.key_events().any(),
+                 .owner = owner_for(command)};
+  std::string error;
+  Reply to(error, client_.version);
+  if (!std::get<WriteHandler>(command.handler)(call, to)) {
+    if (!queue_.empty()) return false;
+    return reply([&](Reply& out) {
+      out.raw(error);
+      return true;
+    });
+  }
+  if (call.exclusive && !queue_.empty()) return false;
+  const uint32_t index = front_.commit(*this, std::move(batch), parser_.size());
+  enqueue({.command = &command,
+           .kind = Kind::kWrite,
+           .exclusive = call.exclusive,
+           .words = call.exclusive ? static_cast<uint32_t>(words.size()) : 0,
+           .call = index,
+           .fence = 0,
+           .answer = call.answer,
+           .begin = call.exclusive ? parsed_ : parsed_ + parser_.size()},
+          words);
+  return true;
+}
+
+bool Connection::dispatch_call(const Command& command, Words words) {
+  if (!queue_.empty()) return false;
+  const uint32_t index = front_.begin_call(*this);
+  NodeCall call{
+      .front = front_,
+      .connection = *this,
+      .node = front_.node(),
+      .table = client_.table,
+      .words = words,
+      .read_options = {.reads = client_.reads, .timeout = front_.options().request_timeout}};
+  std::string now;
+  Reply to(now, client_.version);
+  if (!std::get<NodeHandler>(command.handler)(call, front_.finish_of(index), to)) {
+    front_.cancel_call(index);
+    return reply([&](Reply& out) {
+      out.raw(now);
+      return true;
+    });
+  }
+  enqueue({.command = &command,
+           .kind = Kind::kCall,
+           .exclusive = true,
+           .words = 0,
+           .call = index,
+           .fence = 0,
+           .answer = nullptr,
+           .begin = parsed_ + parser_.size()},
+          words);
+  return true;
+}
+
+}  // namespace ram::resp

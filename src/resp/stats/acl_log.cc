@@ -1,0 +1,55 @@
+#include "resp/stats/acl_log.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "resp/protocol/words.h"
+
+namespace ram::resp {
+namespace {
+
+constexpr Duration kSame = std::chrono::minutes(1);
+// Of those listed last, so many may be the same again.
+constexpr size_t kLookedAt = 10;
+// What clients name is kept short.
+constexpr size_t kLoggedNameBytesMax = 128;
+
+}  // namespace
+
+void Denials::add(Denied denied) {
+  denied.object.resize(std::min(denied.object.size(), kLoggedNameBytesMax));
+  denied.user.resize(std::min(denied.user.size(), kLoggedNameBytesMax));
+  const auto end = all_.begin() + static_cast<std::ptrdiff_t>(std::min(all_.size(), kLookedAt));
+  const auto same = std::find_if(all_.begin(), end, [&denied](const Denied& each) {
+    return each.reason == denied.reason && each.context == denied.context &&
+           each.object == denied.object && each.user == denied.user && denied.at - each.at <= kSame;
+  });
+  if (same != end) {
+    denied.count += same->count;
+    all_.erase(same);
+  }
+  all_.push_front(std::move(denied));
+  if (all_.size() > kKept) all_.pop_back();
+}
+
+void Denials::on_wrong_password(std::string_view user, std::string_view address, std::string client,
+                                Instant now) {
+  add({.reason = "auth",
+       .context = "toplevel",
+       .object = "AUTH",
+       .user = std::string(user),
+       .client = std::move(client),
+       .at = now});
+  last_wrong_ = "client=" + std::string(address) + " user=" + one_word(user.substr(0, 64));
+  wrong_passwords_.add();
+  sweep(now);
+}
+
+void Denials::sweep(Instant now) {
+  const uint64_t refused = wrong_passwords_.take(now);
+  if (refused == 0) return;
+  log_.warning("refused a wrong password, or an unknown user, times=" + std::to_string(refused) +
+               ", the last time " + last_wrong_ + "; ACL LOG has more");
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,43 @@
+// How busy the front was in each of the last seconds: who looks now sees what was before.
+//
+// Loop thread of the front only.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <vector>
+
+#include "base/clock.h"
+#include "resp/stats/command_stats.h"
+
+namespace ram::resp {
+
+// A second, or what the clock made of it.
+struct Beat {
+  WallMs at{};  // its end
+  double calls_per_second = 0;
+  double failed_per_second = 0;
+  // Of its calls; zero if there were none.
+  Duration median{};
+  Duration slowest_in_100{};  // what 99 of 100 did not exceed
+};
+
+class Pulse {
+ public:
+  static constexpr size_t kBeats = 300;
+
+  // `since` the last one; longer than zero.
+  void beat(const CommandStats& stats, WallMs at, Duration since);
+  // The stats were reset.
+  void count_anew();
+  // The oldest first.
+  std::vector<Beat> beats() const;
+
+ private:
+  Latencies latencies_;  // of all commands until the last beat
+  uint64_t failed_ = 0;
+  std::vector<Beat> beats_;  // a ring, once it is full
+  size_t next_ = 0;
+};
+
+}  // namespace ram::resp

@@ -1,0 +1,50 @@
+#include "resp/stats/slow_log.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ram::resp {
+
+Said::Said(const Command& command, Words words) : count_(static_cast<uint32_t>(words.size())) {
+  const auto first = static_cast<size_t>(command.keys.first);
+  if (first == 0 || first >= words.size()) return;
+  const std::string_view key = words[first];
+  key_bytes_ = static_cast<uint16_t>(key.size());
+  std::copy_n(key.begin(), std::min(key.size(), key_.size()), key_.begin());
+}
+
+std::vector<std::string> Said::words(const Command& command) const {
+  const size_t bar = command.name.find('|');
+  std::vector<std::string> words{std::string(command.name.substr(0, bar))};
+  if (bar != std::string_view::npos) words.emplace_back(command.name.substr(bar + 1));
+  if (command.keys.first != 0) {
+    const size_t shown = std::min<size_t>(key_bytes_, key_.size());
+    std::string& key = words.emplace_back(key_.data(), shown);
+    if (shown < key_bytes_) {
+      key += "... (" + std::to_string(key_bytes_ - shown) + " more bytes)";
+    }
+  }
+  if (count_ > words.size()) {
+    words.push_back("... (" + std::to_string(count_ - words.size()) + " more arguments)");
+  }
+  return words;
+}
+
+void SlowLog::add(Entry entry) {
+  entry.id = next_id_++;
+  entries_.push_front(std::move(entry));
+  if (entries_.size() > max_) entries_.pop_back();
+}
+
+void SlowLog::set_slower_than(int64_t microseconds) {
+  const bool is_far =
+      microseconds < 0 || microseconds > Duration::max() / std::chrono::microseconds(1);
+  slower_than_ = is_far ? Duration::max() : std::chrono::microseconds(microseconds);
+}
+
+void SlowLog::set_max(size_t entries) {
+  max_ = entries;
+  if (entries_.size() > max_) entries_.resize(max_);
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,325 @@
+#include "resp/testing/fake_node.h"
+
+#include <iterator>
+#include <utility>
+
+#include "base/check.h"
+#include "resp/testing/fake_cluster.h"
+
+namespace ram {
+namespace {
+
+FakeNode* g_last = nullptr;
+
+}  // namespace
+
+FakeNode& fake_node() {
+  RAM_CHECK(g_last != nullptr);
+  return *g_last;
+}
+
+FakeNode::FakeNode() : cluster_(std::make_unique<FakeCluster>()) {}
+
+FakeNode::~FakeNode() {
+  {
+    const std::lock_guard lock(mutex_);
+    stopping_ = true;
+  }
+  changed_.notify_all();
+  if (thread_.joinable()) thread_.join();
+  run_all();
+}
+
+void FakeNode::add(std::deque<Task>& to, Task task) {
+  bool wake = false;
+  {
+    const std::lock_guard lock(mutex_);
+    wake = serving_ && writes_.empty() && fences_.empty() && calls_.empty();
+    to.push_back(std::move(task));
+  }
+  if (wake) changed_.notify_one();
+}
+
+size_t FakeNode::run(std::deque<Task>& from, size_t max) {
+  std::deque<Task> taken;
+  {
+    const std::lock_guard lock(mutex_);
+    if (from.size() <= max) {
+      taken.swap(from);
+    } else {
+      const auto end = from.begin() + static_cast<std::ptrdiff_t>(max);
+      taken.assign(std::make_move_iterator(from.begin()), std::make_move_iterator(end));
+      from.erase(from.begin(), end);
+    }
+  }
+  for (const Task& task : taken) task();
+  return taken.size();
+}
+
+void FakeNode::serve() {
+  serving_ = true;
+  thread_ = std::thread([this] { serve_until_stopped(); });
+}
+
+void FakeNode::serve_until_stopped() {
+  for (;;) {
+    {
+      std::unique_lock lock(mutex_);
+      changed_.wait(lock, [this] {
+        return stopping_ || !writes_.empty() || !fences_.empty() || !calls_.empty();
+      });
+      if (stopping_) return;
+    }
+    run_all();
+  }
+}
+
+void FakeNode::pass(std::chrono::milliseconds time) {
+  cluster_->pass(time);
+}
+
+size_t FakeNode::remove_due() {
+  return cluster_->remove_due();
+}
+
+void FakeNode::miss_messages() {
+  cluster_->audience().end_all(Status::unavailable("messages were missed"));
+  cluster_->miss_changes();
+}
+
+void FakeNode::miss_changes() {
+  changes::Watches& watches = cluster_->watches();
+  watches.history().restart({1, 2}, cluster_->machine().revision(),
+                            Status::unavailable("changes were missed"));
+  while (watches.tell()) {
+  }
+}
+
+// ---- node.h, table.h: what the front uses of them ----
+
+struct Node::Inside {
+  FakeNode fake;
+};
+
+Node::Node(std::unique_ptr<Inside> inside) : inside_(std::move(inside)) {}
+Node::~Node() = default;
+
+Result<std::unique_ptr<Node>> Node::start(NodeOptions options) {
+  auto inside = std::make_unique<Inside>();
+  g_last = &inside->fake;
+  inside->fake.status = {.name = options.name,
+                         .id = 0xabc,
+                         .cluster = "0123456789abcdef0123456789abcdef",
+                         .role = NodeRole::kLeader,
+                         .state = NodeState::kOk,
+                         .leader = options.name,
+                         .term = 3,
+                         .members = 1,
+                         .voters = 1,
+                         .version = "0.1.0"};
+  return std::unique_ptr<Node>(new Node(std::move(inside)));
+}
+
+Table Node::table(std::string_view name) {
+  return {this, std::string(name)};
+}
+
+void Node::commit(std::vector<Call> calls, WriteOptions options) {
+  FakeNode& fake = inside_->fake;
+  {
+    const std::lock_guard lock(fake.asked);
+    fake.commit_timeout = options.timeout;
+    ++fake.commits;
+  }
+  for (Call& call : calls) {
+    fake.add_write(
+        [&fake, batch = std::move(call.batch), callback = std::move(call.callback)]() mutable {
+          const Status failed = fake.write_status ? fake.write_status() : Status();
+          failed.ok() ? callback(fake.cluster().commit(std::move(batch))) : callback(failed);
+        });
+  }
+}
+
+bool Node::may_read(std::string_view, std::string_view, ReadOptions options) const {
+  return options.reads == Reads::kStale || (options.reads == Reads::kLocal && inside_->fake.lease);
+}
+bool Node::may_read(std::string_view, std::span<const std::string_view>,
+                    ReadOptions options) const {
+  return may_read_all(options) || (options.reads == Reads::kLocal && inside_->fake.key_lease);
+}
+bool Node::may_read_all(ReadOptions options) const {
+  return may_read({}, std::string_view(), options);
+}
+
+std::string_view reads_name(Reads reads) {
+  constexpr std::string_view kNames[] = {"local", "leader", "quorum", "stale"};
+  return kNames[static_cast<size_t>(reads)];
+}
+
+void Node::fence(ReadOptions options, Callback<Status> callback) {
+  FakeNode& fake = inside_->fake;
+  {
+    const std::lock_guard lock(fake.asked);
+    fake.fenced_as = options.reads;
+    fake.fence_timeout = options.timeout;
+    ++fake.fences;
+  }
+  fake.add_fence([&fake, callback = std::move(callback)] {
+    callback(fake.fence_status ? fake.fence_status() : Status());
+  });
+}
+
+Moment Node::moment() const {
+  return Moment(&inside_->fake.cluster().slot());
+}
+Attempt Node::attempt() const {
+  FakeCluster& cluster = inside_->fake.cluster();
+  return Attempt(&cluster.slot(), cluster.audience());
+}
+
+namespace {
+
+// Answers later, with what `see` sees, or with the failure that the test wants.
+template <class T, class See>
+void look(FakeNode& fake, Callback<Result<T>> callback, See see) {
+  fake.add_call([&fake, callback = std::move(callback), see] {
+    const Status failed = fake.look_status ? fake.look_status() : Status();
+    failed.ok() ? callback(see(fake)) : callback(failed);
+  });
+}
+
+}  // namespace
+
+void Node::status(Callback<Result<NodeStatus>> callback) const {
+  look(inside_->fake, std::move(callback), [](FakeNode& fake) {
+    NodeStatus status = fake.status;
+    status.expired_keys = fake.cluster().machine().expired_keys();
+    return status;
+  });
+}
+
+void Node::members(Callback<Result<std::vector<Member>>> callback) const {
+  look(inside_->fake, std::move(callback), [](FakeNode& fake) {
+    return std::vector<Member>{{.name = "n1",
+                                .id = 0xabc,
+                                .address = "127.0.0.1:7379",
+                                .client = fake.client,
+                                .voter = true,
+                                .leader = true,
+                                .version = "0.1.0"},
+                               {.name = "n2",
+                                .id = 0xdef,
+                                .address = "127.0.0.1:7380",
+                                .state = MemberState::kJoining,
+                                .lease_reason = NoLease::kJoining,
+                                .version = "0.1.0",
+                                .waiting_for = "the state"}};
+  });
+}
+
+void Node::digest(Callback<Result<Digest>> callback) const {
+  look(inside_->fake, std::move(callback), [](FakeNode& fake) {
+    return Digest{
+        .applied = 9, .revision = fake.cluster().machine().revision().value, .digest = "00ff"};
+  });
+}
+
+void Node::tables(Callback<Result<std::vector<TableInfo>>> callback) const {
+  look(inside_->fake, std::move(callback), [](FakeNode& fake) { return fake.cluster().tables(); });
+}
+
+void Node::wait_for_copies(size_t, std::chrono::nanoseconds,
+                           Callback<Result<size_t>> callback) const {
+  FakeNode& fake = inside_->fake;
+  fake.add_call([&fake, callback = std::move(callback)] { callback(fake.copies); });
+}
+
+Status Node::stop() {
+  return {};
+}
+
+void Node::evict(std::string_view name, WriteOptions, Callback<Status> callback) {
+  FakeNode& fake = inside_->fake;
+  fake.add_call([callback = std::move(callback), name = std::string(name)] {
+    callback(name == "dead" ? Status() : Status::invalid(name + " is alive"));
+  });
+}
+void Node::transfer(std::string_view name, WriteOptions, Callback<Status> callback) {
+  FakeNode& fake = inside_->fake;
+  fake.add_call([callback = std::move(callback), name = std::string(name)] {
+    callback(name.empty() ? Status() : Status::unknown_outcome("not done in time: " + name));
+  });
+}
+
+void Node::raise(WriteOptions, Callback<Status> callback) {
+  inside_->fake.add_call([callback = std::move(callback)] {
+    callback(Status::invalid("nothing to raise: n2 runs 0.1.0"));
+  });
+}
+
+Result<Subscription> Node::subscribe(std::string_view channel, Callback<Result<Message>> listener,
+                                     ChannelKind kind) {
+  return inside_->fake.cluster().audience().subscribe({kind, channel}, std::move(listener));
+}
+uint64_t Node::subscribers(std::string_view channel, ChannelKind kind) const {
+  return inside_->fake.cluster().audience().count({kind, channel});
+}
+void Node::subscribed(
+    ChannelKind kind,
+    const std::function<void(std::string_view name, uint64_t subscribers)>& each) const {
+  inside_->fake.cluster().audience().for_each(kind, each);
+}
+
+namespace {
+
+// What came after its place is told soon.
+Result<Watch> watch_at(FakeNode& fake, changes::Topic topic, const WatchOptions& options,
+                       Callback<Result<Change>> listener) {
+  changes::Watches& watches = fake.cluster().watches();
+  fake.add_call([&watches] {
+    while (watches.tell()) {
+    }
+  });
+  return watches.watch(std::move(topic), options.after, std::move(listener));
+}
+
+}  // namespace
+
+Result<Watch> Node::watch(Callback<Result<Change>> listener, WatchOptions options) {
+  return watch_at(inside_->fake, {}, options, std::move(listener));
+}
+Place Node::place() const {
+  return inside_->fake.cluster().watches().history().now();
+}
+Result<Watch> Table::watch(std::string_view key, Callback<Result<Change>> listener,
+                           WatchOptions options) const {
+  return watch_at(node_->inside_->fake, {name_, std::string(key), false}, options,
+                  std::move(listener));
+}
+Result<Watch> Table::watch_prefix(std::string_view prefix, Callback<Result<Change>> listener,
+                                  WatchOptions options) const {
+  return watch_at(node_->inside_->fake, {name_, std::string(prefix)}, options, std::move(listener));
+}
+
+Result<Owner> Node::owner(std::function<void()> lost) {
+  return inside_->fake.owners->begin(std::move(lost));
+}
+
+Status Node::on_event(std::function<void(const Event&)>) {
+  return {};
+}
+
+void Node::recover(bool others_are_dead, Callback<Result<std::string>> callback) {
+  FakeNode& fake = inside_->fake;
+  fake.add_call([callback = std::move(callback), others_are_dead] {
+    others_are_dead ? callback(std::string("recovered"))
+                    : callback(Status::invalid("missing: n2, n3"));
+  });
+}
+
+void Table::size(ReadOptions, Callback<Result<uint64_t>> callback) const {
+  look(node_->inside_->fake, std::move(callback),
+       [name = name_](FakeNode& fake) { return fake.cluster().size(name); });
+}
+
+}  // namespace ram
