@@ -38,8 +38,8 @@ uint64_t done_in(const BenchResult& result) {
 }
 
 double rate_of(const BenchResult& result) {
-  const double seconds = std::chrono::duration<double>(result.took).count();
-  return seconds > 0 ? static_cast<double>(done_in(result)) / seconds : 0;
+  const double took = std::chrono::duration<double>(result.took).count();
+  return took > 0 ? static_cast<double>(done_in(result)) / took : 0;
 }
 
 // 1 234 567

@@ -7,24 +7,24 @@
 namespace ram::cli {
 namespace {
 
-std::atomic<int> wish{0};
+std::atomic<int> stop_signal{0};
 static_assert(std::atomic<int>::is_always_lock_free);
 
 }  // namespace
 
 void hear_stop_wish() {
   struct sigaction action {};
-  action.sa_handler = [](int number) { wish.store(number); };
+  action.sa_handler = [](int number) { stop_signal.store(number); };
   action.sa_flags = static_cast<int>(SA_RESETHAND);
   for (const int number : {SIGINT, SIGTERM}) (void)sigaction(number, &action, nullptr);
 }
 
 int stop_wish() {
-  return wish.load();
+  return stop_signal.load();
 }
 
 void end_as_wished() {
-  const int number = wish.load();
+  const int number = stop_signal.load();
   (void)std::signal(number, SIG_DFL);
   (void)std::raise(number);
   std::_Exit(128 + number);  // the first process of a container: no signal has an effect on it

@@ -33,7 +33,7 @@ constexpr string_view kLook[] = {"ram.in",
                                  "watch",
                                  "xlen",
                                  "zcard"};
-constexpr string_view kWrite[] = {"append",
+constexpr string_view kPlain[] = {"append",
                                   "del",
                                   "expire",
                                   "expireat",
@@ -95,7 +95,7 @@ struct Row {
   std::span<const string_view> names;
 };
 // What neither flags nor caution say: redis-server's COMMAND has it in its key specifications.
-constexpr Row kRows[] = {{{kNeither, kNeither}, kLook}, {{kWrites, kWrites}, kWrite},
+constexpr Row kRows[] = {{{kNeither, kNeither}, kLook}, {{kWrites, kWrites}, kPlain},
                          {{kWrites, kReads}, kStore},   {{kBoth, kWrites}, kMove},
                          {{kReads, kWrites}, kCopy},    {{kBoth, kReads}, kMerge}};
 
