@@ -6,20 +6,48 @@
 ram_source(lua ram_lua_root)
 set(ram_lua_generated "${PROJECT_BINARY_DIR}/third_party/lua-generated")
 
-# Writes a copy of one of Lua's files with `old` replaced by `new`. The copy hides the original.
+# Replaces `old` by `new` in one of Lua's files. The changed copy hides the original.
+set(ram_lua_patched "")
 function(ram_patch_lua file old new)
-  file(READ "${ram_lua_root}/src/${file}" text)
+  set(text "${ram_lua_text_${file}}")
+  if(NOT file IN_LIST ram_lua_patched)
+    file(READ "${ram_lua_root}/src/${file}" text)
+    set(ram_lua_patched ${ram_lua_patched} ${file} PARENT_SCOPE)
+  endif()
   string(FIND "${text}" "${old}" at)
   if(at EQUAL -1)
     message(FATAL_ERROR "Lua's ${file} does not contain: ${old}")
   endif()
   string(REPLACE "${old}" "${new}" text "${text}")
-  file(CONFIGURE OUTPUT "${ram_lua_generated}/${file}" CONTENT "@text@" @ONLY)
+  set(ram_lua_text_${file} "${text}" PARENT_SCOPE)
 endfunction()
 
 # A vararg function with many fixed parameters overflows the stack (CVE-2014-5461).
 ram_patch_lua(ldo.c "luaD_checkstack(L, p->maxstacksize);"
                     "luaD_checkstack(L, p->maxstacksize + p->numparams);")
+
+# The other changes call functions of src/script/lua_hooks.h, which says why.
+ram_patch_lua(ldo.c "#include \"lzio.h\"" [[
+#include "lzio.h"
+#undef LUAI_TRY
+#define LUAI_TRY(L,c,a) try { a } catch (lua_longjmp *) {} catch (const std::bad_alloc &) \
+  { ram::script::on_allocation_failure(L); (c)->status = LUA_ERRMEM; }]])
+ram_patch_lua(lstring.c "for (l1=l; l1>=step; l1-=step)" "h = ram::script::hash_string(str, l);")
+ram_patch_lua(lstring.c "h = h ^ ((h<<5)+(h>>2)+cast(unsigned char, str[l1-1]));" "")
+ram_patch_lua(ltable.c "int oldasize = t->sizearray;"
+                       "int oldasize = t->sizearray; bool in_time = true;")
+ram_patch_lua(ltable.c "if (!ttisnil(&t->array[i]))\n        setobjt2t" [[
+      if (i % 256 == 255 && !(in_time = ram::script::may_go_on_rehashing(L))) break;
+      if (!ttisnil(&t->array[i])) setobjt2t]])
+ram_patch_lua(ltable.c "Node *old = nold+i;" [[
+    Node *old = nold+i;
+    if (i % 256 == 255 && !(in_time = ram::script::may_go_on_rehashing(L))) break;]])
+ram_patch_lua(ltable.c "/* free old array */" "\n  if (!in_time) luaD_throw(L, LUA_ERRMEM);")
+
+foreach(file IN LISTS ram_lua_patched)
+  set(text "${ram_lua_text_${file}}")
+  file(CONFIGURE OUTPUT "${ram_lua_generated}/${file}" CONTENT "@text@" @ONLY)
+endforeach()
 
 file(CONFIGURE OUTPUT "${ram_lua_generated}/lua.hpp" CONTENT [[
 #include "lua.h"
@@ -33,10 +61,12 @@ set(ram_lua_includes
     ltm lundump lvm lzio lauxlib lbaselib lmathlib lstrlib ltablib)
 list(TRANSFORM ram_lua_includes REPLACE ".+" "#include \"\\0.c\"\n")
 # <stdio.h> first: Lua has a macro named getline.
-string(JOIN "" ram_lua_includes "#include <stdio.h>\n" ${ram_lua_includes})
+string(JOIN "" ram_lua_includes "#include <stdio.h>\n#include <new>\n"
+       "#include \"script/lua_hooks.h\"\n" ${ram_lua_includes})
 file(CONFIGURE OUTPUT "${ram_lua_generated}/lua.cc" CONTENT "${ram_lua_includes}")
 
 add_library(ram_lua STATIC "${ram_lua_generated}/lua.cc")
 add_library(ram::lua ALIAS ram_lua)
 target_include_directories(ram_lua SYSTEM PUBLIC "${ram_lua_generated}" "${ram_lua_root}/src")
+target_include_directories(ram_lua PRIVATE "${PROJECT_SOURCE_DIR}/src")
 target_compile_options(ram_lua PRIVATE -w)

@@ -86,7 +86,7 @@ UPWARD = {
 THIRD_PARTY = [
     (r"(spdlog|fmt)/", {"base"}, False),
     (r"boost/", {"store", "machine"}, False),
-    (r"xxhash\.h", {"base", "store", "machine", "net"}, True),
+    (r"xxhash\.h", {"base", "store", "machine", "net", "script"}, True),
     (r"raft(\.h|/)", {"consensus"}, True),
     (r"uv(\.h|/)", {"net"}, True),
     (r"openssl/", {"access", "script", "tls"}, True),

@@ -1,9 +1,9 @@
 ram_layer(NAME script
   SOURCES bit.cc budget.cc cjson.cc cmsgpack.cc inside.cc interpreter.cc json_decoder.cc
-          json_encoder.cc pattern.cc program.cc redis.cc replies.cc sandbox.cc strings.cc struct.cc
-          tables.cc
+          json_encoder.cc lua_hooks.cc pattern.cc program.cc redis.cc replies.cc sandbox.cc
+          strings.cc struct.cc tables.cc
   DEPENDS base
-  PRIVATE_THIRD_PARTY ram::lua openssl)
+  PRIVATE_THIRD_PARTY ram::lua openssl xxhash)
 
 ram_test(NAME script
   SOURCES interpreter_test.cc libraries_test.cc limits_test.cc

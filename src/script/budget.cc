@@ -38,8 +38,7 @@ int Budget::instructions_between_looks() const {
 bool Budget::take(size_t bytes) {
   if (!spend(bytes)) return false;
   if (bytes > bytes_max_ - used_) {
-    end_ = End::kMemory;
-    left_ = 0;
+    end_for_memory();
     return false;
   }
   used_ += bytes;
@@ -56,6 +55,7 @@ void* Budget::allocate(void* block, size_t size, size_t wanted) {
     return nullptr;
   }
   void* const moved = std::realloc(block, wanted);
+  if (moved == nullptr && wanted > size) end_for_memory();
   if (size == 0 && wanted > kLongBytes && moved != nullptr) long_blocks_.emplace(wanted, moved);
   return moved == nullptr && wanted <= size ? block : moved;
 }

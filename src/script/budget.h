@@ -32,6 +32,7 @@ class Budget {
     stop_ = stop;
     end_ = End::kNone;
     left_ = 0;
+    note_collection();
   }
   End end() const { return end_; }
 
@@ -52,6 +53,16 @@ class Budget {
   bool take(size_t bytes);
   void give_back(size_t bytes) { used_ -= bytes; }
   size_t used() const { return used_; }
+  // Ends the run as out of memory.
+  void end_for_memory() {
+    if (end_ == End::kNone) end_ = End::kMemory;
+    left_ = 0;
+  }
+
+  // Lua counts garbage as used, and does not collect it when an allocation fails. So a collection
+  // is due when half of what was free after the last one has been taken.
+  bool is_collection_due() const { return used_ > collect_above_; }
+  void note_collection() { collect_above_ = used_ + (bytes_max_ - used_) / 2; }
 
   // As Lua wants its allocator: from `size` to `wanted`, either of which may be 0. Null: as take().
   void* allocate(void* block, size_t size, size_t wanted);
@@ -64,6 +75,7 @@ class Budget {
   End end_ = End::kNone;
   size_t left_ = 0;  // work until the next look
   size_t used_ = 0;
+  size_t collect_above_ = 0;
   // The long blocks that may be strings, by size: a list grows, a string never does.
   std::set<std::pair<size_t, const void*>> long_blocks_;
 };

@@ -48,7 +48,6 @@ struct Inside {
   int version = 2;               // of RESP, as its calls are answered
   JsonOptions json;
   uint64_t chance = 0;  // of math.random
-  int coroutines = 0;   // one within the other
   const std::string_view redis_version;
   std::vector<Shown> shown;
 };

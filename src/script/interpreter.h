@@ -57,6 +57,10 @@ enum class Ending : uint8_t {
   kStopped,  // or because somebody said so: there is no reply
 };
 
+// The stack that a thread needs to run any script: Lua's own limits on recursion, and those of our
+// libraries, are reached before it is used up.
+inline constexpr size_t kStackBytes = size_t{8} << 20;
+
 struct Limits {
   size_t bytes_max;                // that a script may have in memory, with its libraries
   std::string_view redis_version;  // that it is told; lives as long as the interpreter

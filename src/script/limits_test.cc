@@ -1,6 +1,7 @@
 // A script ends at its limits, whatever it does: none of these would end in a lifetime.
 #include <gtest/gtest.h>
 
+#include "script/lua_hooks.h"
 #include "script/testing/test_support.h"
 
 namespace ram::script {
@@ -175,7 +176,7 @@ TEST_F(Limits, SomebodyEndsIt) {
 TEST_F(Limits, DepthIsAnErrorOfItsOwn) {
   EXPECT_EQ(value("(function() local function f() return f() + 1 end f() end)()"),
             "-ERR user_script:1: stack overflow");
-  EXPECT_EQ(value("string.find(string.rep('x', 1000), string.rep('x?', 1000))"),
+  EXPECT_EQ(value("string.find(string.rep('x', 6000), string.rep('x?', 6000))"),
             "-ERR user_script:1: pattern too complex");
   EXPECT_NE(run("local function f() return coroutine.wrap(f)() end f()").find("stack overflow"),
             std::string::npos);
@@ -186,6 +187,67 @@ TEST_F(Limits, DepthIsAnErrorOfItsOwn) {
             std::string::npos);
   EXPECT_NE(run("return cmsgpack.unpack(string.rep('\\145', 100000))").find("stack overflow"),
             std::string::npos);
+}
+
+TEST_F(Limits, DepthsThatRedisAllowsWork) {
+  EXPECT_EQ(value("#string.match(string.rep('a', 4000), string.rep('a?', 4000))"), ":4000");
+  EXPECT_EQ(run("local function f(n) if n == 0 then return 0 end "
+                "return 1 + coroutine.wrap(f)(n - 1) end return f(60)"),
+            ":60");
+}
+
+TEST_F(Limits, ACommandMayHaveAsManyArgumentsAsUnpackGives) {
+  EXPECT_EQ(run("local t = {} for i = 1, 7999 do t[i] = 'k' end "
+                "return redis.call('del', unpack(t))"),
+            "+OK");
+  ASSERT_EQ(host_.calls.size(), 1);
+  EXPECT_EQ(host_.calls[0].size(), 8000);
+}
+
+TEST_F(Limits, GrowingATableLooksAtTheLimits) {
+  const std::string full = "local t = {} for i = 1, 65536 do t[i + 0.5] = i end";
+  EXPECT_GE(looks_in(full, "t[0.25] = 1"), 256);
+  // The list part shrinks, and its values move to the hash part.
+  const std::string sparse =
+      "local t = {} for i = 1, 65536 do t[i] = i end for i = 1, 60000 do t[i] = nil end";
+  EXPECT_GE(looks_in(sparse, "t.x = 1"), 256);
+}
+
+TEST_F(Limits, AScriptEndsWhileATableGrows) {
+  Instant deadline{};
+  host_.answer = [&](Words) {
+    deadline = clock_.now() + std::chrono::microseconds(50);
+    return "+OK\r\n";
+  };
+  const std::string fill =
+      "local t = {} for i = 1, 65536 do t[2^52 + i * 131071] = i end redis.call('x') ";
+  std::string reply;
+  const Instant began = clock_.now();
+  ASSERT_EQ(run_for(std::chrono::hours(1), fill, reply), Ending::kDone);
+  // These keys collide at the table's next size. The deadline falls into that growth.
+  const Duration until_then = deadline - began;
+  reply.clear();
+  EXPECT_EQ(run_for(until_then, fill + "pcall(function() t[0.5] = 1 end) return 1", reply),
+            Ending::kTime);
+  EXPECT_EQ(run("return 1"), ":1");
+}
+
+TEST(StringHash, DependsOnEveryByte) {
+  for (const size_t size : {size_t{31}, size_t{40}, size_t{128}, size_t{460}, size_t{5'000}}) {
+    std::string text(size, 'a');
+    const unsigned int before = hash_string(text.data(), size);
+    for (char& byte : text) {
+      byte = 'b';
+      EXPECT_NE(hash_string(text.data(), size), before) << size;
+      byte = 'a';
+    }
+  }
+}
+
+TEST_F(Limits, GarbageDoesNotCountWhenMostOfTheMemoryIsInUse) {
+  EXPECT_EQ(run("local kept = {} for i = 1, 1400 do kept[i] = string.rep('x', 10000) .. i end "
+                "for i = 1, 20000 do local garbage = kept[1]:sub(1, 1000) .. i end return #kept"),
+            ":1400");
 }
 
 TEST_F(Limits, GarbageIsNoLimit) {

@@ -43,7 +43,7 @@ class Matcher {
  private:
   static constexpr int kCapturesMax = 32;
   // One within the other, for what may have to be tried again.
-  static constexpr int kDepthMax = 200;
+  static constexpr int kDepthMax = 5'000;
   static constexpr std::ptrdiff_t kOpen = -1;
   static constexpr std::ptrdiff_t kPosition = -2;
 

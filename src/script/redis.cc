@@ -57,7 +57,9 @@ bool call_command(lua_State* lua) {
   if (!take_words(lua, words)) return true;
   Inside& inside = inside_of(lua);
   std::string reply;
-  inside.run->host.call(words, inside.version, reply);
+  // A failed allocation could leave the transaction half changed, so Lua must not catch it.
+  [&]() noexcept { inside.run->host.call(words, inside.version, reply); }();
+  lua_settop(lua, 0);  // the arguments may fill the stack
   // It may have taken long.
   if (!inside.budget.look()) end(lua);
   push_reply(lua, reply);

@@ -86,23 +86,15 @@ int unpack_range(lua_State* lua) {
   return static_cast<int>(count);
 }
 
-// Each takes some of the thread's own stack.
-constexpr int kCoroutinesMax = 8;
-
 // While one runs. Each has its own count of instructions, which a short one never uses up.
 class Coroutine {
  public:
   // `resumed` is null if what the script gave is none.
   Coroutine(lua_State* lua, lua_State* resumed) : lua_(lua), inside_(inside_of(lua)) {
-    if (inside_.coroutines >= kCoroutinesMax) luaL_error(lua, "C stack overflow");
     look_at_limits(lua);
-    ++inside_.coroutines;
     turn_to(resumed != nullptr ? resumed : lua);
   }
-  ~Coroutine() {
-    --inside_.coroutines;
-    turn_to(lua_);
-  }
+  ~Coroutine() { turn_to(lua_); }
   Coroutine(const Coroutine&) = delete;
   Coroutine& operator=(const Coroutine&) = delete;
 
@@ -248,6 +240,10 @@ void look(lua_State* lua, lua_Debug*) {
     end(lua);
   }
   lua_sethook(lua, look, LUA_MASKCOUNT, budget.instructions_between_looks());
+  if (budget.is_collection_due()) {
+    lua_gc(lua, LUA_GCCOLLECT, 0);
+    budget.note_collection();
+  }
   if (budget.used() > kMuch) lua_gc(lua, LUA_GCSETPAUSE, kPauseWithMuch);
 }
 

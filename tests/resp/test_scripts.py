@@ -4,6 +4,7 @@ import hashlib
 import json
 import os
 import random
+import resource
 import select
 import threading
 import unittest
@@ -268,6 +269,36 @@ class Scripts(unittest.TestCase):
             self.assertTrue(bob.ask("EVAL", source, "0").startswith(
                 b"-ERR The user executing the script can't " + why))
         self.assertIn(b"lua", bob.ask("ACL", "LOG"))
+
+    def test_long_keys_are_listed_in_the_order_of_redis(self):
+        self.same("EVAL", "local t = {} for i = 1, 20 do "
+                  "t['00000000-0000-0000-0000-0000000000' .. (10 + i)] = i end "
+                  "return cjson.encode(t)", "0")
+
+
+class SmallProcess(unittest.TestCase):
+    def test_deep_recursion_does_not_depend_on_the_stack_limit(self):
+        nodes = self.enterContext(support.nodes.Nodes())
+        node, = nodes.cluster(1, place=support.nodes.Limited(resource.RLIMIT_STACK, 512 << 10))
+        raw = self.enterContext(Raw(node.client_port))
+        raw.send(support.encode("EVAL", "local t = {} t[1] = t return t", "0") +
+                 support.encode("QUIT"))
+        self.assertTrue(raw.rest().endswith(b"-ERR reached lua stack limit\r\n+OK\r\n"))
+        self.assertEqual(node.ask("PING"), b"PONG")
+
+    def test_a_failed_allocation_ends_the_script(self):
+        nodes = self.enterContext(support.nodes.Nodes())
+        node, = nodes.cluster(1, flags=("--request-timeout", "20s"))
+        raw = self.enterContext(Raw(node.client_port))
+        # Starts the threads for fast and for slow scripts.
+        raw.ask("EVAL", "for i = 1, 3e6 do end", "0")
+        with open(f"/proc/{node.process.pid}/statm") as statm:
+            mapped = int(statm.read().split()[0]) * resource.getpagesize()
+        resource.prlimit(node.process.pid, resource.RLIMIT_AS, (mapped + (40 << 20),) * 2)
+        reply = raw.ask("EVAL", "redis.call('set', 'a', 1) pcall(string.rep, 'x', 1e8) return 1",
+                        "0")
+        self.assertIn(b"memory", reply)
+        self.assertIsNone(node.ask("GET", "a"))
 
 
 if __name__ == "__main__":

@@ -16,6 +16,7 @@
 #include "resp/exec/on_attempt.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
+#include "script/interpreter.h"
 
 namespace ram::resp {
 namespace {
@@ -79,7 +80,7 @@ ScriptRunner::~ScriptRunner() {
       pool->changed.notify_all();
     }
   }
-  for (std::thread& thread : threads_) thread.join();
+  threads_.clear();
   // Who is told may have more that waits, in any of them.
   for (bool found = true; found;) {
     found = false;
@@ -168,7 +169,7 @@ void ScriptRunner::wake(Pool& pool) {
     ScriptWorker& worker = *pool.workers.emplace_back(std::make_unique<ScriptWorker>(
         node_, clock_, log_, sources_,
         [this](ScriptJob passed, ScriptPool to) { pass_on(std::move(passed), to); }));
-    threads_.emplace_back([this, &pool, &worker] { work(pool, worker); });
+    threads_.emplace_back(script::kStackBytes, [this, &pool, &worker] { work(pool, worker); });
   }
   if (!pool.jobs.empty()) pool.changed.notify_all();
 }

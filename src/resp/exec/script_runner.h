@@ -17,14 +17,15 @@
 #include <atomic>
 #include <condition_variable>
 #include <cstddef>
+#include <list>
 #include <memory>
 #include <mutex>
-#include <thread>
 #include <vector>
 
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/sized_thread.h"
 #include "ram/node.h"
 #include "resp/exec/script_job.h"
 #include "resp/exec/script_queue.h"
@@ -93,7 +94,7 @@ class ScriptRunner {
   std::vector<Pool*> all_;  // of both
   // Until when a key counts as contended; keys share the places.
   std::array<Instant, 1'024> contended_until_{};
-  std::vector<std::thread> threads_;
+  std::list<SizedThread> threads_;
   bool is_closing_ = false;
 };
 

@@ -1,0 +1,25 @@
+// A thread with a stack of a chosen size. That of a std::thread depends on `ulimit -s`.
+//
+// One owner, which joins the thread by destroying this.
+#pragma once
+
+#include <pthread.h>
+
+#include <cstddef>
+#include <functional>
+
+namespace ram {
+
+class SizedThread {
+ public:
+  SizedThread(size_t stack_bytes, std::function<void()> body);
+  ~SizedThread();
+  SizedThread(const SizedThread&) = delete;
+  SizedThread& operator=(const SizedThread&) = delete;
+
+ private:
+  std::function<void()> body_;
+  pthread_t thread_{};
+};
+
+}  // namespace ram
