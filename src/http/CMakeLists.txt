@@ -5,8 +5,8 @@ add_custom_command(OUTPUT "${page}"
   DEPENDS join_page.cmake page.html page.css words.js chart.js page.js
   VERBATIM)
 ram_layer(NAME http
-  SOURCES authorization.cc event_log.cc metrics.cc overview.cc server.cc sight.cc site.cc
-          visitors.cc "${page}"
+  SOURCES authorization.cc connection_limiter.cc event_log.cc metrics.cc overview.cc server.cc
+          site.cc status_snapshot.cc "${page}"
   DEPENDS access resp net base
   PRIVATE_THIRD_PARTY libmicrohttpd)
 ram_test(NAME http SOURCES site_test.cc DEPENDS http resp_fake)

@@ -98,26 +98,26 @@ void write_node(const NodeStatus& node, Writer& out) {
   }
 }
 
-void write_fact(const Sight::Told& told, Writer& out) {
-  const std::string name = resp::metric_name(*told.fact);
-  if (name.empty() || std::holds_alternative<std::string>(told.value)) return;
-  const bool counts = told.fact->measure == resp::Measure::kCount;
-  out.family(name, counts ? "counter" : "gauge", told.fact->help);
-  const auto* const is_signed = std::get_if<int64_t>(&told.value);
+void write_metric(const StatusSnapshot::Sample& sample, Writer& out) {
+  const std::string name = resp::metric_name(*sample.metric);
+  if (name.empty() || std::holds_alternative<std::string>(sample.value)) return;
+  const bool counts = sample.metric->measure == resp::Measure::kCount;
+  out.family(name, counts ? "counter" : "gauge", sample.metric->help);
+  const auto* const is_signed = std::get_if<int64_t>(&sample.value);
   if (is_signed != nullptr && *is_signed < 0) return out.sample({}, "NaN");
   const uint64_t number =
-      is_signed != nullptr ? static_cast<uint64_t>(*is_signed) : std::get<uint64_t>(told.value);
+      is_signed != nullptr ? static_cast<uint64_t>(*is_signed) : std::get<uint64_t>(sample.value);
   if (!resp::is_in_seconds(name)) return out.sample({}, number);
   out.sample({}, static_cast<double>(number) / 1000);
 }
 
 // Of the others only a leader knows; where the others told, too, they would contradict it.
-void write_members(const Sight& sight, Writer& out) {
-  if (sight.node.role != NodeRole::kLeader) return;
+void write_members(const StatusSnapshot& snapshot, Writer& out) {
+  if (snapshot.node.role != NodeRole::kLeader) return;
   const auto each = [&](std::string_view name, std::string_view type, std::string_view help,
                         auto value) {
     out.family(name, type, help);
-    for (const Member& member : sight.members) {
+    for (const Member& member : snapshot.members) {
       if (member.state == MemberState::kJoining) continue;
       out.sample({{"member", member.name}, {"role", member.voter ? "voter" : "standby"}},
                  value(member));
@@ -133,10 +133,10 @@ void write_members(const Sight& sight, Writer& out) {
        [](const Member& member) { return static_cast<double>(member.delayed_ms) / 1000; });
 }
 
-void write_commands(const Sight& sight, Writer& out) {
+void write_commands(const StatusSnapshot& snapshot, Writer& out) {
   const auto each = [&](std::string_view name, std::string_view help, auto value) {
     out.family(name, "counter", help);
-    for (const auto& [command, counts] : sight.commands) {
+    for (const auto& [command, counts] : snapshot.commands) {
       out.sample({{"command", command->name}}, value(counts));
     }
   };
@@ -148,7 +148,7 @@ void write_commands(const Sight& sight, Writer& out) {
   out.family(
       "ram_command_duration_seconds", "histogram",
       "From when a command was read until its reply was sent; a write waits for a majority.");
-  for (const auto& [command, counts] : sight.commands) {
+  for (const auto& [command, counts] : snapshot.commands) {
     const std::string_view name = command->name;
     for (size_t power = kFirstPower; power <= kLastPower; ++power) {
       const std::string limit = text_of(static_cast<double>(uint64_t{1} << power) / 1e6);
@@ -162,17 +162,17 @@ void write_commands(const Sight& sight, Writer& out) {
 
 }  // namespace
 
-std::string metrics_text(const Sight& sight) {
+std::string metrics_text(const StatusSnapshot& snapshot) {
   std::string text;
   Writer out(text);
-  write_node(sight.node, out);
-  for (const Sight::Told& told : sight.facts) write_fact(told, out);
+  write_node(snapshot.node, out);
+  for (const StatusSnapshot::Sample& sample : snapshot.metrics) write_metric(sample, out);
   out.family("ram_keys", "gauge", "Keys in all tables.");
-  out.sample({}, sight.keys);
+  out.sample({}, snapshot.keys);
   out.family("ram_tables", "gauge", "Tables that have keys.");
-  out.sample({}, sight.tables);
-  write_members(sight, out);
-  write_commands(sight, out);
+  out.sample({}, snapshot.tables);
+  write_members(snapshot, out);
+  write_commands(snapshot, out);
   return text;
 }
 

@@ -6,12 +6,12 @@
 #include <string>
 #include <string_view>
 
-#include "http/sight.h"
+#include "http/status_snapshot.h"
 
 namespace ram::http {
 
 inline constexpr std::string_view kMetricsType = "text/plain; version=0.0.4; charset=utf-8";
 
-std::string metrics_text(const Sight& sight);
+std::string metrics_text(const StatusSnapshot& snapshot);
 
 }  // namespace ram::http

@@ -65,7 +65,7 @@ class Json {
   bool first_ = true;
 };
 
-void write_command(const Sight::Counted& counted, Json& json) {
+void write_command(const StatusSnapshot::Counted& counted, Json& json) {
   const resp::CommandCounts& counts = counted.counts;
   json.object([&] {
     json.key("name").add(counted.command->name);
@@ -81,35 +81,35 @@ void write_command(const Sight::Counted& counted, Json& json) {
 
 }  // namespace
 
-std::string overview_json(const Sight& sight, const std::vector<PastEvent>& events) {
+std::string overview_json(const StatusSnapshot& snapshot, const std::vector<PastEvent>& events) {
   Json json;
   json.object([&] {
-    json.key("at_ms").add(sight.wall);
+    json.key("at_ms").add(snapshot.wall);
     json.key("status").object([&] {
-      for (const auto& [fact, value] : sight.facts) {
-        json.key(fact->name.empty() ? fact->redis : fact->name).add_value(value);
+      for (const auto& [metric, value] : snapshot.metrics) {
+        json.key(metric->name.empty() ? metric->redis : metric->name).add_value(value);
       }
-      json.key("keys").add(sight.keys);
-      json.key("tables").add(sight.tables);
+      json.key("keys").add(snapshot.keys);
+      json.key("tables").add(snapshot.tables);
     });
     json.key("members").array([&] {
-      for (const Member& member : sight.members) {
+      for (const Member& member : snapshot.members) {
         json.object([&] {
-          for (const resp::MemberFact& fact : resp::member_facts()) {
-            json.key(fact.name).add_value(fact.get(member));
+          for (const resp::MemberField& field : resp::member_fields()) {
+            json.key(field.name).add_value(field.get(member));
           }
         });
       }
     });
     json.key("commands").array([&] {
-      for (const Sight::Counted& counted : sight.commands) write_command(counted, json);
+      for (const StatusSnapshot::Counted& counted : snapshot.commands) write_command(counted, json);
     });
     // When, calls and failures in a second, the median and what 99 of 100 did not exceed.
     json.key("pulse").array([&] {
-      for (const resp::Beat& beat : sight.pulse) {
+      for (const resp::RateSample& rate : snapshot.rates) {
         json.array([&] {
-          json.add(beat.at).add(beat.calls_per_second).add(beat.failed_per_second);
-          json.add(beat.median).add(beat.slowest_in_100);
+          json.add(rate.at).add(rate.calls_per_second).add(rate.failed_per_second);
+          json.add(rate.p50).add(rate.p99);
         });
       }
     });

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "http/event_log.h"
-#include "http/sight.h"
+#include "http/status_snapshot.h"
 
 namespace ram::http {
 
-std::string overview_json(const Sight& sight, const std::vector<PastEvent>& events);
+std::string overview_json(const StatusSnapshot& snapshot, const std::vector<PastEvent>& events);
 
 }  // namespace ram::http

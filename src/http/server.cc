@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/callback_log.h"
-#include "http/visitors.h"
+#include "http/connection_limiter.h"
 #include "net/address.h"
 #include "net/listening_socket.h"
 
@@ -19,7 +19,7 @@ namespace {
 
 constexpr std::string_view kOption = "--http-listen";
 // Connections; those that come while others have to go are on top.
-constexpr size_t kVisitorsMax = 32;
+constexpr size_t kConnectionsMax = 32;
 constexpr unsigned kComingMax = 16;
 // For each piece of a request, and of an answer that is not taken.
 constexpr unsigned kSilenceSeconds = 10;
@@ -66,7 +66,7 @@ MHD_Result send(MHD_Connection* connection, const Answer& answer) {
 // libmicrohttpd's thread at one socket, and who is there.
 class Server::Door {
  public:
-  Door(Site& site, Log& log) : site_(site), log_(log), visitors_(kVisitorsMax) {}
+  Door(Site& site, Log& log) : site_(site), log_(log), limiter_(kConnectionsMax) {}
   ~Door() {
     if (daemon_ != nullptr) MHD_stop_daemon(daemon_);
   }
@@ -83,7 +83,7 @@ class Server::Door {
 
   Site& site_;
   Log& log_;
-  Visitors visitors_;
+  ConnectionLimiter limiter_;
   MHD_Daemon* daemon_ = nullptr;
 };
 
@@ -98,7 +98,7 @@ bool Server::Door::open(net::ListeningSocket socket) {
                                                     MHD_ConnectionNotificationCode code) {
     of(door).change(connection, code);
   };
-  const unsigned connections = kVisitorsMax + kComingMax;
+  const unsigned connections = kConnectionsMax + kComingMax;
   daemon_ =
       MHD_start_daemon(MHD_USE_EPOLL_INTERNAL_THREAD | MHD_USE_ITC | MHD_USE_ERROR_LOG, 0, nullptr,
                        nullptr, on_request, this, MHD_OPTION_EXTERNAL_LOGGER, on_line, this,
@@ -123,10 +123,10 @@ MHD_Result Server::Door::answer(MHD_Connection* connection, const char* path, co
 void Server::Door::change(MHD_Connection* connection, MHD_ConnectionNotificationCode change) {
   const int socket =
       MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-  if (change == MHD_CONNECTION_NOTIFY_CLOSED) return visitors_.leave(socket);
-  const int gone = visitors_.enter(socket, peer_of(connection).host());
+  if (change == MHD_CONNECTION_NOTIFY_CLOSED) return limiter_.leave(socket);
+  const int gone = limiter_.enter(socket, peer_of(connection).host());
   // The daemon sees its end, and closes it.
-  if (gone != Visitors::kNobody) (void)shutdown(gone, SHUT_RDWR);
+  if (gone != ConnectionLimiter::kNone) (void)shutdown(gone, SHUT_RDWR);
 }
 
 // What strangers cause is nobody's trouble.

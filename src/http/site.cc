@@ -40,7 +40,7 @@ std::string make_nonce() {
 
 Site::Site(Node& node, resp::Server& front, const SiteOptions& options)
     : front_(front),
-      lookout_(node, front),
+      collector_(node, front),
       events_(EventLog::of(node)),
       users_(options.users),
       insecure_(options.insecure) {
@@ -82,27 +82,27 @@ Answer Site::page() {
 }
 
 Answer Site::metrics() {
-  const Result<std::shared_ptr<const Sight>> sight = lookout_.look();
-  if (!sight.ok()) return one_line(503, sight.status().message());
-  return {.type = kMetricsType, .body = metrics_text(**sight)};
+  const Result<std::shared_ptr<const StatusSnapshot>> snapshot = collector_.collect();
+  if (!snapshot.ok()) return one_line(503, snapshot.status().message());
+  return {.type = kMetricsType, .body = metrics_text(**snapshot)};
 }
 
 Answer Site::overview() {
-  const Result<std::shared_ptr<const Sight>> sight = lookout_.look();
-  if (!sight.ok()) return one_line(503, sight.status().message());
-  return {.type = "application/json", .body = overview_json(**sight, events_->latest())};
+  const Result<std::shared_ptr<const StatusSnapshot>> snapshot = collector_.collect();
+  if (!snapshot.ok()) return one_line(503, snapshot.status().message());
+  return {.type = "application/json", .body = overview_json(**snapshot, events_->latest())};
 }
 
 Answer Site::health() {
-  const Result<std::shared_ptr<const Sight>> sight = lookout_.look();
-  if (!sight.ok()) return one_line(503, "no answer");
-  return one_line(200, std::string(state_name((*sight)->node.state)));
+  const Result<std::shared_ptr<const StatusSnapshot>> snapshot = collector_.collect();
+  if (!snapshot.ok()) return one_line(503, "no answer");
+  return one_line(200, std::string(state_name((*snapshot)->node.state)));
 }
 
 Answer Site::readiness() {
-  const Result<std::shared_ptr<const Sight>> sight = lookout_.look();
-  if (!sight.ok()) return one_line(503, "no answer");
-  const NodeStatus& node = (*sight)->node;
+  const Result<std::shared_ptr<const StatusSnapshot>> snapshot = collector_.collect();
+  if (!snapshot.ok()) return one_line(503, "no answer");
+  const NodeStatus& node = (*snapshot)->node;
   const bool serves = resp::health_of(node) == resp::Health::kServes;
   return one_line(serves ? 200 : 503, std::string(state_name(node.state)));
 }

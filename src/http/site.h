@@ -25,7 +25,7 @@
 
 #include "access/users.h"
 #include "http/event_log.h"
-#include "http/sight.h"
+#include "http/status_snapshot.h"
 #include "ram/node.h"
 #include "resp/server.h"
 
@@ -83,7 +83,7 @@ class Site {
   bool is_own(std::string_view host) const;
 
   resp::Server& front_;
-  Lookout lookout_;
+  StatusCollector collector_;
   const std::shared_ptr<EventLog> events_;
   const std::shared_ptr<const access::Users> users_;
   const bool insecure_;

@@ -12,8 +12,8 @@
 
 #include "access/password.h"
 #include "http/authorization.h"
+#include "http/connection_limiter.h"
 #include "http/metrics.h"
-#include "http/visitors.h"
 #include "resp/registry/access_request.h"
 #include "resp/registry/command_table.h"
 #include "resp/testing/fake_node.h"
@@ -145,19 +145,19 @@ TEST_F(SiteTest, AsksForAPasswordOnceThereIsOne) {
   EXPECT_EQ(get("/health").body, "ok\n");
 }
 
-TEST(Visitors, LoseTheOldestOfTheHostThatHasTheMost) {
-  Visitors visitors(4);
-  EXPECT_EQ(visitors.enter(1, "probe"), Visitors::kNobody);
+TEST(ConnectionLimiter, LoseTheOldestOfTheHostThatHasTheMost) {
+  ConnectionLimiter limiter(4);
+  EXPECT_EQ(limiter.enter(1, "probe"), ConnectionLimiter::kNone);
   for (int socket = 2; socket <= 4; ++socket) {
-    EXPECT_EQ(visitors.enter(socket, "crowd"), Visitors::kNobody);
+    EXPECT_EQ(limiter.enter(socket, "crowd"), ConnectionLimiter::kNone);
   }
-  EXPECT_EQ(visitors.enter(5, "crowd"), 2);
-  EXPECT_EQ(visitors.enter(6, "other"), 3);
-  EXPECT_EQ(visitors.enter(7, "third"), 4);
-  EXPECT_EQ(visitors.enter(8, "fourth"), 1);  // all have one
-  visitors.leave(6);
-  visitors.leave(1);
-  EXPECT_EQ(visitors.enter(9, "crowd"), Visitors::kNobody);
+  EXPECT_EQ(limiter.enter(5, "crowd"), 2);
+  EXPECT_EQ(limiter.enter(6, "other"), 3);
+  EXPECT_EQ(limiter.enter(7, "third"), 4);
+  EXPECT_EQ(limiter.enter(8, "fourth"), 1);  // all have one
+  limiter.leave(6);
+  limiter.leave(1);
+  EXPECT_EQ(limiter.enter(9, "crowd"), ConnectionLimiter::kNone);
 }
 
 TEST(Authorization, IsReadOrNot) {
@@ -188,27 +188,27 @@ TEST_F(SiteTest, RunsNothingThatIsNotThePagesOwn) {
 }
 
 TEST(Metrics, KeepNamesInTheirQuotes) {
-  Sight sight;
-  sight.node.name = "a\"b\\c\n\xff";
-  const std::string text = metrics_text(sight);
+  StatusSnapshot snapshot;
+  snapshot.node.name = "a\"b\\c\n\xff";
+  const std::string text = metrics_text(snapshot);
   EXPECT_THAT(text, HasSubstr("\nram_info{name=\"a\\\"b\\\\c\\\\x0a\\\\xff\","));
 }
 
 TEST(Metrics, TellTimesToTheMillisecond) {
-  Sight sight;
-  const auto facts = resp::facts();
-  const auto fact = std::ranges::find(facts, "certificate_until", &resp::Fact::name);
-  ASSERT_NE(fact, facts.end());
-  sight.facts.push_back({&*fact, uint64_t{1'797'894'123'456}});
-  EXPECT_THAT(metrics_text(sight),
+  StatusSnapshot snapshot;
+  const auto metrics = resp::all_metrics();
+  const auto metric = std::ranges::find(metrics, "certificate_until", &resp::Metric::name);
+  ASSERT_NE(metric, metrics.end());
+  snapshot.metrics.push_back({&*metric, uint64_t{1'797'894'123'456}});
+  EXPECT_THAT(metrics_text(snapshot),
               HasSubstr("\nram_certificate_until_timestamp_seconds 1797894123.456\n"));
 }
 
 TEST(Metrics, CountCommandsUpToEachLimit) {
-  Sight sight;
-  sight.commands.push_back({resp::find_command("get"), {}});
-  sight.commands.back().counts.latencies.add(std::chrono::milliseconds(1), 3);
-  const std::string text = metrics_text(sight);
+  StatusSnapshot snapshot;
+  snapshot.commands.push_back({resp::find_command("get"), {}});
+  snapshot.commands.back().counts.latencies.add(std::chrono::milliseconds(1), 3);
+  const std::string text = metrics_text(snapshot);
   const std::string begin = "\nram_command_duration_seconds";
   EXPECT_THAT(text, HasSubstr(begin + "_bucket{command=\"get\",le=\"0.000512\"} 0\n"));
   EXPECT_THAT(text, HasSubstr(begin + "_bucket{command=\"get\",le=\"0.001024\"} 3\n"));

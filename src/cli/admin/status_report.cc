@@ -214,10 +214,10 @@ std::string StatusReport::summary() const {
 
 std::string StatusReport::counts_of(std::string_view line, std::string_view before) const {
   std::string out;
-  for (const resp::Fact& fact : resp::facts()) {
-    const std::string count = fact.line == line ? status_.text(fact.name) : "";
+  for (const resp::Metric& metric : resp::all_metrics()) {
+    const std::string count = metric.line == line ? status_.text(metric.name) : "";
     if (count.empty()) continue;  // an older node does not tell it
-    out.append(out.empty() ? before : ", ").append(count).append(" ").append(fact.words);
+    out.append(out.empty() ? before : ", ").append(count).append(" ").append(metric.words);
   }
   return out;
 }

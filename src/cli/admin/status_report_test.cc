@@ -135,18 +135,19 @@ TEST(StatusReport, SaysThatMemoryIsNearlyFullAndWhatFoundNone) {
   EXPECT_EQ(memory(100, 1), "(--max-memory), 100 % full; too little for 1 write\n");
 }
 
-TEST(StatusReport, HasEachFactThatHasALineInIt) {
+TEST(StatusReport, HasEachMetricThatHasALineInIt) {
   std::vector<RespValue> fields{text("cluster"), text("c0ffee")};
-  for (const resp::Fact& fact : resp::facts()) {
-    if (!fact.line.empty()) fields.insert(fields.end(), {text(std::string(fact.name)), number(7)});
+  for (const resp::Metric& metric : resp::all_metrics()) {
+    if (!metric.line.empty())
+      fields.insert(fields.end(), {text(std::string(metric.name)), number(7)});
   }
   const std::string table = StatusReport(array(fields), array({})).table();
-  for (const resp::Fact& fact : resp::facts()) {
-    if (fact.line.empty()) continue;
-    const size_t line = table.find("\n" + std::string(fact.line) + " ");
-    ASSERT_NE(line, std::string::npos) << fact.line;
+  for (const resp::Metric& metric : resp::all_metrics()) {
+    if (metric.line.empty()) continue;
+    const size_t line = table.find("\n" + std::string(metric.line) + " ");
+    ASSERT_NE(line, std::string::npos) << metric.line;
     EXPECT_THAT(table.substr(line + 1, table.find('\n', line + 1) - line - 1),
-                HasSubstr(" 7 " + std::string(fact.words)));
+                HasSubstr(" 7 " + std::string(metric.words)));
   }
 }
 

@@ -164,16 +164,16 @@ while the process runs.
 |---|---|---|---|
 )";
 
-void append_facts(std::string& out) {
+void append_metrics(std::string& out) {
   const auto code = [](std::string_view name) {
     return name.empty() ? std::string() : " `" + std::string(name) + "`";
   };
   out += kFactsHead;
-  for (const Fact& fact : facts()) {
-    out += "|" + code(fact.name) + " |" + code(info_name(fact)) + " |" + code(metric_name(fact)) +
-           " | ";
-    if (fact.measure == Measure::kCount) out += "Count. ";
-    out.append(fact.help).append(" |\n");
+  for (const Metric& metric : all_metrics()) {
+    out += "|" + code(metric.name) + " |" + code(info_name(metric)) + " |" +
+           code(metric_name(metric)) + " | ";
+    if (metric.measure == Measure::kCount) out += "Count. ";
+    out.append(metric.help).append(" |\n");
   }
   out += "\n";
 }
@@ -193,7 +193,7 @@ std::string commands_markdown() {
     append_row(row, out);
     before = &row;
   }
-  append_facts(out);
+  append_metrics(out);
   append_missing(out);
   while (out.ends_with("\n\n")) out.pop_back();
   return out;

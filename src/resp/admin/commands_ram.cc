@@ -28,21 +28,21 @@ void write_value(const Value& value, Reply& reply) {
   if (const auto* number = std::get_if<int64_t>(&value)) reply.integer(*number);
 }
 
-void write_status(const Seen& seen, Reply& reply) {
-  const auto told = [](const Fact& fact) { return !fact.name.empty(); };
-  reply.map(static_cast<size_t>(std::ranges::count_if(facts(), told)));
-  for (const Fact& fact : facts()) {
-    if (!told(fact)) continue;
-    reply.bulk(fact.name);
-    write_value(fact.get(seen), reply);
+void write_status(const MetricSource& source, Reply& reply) {
+  const auto told = [](const Metric& metric) { return !metric.name.empty(); };
+  reply.map(static_cast<size_t>(std::ranges::count_if(all_metrics(), told)));
+  for (const Metric& metric : all_metrics()) {
+    if (!told(metric)) continue;
+    reply.bulk(metric.name);
+    write_value(metric.get(source), reply);
   }
 }
 
 void write_member(const Member& member, Reply& reply) {
-  reply.map(member_facts().size());
-  for (const MemberFact& fact : member_facts()) {
-    reply.bulk(fact.name);
-    write_value(fact.get(member), reply);
+  reply.map(member_fields().size());
+  for (const MemberField& field : member_fields()) {
+    reply.bulk(field.name);
+    write_value(field.get(member), reply);
   }
 }
 

@@ -48,60 +48,61 @@ Value field(const NodeStatus& node) {
 // ---- what the server knows ----
 
 template <auto kField>
-Value counted(const Seen& seen) {
-  return seen.front.stats().*kField;
+Value counted(const MetricSource& source) {
+  return source.front.stats().*kField;
 }
 
 // Of all connections, added up or compared.
 template <class Join>
-Value over_connections(const Seen& seen, Join join) {
+Value over_connections(const MetricSource& source, Join join) {
   uint64_t result = 0;
-  for (const auto& [id, connection] : seen.front.connections()) result = join(result, *connection);
+  for (const auto& [id, connection] : source.front.connections())
+    result = join(result, *connection);
   return result;
 }
 
-Value largest_input(const Seen& seen) {
-  return over_connections(seen, [](uint64_t most, const Connection& connection) {
+Value largest_input(const MetricSource& source) {
+  return over_connections(source, [](uint64_t most, const Connection& connection) {
     return std::max<uint64_t>(most, connection.input_bytes());
   });
 }
-Value largest_output(const Seen& seen) {
-  return over_connections(seen, [](uint64_t most, const Connection& connection) {
+Value largest_output(const MetricSource& source) {
+  return over_connections(source, [](uint64_t most, const Connection& connection) {
     return std::max<uint64_t>(most, connection.output_bytes());
   });
 }
-Value buffered(const Seen& seen) {
-  return over_connections(seen, [](uint64_t sum, const Connection& connection) {
+Value buffered(const MetricSource& source) {
+  return over_connections(source, [](uint64_t sum, const Connection& connection) {
     return sum + connection.input_bytes() + connection.output_bytes();
   });
 }
-Value blocked(const Seen& seen) {
-  return over_connections(seen, [](uint64_t count, const Connection& connection) {
+Value blocked(const MetricSource& source) {
+  return over_connections(source, [](uint64_t count, const Connection& connection) {
     const Command* const last = connection.client().last_command;
     return count + (last != nullptr && last->name == "wait" && connection.queued() > 0 ? 1 : 0);
   });
 }
 
 template <ChannelKind kind>
-Value topics(const Seen& seen) {
-  return uint64_t{seen.front.channels().topics(kind)};
+Value topics(const MetricSource& source) {
+  return uint64_t{source.front.channels().topics(kind)};
 }
 
-Value leave_timeout(const Seen& seen) {
+Value leave_timeout(const MetricSource& source) {
   const auto timeout =
-      std::chrono::ceil<std::chrono::milliseconds>(seen.front.options().leave_timeout);
+      std::chrono::ceil<std::chrono::milliseconds>(source.front.options().leave_timeout);
   return static_cast<uint64_t>(timeout.count());
 }
 
-Value memory_peak(const Seen& seen) {
-  return std::max(seen.front.memory_peak_bytes(), seen.node.memory_bytes);
+Value memory_peak(const MetricSource& source) {
+  return std::max(source.front.memory_peak_bytes(), source.node.memory_bytes);
 }
 
 // As Redis writes it. The data and their index are what counts as used. The program, the log and
 // replies under way are in the rss alone; without the program an empty table would look fragmented
 // beyond all measure.
-Value fragmentation(const Seen& seen) {
-  const uint64_t used = seen.node.memory_bytes + seen.front.resident_at_start();
+Value fragmentation(const MetricSource& source) {
+  const uint64_t used = source.node.memory_bytes + source.front.resident_at_start();
   char text[32];
   const double ratio =
       used == 0 ? 0 : static_cast<double>(resident_bytes()) / static_cast<double>(used);
@@ -115,7 +116,7 @@ Value role_of(const Member& member) {
 }
 
 // clang-format off
-constexpr Fact kFacts[] = {
+constexpr Metric kMetrics[] = {
     // ---- the node and its cluster ----
     {.name = "name", .measure = Measure::kText, .help = "What the node is called.",
      .of_node = field<&NodeStatus::name>},
@@ -155,7 +156,7 @@ constexpr Fact kFacts[] = {
     {.name = "reads", .measure = Measure::kText,
      .help = "How it reads if a connection does not ask for more (RAM.READS).",
      .of_node = field<&NodeStatus::reads>},
-    {.name = "complete_until", .metric = "complete_until_timestamp_seconds",
+    {.name = "complete_until", .prometheus = "complete_until_timestamp_seconds",
      .help = "Until when this node has every acknowledged write, by its wall clock: since 1970, in "
              "milliseconds (in /metrics, seconds). 0: not known.",
      .of_node = [](const NodeStatus& node) -> Value { return node.complete_until_ms; }},
@@ -174,12 +175,12 @@ constexpr Fact kFacts[] = {
      .of_node = field<&NodeStatus::writes>},
     {.name = "writes_refused", .measure = Measure::kCount,
      .help = "Writes of clients for which there was no memory (OOM).",
-     .of_server = [](const Seen& seen) -> Value { return writes_refused(seen.front); }},
+     .of_server = [](const MetricSource& source) -> Value { return writes_refused(source.front); }},
 
     // ---- the process ----
     {.section = Section::kServer, .redis = "redis_version",
      .measure = Measure::kText, .help = "Whose commands and replies ram's follow.",
-     .of_server = [](const Seen&) -> Value { return std::string(kRedisVersion); }},
+     .of_server = [](const MetricSource&) -> Value { return std::string(kRedisVersion); }},
     {.name = "version", .section = Section::kServer, .redis = "ram_version",
      .measure = Measure::kText, .help = "The version of ram.",
      .of_node = field<&NodeStatus::version>},
@@ -193,25 +194,28 @@ constexpr Fact kFacts[] = {
      .measure = Measure::kBytes, .help = "What the data takes, with its index.",
      .of_node = field<&NodeStatus::memory_bytes>},
     {.section = Section::kMemory, .redis = "used_memory_rss",
-     .metric = "resident_memory_bytes", .measure = Measure::kBytes,
+     .prometheus = "resident_memory_bytes", .measure = Measure::kBytes,
      .help = "What the whole process has in memory.",
-     .of_server = [](const Seen&) -> Value { return resident_bytes(); }},
+     .of_server = [](const MetricSource&) -> Value { return resident_bytes(); }},
     {.section = Section::kMemory, .redis = "used_memory_peak",
-     .metric = "memory_peak_bytes", .measure = Measure::kBytes,
+     .prometheus = "memory_peak_bytes", .measure = Measure::kBytes,
      .help = "The most that the data took.", .of_server = memory_peak},
     {.section = Section::kMemory, .redis = "used_memory_dataset", .help = "As used_memory.",
      .of_node = field<&NodeStatus::memory_bytes>},
     {.section = Section::kMemory, .redis = "total_system_memory",
-     .metric = "system_memory_bytes", .measure = Measure::kBytes, .help = "What the machine has.",
-     .of_server = [](const Seen&) -> Value { return system_memory_bytes(); }},
+     .prometheus = "system_memory_bytes", .measure = Measure::kBytes,
+     .help = "What the machine has.",
+     .of_server = [](const MetricSource&) -> Value { return system_memory_bytes(); }},
     {.name = "memory_bytes_max", .section = Section::kMemory, .redis = "maxmemory",
-     .metric = "memory_max_bytes", .measure = Measure::kBytes,
+     .prometheus = "memory_max_bytes", .measure = Measure::kBytes,
      .help = "What the data may take: the least `--max-memory` of all members.",
      .of_node = field<&NodeStatus::memory_bytes_max>},
     {.section = Section::kMemory, .redis = "maxmemory_policy",
      .measure = Measure::kText, .help = "What goes when memory runs short (`--when-full`).",
      .of_server =
-         [](const Seen& seen) -> Value { return std::string(policy_of(seen.front.options())); }},
+         [](const MetricSource& source) -> Value {
+           return std::string(policy_of(source.front.options()));
+         }},
     {.section = Section::kMemory, .redis = "mem_fragmentation_ratio",
      .measure = Measure::kText, .help = "What the process has in memory by what it uses.",
      .of_server = fragmentation},
@@ -219,7 +223,8 @@ constexpr Fact kFacts[] = {
      .help = "Bytes of requests and replies under way.", .of_server = buffered},
     {.section = Section::kMemory, .redis = "mem_allocator",
      .measure = Measure::kText, .help = "The allocator's name and version.",
-     .of_server = [](const Seen& seen) -> Value { return seen.front.options().allocator; }},
+     .of_server =
+         [](const MetricSource& source) -> Value { return source.front.options().allocator; }},
 
     // ---- what keeps it from more ----
     {.name = "waiting_for", .measure = Measure::kText,
@@ -247,71 +252,86 @@ constexpr Fact kFacts[] = {
      .help = "What keeps it from being this version's; empty: nothing.",
      .of_node = field<&NodeStatus::level_waits_for>},
 
-    {.name = "certificate_until", .metric = "certificate_until_timestamp_seconds",
+    {.name = "certificate_until", .prometheus = "certificate_until_timestamp_seconds",
      .help = "Until when the certificate of `--tls-cert` is good, by the wall clock: since 1970, "
              "in milliseconds (in /metrics, seconds). 0: there is none.",
      .of_server =
-         [](const Seen& seen) -> Value { return seen.front.options().certificate_until_ms; }},
+         [](const MetricSource& source) -> Value {
+           return source.front.options().certificate_until_ms;
+         }},
     {.name = "certificate_expiring",
      .help = "1: that certificate has expired, or has less than a tenth of its lifetime left.",
      .of_server =
-         [](const Seen& seen) -> Value {
-           return uint64_t{seen.front.options().certificate_trouble.empty() ? 0U : 1U};
+         [](const MetricSource& source) -> Value {
+           return uint64_t{source.front.options().certificate_trouble.empty() ? 0U : 1U};
          }},
     {.name = "certificate_trouble", .measure = Measure::kText,
      .help = "What is wrong with it, a line for people; empty: nothing.",
      .of_server =
-         [](const Seen& seen) -> Value { return seen.front.options().certificate_trouble; }},
+         [](const MetricSource& source) -> Value {
+           return source.front.options().certificate_trouble;
+         }},
 
     // ---- clients ----
     {.section = Section::kClients, .redis = "connected_clients",
-     .metric = "clients", .help = "Connections of clients.",
+     .prometheus = "clients", .help = "Connections of clients.",
      .of_server =
-         [](const Seen& seen) -> Value { return uint64_t{seen.front.connections().size()}; }},
-    {.section = Section::kClients, .redis = "maxclients", .metric = "clients_max",
+         [](const MetricSource& source) -> Value {
+           return uint64_t{source.front.connections().size()};
+         }},
+    {.section = Section::kClients, .redis = "maxclients", .prometheus = "clients_max",
      .help = "How many connections there may be.",
      .of_server =
-         [](const Seen& seen) -> Value { return uint64_t{seen.front.options().clients_max}; }},
+         [](const MetricSource& source) -> Value {
+           return uint64_t{source.front.options().clients_max};
+         }},
     {.section = Section::kClients, .redis = "client_recent_max_input_buffer",
      .help = "The most bytes of requests that one has under way.", .of_server = largest_input},
     {.section = Section::kClients, .redis = "client_recent_max_output_buffer",
      .help = "The most bytes of replies that one has not read.", .of_server = largest_output},
-    {.section = Section::kClients, .redis = "blocked_clients", .metric = "clients_blocked",
+    {.section = Section::kClients, .redis = "blocked_clients", .prometheus = "clients_blocked",
      .help = "Connections that are in WAIT.",
      .of_server = blocked},
     {.section = Section::kClients, .redis = "tracking_clients",
      .help = "Connections that are told which of their keys change.",
      .of_server =
-         [](const Seen& seen) -> Value { return uint64_t{seen.front.tracking().clients()}; }},
+         [](const MetricSource& source) -> Value {
+           return uint64_t{source.front.tracking().clients()};
+         }},
     {.name = "waiting_commands", .help = "Commands that wait for the node.",
      .of_server =
-         [](const Seen& seen) -> Value { return uint64_t{seen.front.waiting_commands()}; }},
+         [](const MetricSource& source) -> Value {
+           return uint64_t{source.front.waiting_commands()};
+         }},
     {.name = "unread_bytes", .help = "Bytes of replies that clients have not read.",
-     .of_server = [](const Seen& seen) -> Value { return uint64_t{seen.front.unread_bytes()}; }},
+     .of_server =
+         [](const MetricSource& source) -> Value { return uint64_t{source.front.unread_bytes()}; }},
 
     // ---- what happened so far ----
     {.section = Section::kStats, .redis = "total_connections_received",
-     .metric = "connections_received", .measure = Measure::kCount,
+     .prometheus = "connections_received", .measure = Measure::kCount,
      .help = "Connections that were taken.",
      .of_server = counted<&FrontStats::connections_received>},
     {.section = Section::kStats, .redis = "total_commands_processed",
-     .metric = "commands_processed", .measure = Measure::kCount,
+     .prometheus = "commands_processed", .measure = Measure::kCount,
      .help = "Commands that were answered.", .of_server = counted<&FrontStats::commands_processed>},
     {.section = Section::kStats, .redis = "instantaneous_ops_per_sec",
      .help = "Commands in a second, of late.",
      .of_server = counted<&FrontStats::commands_per_second>},
     {.section = Section::kStats, .redis = "total_net_input_bytes",
-     .metric = "input_bytes", .measure = Measure::kCount,
+     .prometheus = "input_bytes", .measure = Measure::kCount,
      .help = "Bytes from clients.", .of_server = counted<&FrontStats::input_bytes>},
     {.section = Section::kStats, .redis = "total_net_output_bytes",
-     .metric = "output_bytes", .measure = Measure::kCount,
+     .prometheus = "output_bytes", .measure = Measure::kCount,
      .help = "Bytes to clients.", .of_server = counted<&FrontStats::output_bytes>},
     {.section = Section::kStats, .redis = "tracking_total_keys",
      .help = "Keys that they have read, and that have not changed since.",
      .of_server =
-         [](const Seen& seen) -> Value { return uint64_t{seen.front.tracking().keys().size()}; }},
+         [](const MetricSource& source) -> Value {
+           return uint64_t{source.front.tracking().keys().size()};
+         }},
     {.section = Section::kStats, .redis = "rejected_connections",
-     .metric = "connections_rejected", .measure = Measure::kCount,
+     .prometheus = "connections_rejected", .measure = Measure::kCount,
      .help = "Connections that were one too many.",
      .of_server = counted<&FrontStats::connections_rejected>},
     {.name = "expired_keys", .section = Section::kStats, .redis = "expired_keys",
@@ -325,34 +345,36 @@ constexpr Fact kFacts[] = {
      .help = "Whose `--max-memory` is the least; empty: this node's own.",
      .of_node = field<&NodeStatus::memory_limited_by>},
     {.section = Section::kStats, .redis = "evicted_clients",
-     .metric = "clients_evicted", .measure = Measure::kCount,
+     .prometheus = "clients_evicted", .measure = Measure::kCount,
      .help = "Connections that were closed for what they left unread.",
      .of_server = counted<&FrontStats::connections_evicted>},
     {.section = Section::kStats, .redis = "client_output_buffer_limit_disconnections",
-     .metric = "subscribers_closed", .measure = Measure::kCount,
+     .prometheus = "subscribers_closed", .measure = Measure::kCount,
      .help = "Connections that were closed as they did not read what they subscribe to.",
      .of_server = counted<&FrontStats::subscribers_closed>},
-    {.section = Section::kStats, .redis = "pubsub_channels", .metric = "subscribed_channels",
+    {.section = Section::kStats, .redis = "pubsub_channels", .prometheus = "subscribed_channels",
      .help = "Channels that clients of this node subscribe to.",
      .of_server = topics<ChannelKind::kPlain>},
-    {.section = Section::kStats, .redis = "pubsub_patterns", .metric = "subscribed_patterns",
+    {.section = Section::kStats, .redis = "pubsub_patterns", .prometheus = "subscribed_patterns",
      .help = "Patterns of channels, the same.", .of_server = topics<ChannelKind::kPattern>},
     {.section = Section::kStats, .redis = "pubsubshard_channels",
      .help = "Channels of SSUBSCRIBE, the same.", .of_server = topics<ChannelKind::kSharded>},
     {.section = Section::kStats, .redis = "keyspace_hits",
-     .metric = "keyspace_hits", .measure = Measure::kCount,
+     .prometheus = "keyspace_hits", .measure = Measure::kCount,
      .help = "Keys that reads found.",
-     .of_server = [](const Seen& seen) -> Value { return seen.front.stats().lookups.hits; }},
+     .of_server =
+         [](const MetricSource& source) -> Value { return source.front.stats().lookups.hits; }},
     {.section = Section::kStats, .redis = "keyspace_misses",
-     .metric = "keyspace_misses", .measure = Measure::kCount,
+     .prometheus = "keyspace_misses", .measure = Measure::kCount,
      .help = "Keys that reads looked for, and there were none.",
-     .of_server = [](const Seen& seen) -> Value { return seen.front.stats().lookups.misses; }},
+     .of_server =
+         [](const MetricSource& source) -> Value { return source.front.stats().lookups.misses; }},
     {.section = Section::kStats, .redis = "total_error_replies",
-     .metric = "errors_replied", .measure = Measure::kCount,
+     .prometheus = "errors_replied", .measure = Measure::kCount,
      .help = "Commands that failed.", .of_server = counted<&FrontStats::errors_replied>},
 };
 
-constexpr MemberFact kMemberFacts[] = {
+constexpr MemberField kMemberFields[] = {
     {"name", [](const Member& member) -> Value { return member.name; }},
     {"id", [](const Member& member) -> Value { return hex_of(member.id); }},
     {"address", [](const Member& member) -> Value { return member.address; }},
@@ -380,19 +402,19 @@ constexpr MemberFact kMemberFacts[] = {
 
 }  // namespace
 
-std::span<const Fact> facts() {
-  return kFacts;
+std::span<const Metric> all_metrics() {
+  return kMetrics;
 }
 
-std::span<const MemberFact> member_facts() {
-  return kMemberFacts;
+std::span<const MemberField> member_fields() {
+  return kMemberFields;
 }
 
-std::string metric_name(const Fact& fact) {
-  std::string name(fact.metric.empty() ? fact.name : fact.metric);
-  if (name.empty() || fact.measure == Measure::kText) return "";
+std::string metric_name(const Metric& metric) {
+  std::string name(metric.prometheus.empty() ? metric.name : metric.prometheus);
+  if (name.empty() || metric.measure == Measure::kText) return "";
   if (name.ends_with("_ms")) name.replace(name.size() - 2, 2, "seconds");
-  return "ram_" + name + (fact.measure == Measure::kCount ? "_total" : "");
+  return "ram_" + name + (metric.measure == Measure::kCount ? "_total" : "");
 }
 
 bool is_in_seconds(std::string_view metric) {
@@ -404,8 +426,8 @@ uint64_t writes_refused(const Front& front) {
   return found == front.stats().errors.end() ? 0 : found->second;
 }
 
-std::string info_name(const Fact& fact) {
-  return fact.redis.empty() ? "ram_" + std::string(fact.name) : std::string(fact.redis);
+std::string info_name(const Metric& metric) {
+  return metric.redis.empty() ? "ram_" + std::string(metric.name) : std::string(metric.redis);
 }
 
 }  // namespace ram::resp

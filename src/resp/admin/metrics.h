@@ -1,7 +1,7 @@
-// What a server tells about itself, a row for each fact. RAM.STATUS, INFO, /metrics, the page,
+// What a server tells about itself, a row for each metric. RAM.STATUS, INFO, /metrics, the page,
 // `ram status` and the list in docs/commands.md are views of these rows.
 //
-// To add one: a row in facts.cc, and where it is counted. One of the node also takes a field of
+// To add one: a row in metrics.cc, and where it is counted. One of the node also takes a field of
 // NodeStatus (include/ram/node.h), and the line of node/core_report.cc that fills it.
 //
 // Loop thread of the front only.
@@ -23,7 +23,7 @@ namespace ram::resp {
 class Front;
 
 // What there is to be looked at.
-struct Seen {
+struct MetricSource {
   const Front& front;
   const NodeStatus& node;
 };
@@ -54,14 +54,14 @@ enum class Measure : uint8_t {
   kBytes,  // a state; INFO tells it to people, too
 };
 
-struct Fact {
+struct Metric {
   // In RAM.STATUS: a contract, never renamed. Empty: it is told by INFO alone.
   std::string_view name;
   // What Redis calls it. Empty: INFO has it in its section `ram`, as "ram_" and the name.
   Section section = Section::kRam;
   std::string_view redis;
   // In /metrics, before what metric_name() makes of it. Empty: as `name`.
-  std::string_view metric;
+  std::string_view prometheus;
   Measure measure = Measure::kState;
   std::string_view help;
   // In which line `ram status` has it, and the words behind the number. Empty: it is not a number
@@ -70,30 +70,32 @@ struct Fact {
   std::string_view words;
   // One of them: what the node says, or what is known here.
   Value (*of_node)(const NodeStatus& node) = nullptr;
-  Value (*of_server)(const Seen& seen) = nullptr;
+  Value (*of_server)(const MetricSource& source) = nullptr;
 
-  Value get(const Seen& seen) const { return of_node ? of_node(seen.node) : of_server(seen); }
+  Value get(const MetricSource& source) const {
+    return of_node ? of_node(source.node) : of_server(source);
+  }
 };
 
 // In the order in which they are told.
-std::span<const Fact> facts();
+std::span<const Metric> all_metrics();
 
 // Those of clients for which there was no memory.
 uint64_t writes_refused(const Front& front);
 
 // What a node tells of a member, in RAM.MEMBERS and on the page. Names are a contract, too.
-struct MemberFact {
+struct MemberField {
   std::string_view name;
   Value (*get)(const Member& member);
 };
-std::span<const MemberFact> member_facts();
+std::span<const MemberField> member_fields();
 
 // The name in /metrics: "ram_", with the usual suffixes. Empty: it is not there, as it is no number
 // or has no name. Times are told in milliseconds here, and in seconds there.
-std::string metric_name(const Fact& fact);
+std::string metric_name(const Metric& metric);
 bool is_in_seconds(std::string_view metric);
 
 // Clients make one map of all sections: what Redis has no word for is under a name of its own.
-std::string info_name(const Fact& fact);
+std::string info_name(const Metric& metric);
 
 }  // namespace ram::resp

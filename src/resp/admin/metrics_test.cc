@@ -27,7 +27,7 @@ consteval size_t fields_of() {
   }
 }
 
-class Facts : public FrontTest {
+class MetricTable : public FrontTest {
  protected:
   std::string status() {
     ask("HELLO 3");
@@ -40,45 +40,45 @@ class Facts : public FrontTest {
   }
 };
 
-TEST_F(Facts, AreAllThatANodeSaysOfItself) {
-  const auto of_node = [](const Fact& fact) { return !fact.name.empty() && fact.of_node; };
-  EXPECT_EQ(std::ranges::count_if(facts(), of_node), fields_of<NodeStatus>())
+TEST_F(MetricTable, AreAllThatANodeSaysOfItself) {
+  const auto of_node = [](const Metric& metric) { return !metric.name.empty() && metric.of_node; };
+  EXPECT_EQ(std::ranges::count_if(all_metrics(), of_node), fields_of<NodeStatus>())
       << "a field of NodeStatus has no row, or two";
 }
 
-TEST_F(Facts, StandInEachViewOnce) {
+TEST_F(MetricTable, StandInEachViewOnce) {
   const std::string status = this->status();
   const std::string info = ask("INFO");
   std::set<std::string_view> names;
   std::set<std::string> info_names;
-  for (const Fact& fact : facts()) {
-    const std::string field = info_name(fact);
+  for (const Metric& metric : all_metrics()) {
+    const std::string field = info_name(metric);
     EXPECT_TRUE(info_names.insert(field).second) << field;
     EXPECT_NE(info.find("\n" + field + ":"), std::string::npos) << field;
-    EXPECT_NE(fact.of_node == nullptr, fact.of_server == nullptr) << field;
-    EXPECT_FALSE(fact.help.empty()) << field;
-    EXPECT_EQ(fact.line.empty(), fact.words.empty()) << field;
-    if (fact.name.empty()) continue;
-    EXPECT_TRUE(names.insert(fact.name).second) << fact.name;
-    EXPECT_NE(status.find(in_status(fact.name)), std::string::npos) << fact.name;
+    EXPECT_NE(metric.of_node == nullptr, metric.of_server == nullptr) << field;
+    EXPECT_FALSE(metric.help.empty()) << field;
+    EXPECT_EQ(metric.line.empty(), metric.words.empty()) << field;
+    if (metric.name.empty()) continue;
+    EXPECT_TRUE(names.insert(metric.name).second) << metric.name;
+    EXPECT_NE(status.find(in_status(metric.name)), std::string::npos) << metric.name;
   }
   EXPECT_EQ(status.substr(0, status.find('\r')), "%" + std::to_string(names.size()));
 }
 
 // Prometheus has numbers, and a name for each.
-TEST_F(Facts, AreMetricsIfTheyAreNumbers) {
+TEST_F(MetricTable, AreMetricsIfTheyAreNumbers) {
   std::set<std::string> names;
-  for (const Fact& fact : facts()) {
-    const std::string name = metric_name(fact);
-    const Value value = fact.get({*front_, fake_node().status});
-    EXPECT_EQ(fact.measure == Measure::kText, std::holds_alternative<std::string>(value))
-        << info_name(fact);
+  for (const Metric& metric : all_metrics()) {
+    const std::string name = metric_name(metric);
+    const Value value = metric.get({*front_, fake_node().status});
+    EXPECT_EQ(metric.measure == Measure::kText, std::holds_alternative<std::string>(value))
+        << info_name(metric);
     if (name.empty()) continue;
     EXPECT_TRUE(names.insert(name).second) << name;
-    EXPECT_EQ(name.ends_with("_total"), fact.measure == Measure::kCount) << name;
+    EXPECT_EQ(name.ends_with("_total"), metric.measure == Measure::kCount) << name;
     EXPECT_EQ(name.find("_ms"), std::string::npos) << name;
-    EXPECT_TRUE(fact.measure != Measure::kBytes || name.ends_with("_bytes")) << name;
-    EXPECT_EQ(is_in_seconds(name), fact.name.ends_with("_ms") || fact.name.ends_with("_until"))
+    EXPECT_TRUE(metric.measure != Measure::kBytes || name.ends_with("_bytes")) << name;
+    EXPECT_EQ(is_in_seconds(name), metric.name.ends_with("_ms") || metric.name.ends_with("_until"))
         << name;
   }
   EXPECT_TRUE(names.contains("ram_uptime_seconds"));
@@ -86,7 +86,7 @@ TEST_F(Facts, AreMetricsIfTheyAreNumbers) {
 }
 
 // Programs ask for them by name.
-TEST_F(Facts, WhatWasToldOnceIsToldForEver) {
+TEST_F(MetricTable, WhatWasToldOnceIsToldForEver) {
   const std::string status = this->status();
   std::istringstream fields(
       "name id cluster role state leader term commit stable applied revision members voters lease "
@@ -121,7 +121,7 @@ TEST_F(Facts, WhatWasToldOnceIsToldForEver) {
   }
 }
 
-TEST_F(Facts, KeysThatEndedAreCounted) {
+TEST_F(MetricTable, KeysThatEndedAreCounted) {
   ask("SET a 1 PX 100\r\nSET b 2 PX 100\r\nSET c 3 PX 101");
   EXPECT_NE(ask("INFO stats").find("\r\nexpired_keys:0\r\n"), std::string::npos);
   pass(std::chrono::milliseconds(100));

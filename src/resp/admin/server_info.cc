@@ -33,15 +33,15 @@ class Lines {
   std::string& out_;
 };
 
-// ---- what Redis' clients look for, and is no fact of its own ----
+// ---- what Redis' clients look for, and is no metric of its own ----
 
 struct Told {
-  Seen seen;
+  MetricSource source;
   const std::vector<TableInfo>& tables;
 };
 
 void server(const Told& told, Lines lines) {
-  const NodeStatus& node = told.seen.node;
+  const NodeStatus& node = told.source.node;
   const uint64_t up_seconds = node.uptime_ms / 1000;
   // Redis shows 40 digits; an incarnation has 16.
   const std::string run_id = std::string(24, '0') + hex_of(node.id);
@@ -50,14 +50,14 @@ void server(const Told& told, Lines lines) {
       .add("multiplexing_api", "libuv")
       .add("process_id", static_cast<uint64_t>(getpid()))
       .add("run_id", run_id)
-      .add("tcp_port", uint64_t{told.seen.front.options().port})
+      .add("tcp_port", uint64_t{told.source.front.options().port})
       .add("uptime_in_seconds", up_seconds)
       .add("uptime_in_days", up_seconds / 86'400);
 }
 
 // Memory only; but these fields are how clients learn whether to wait.
 void persistence(const Told& told, Lines lines) {
-  const bool loading = health_of(told.seen.node) == Health::kLoads;
+  const bool loading = health_of(told.source.node) == Health::kLoads;
   lines.add("loading", uint64_t{loading});
   if (loading) lines.add("loading_eta_seconds", 1);
   lines.add("rdb_changes_since_last_save", 0)
@@ -70,7 +70,7 @@ void persistence(const Told& told, Lines lines) {
 // Every node takes writes, which is what clients call a master. One that can't is what they know as
 // a replica that has lost its master: nobody writes there, and monitors raise the alarm.
 void replication(const Told& told, Lines lines) {
-  const NodeStatus& node = told.seen.node;
+  const NodeStatus& node = told.source.node;
   const Health health = health_of(node);
   if (health == Health::kServes) {
     lines.add("role", "master");
@@ -104,17 +104,17 @@ void cpu(const Told&, Lines lines) {
 }
 
 void commandstats(const Told& told, Lines lines) {
-  lines.add(commandstats_text(told.seen.front.command_stats()));
+  lines.add(commandstats_text(told.source.front.command_stats()));
 }
 
 void errorstats(const Told& told, Lines lines) {
-  for (const auto& [word, count] : told.seen.front.stats().errors) {
+  for (const auto& [word, count] : told.source.front.stats().errors) {
     lines.add("errorstat_" + word, "count=" + std::to_string(count));
   }
 }
 
 void latencystats(const Told& told, Lines lines) {
-  lines.add(latencystats_text(told.seen.front.command_stats()));
+  lines.add(latencystats_text(told.source.front.command_stats()));
 }
 
 void cluster(const Told&, Lines lines) {
@@ -134,20 +134,20 @@ void keyspace(const Told& told, Lines lines) {
   }
 }
 
-// ---- facts ----
+// ---- metrics ----
 
-void write(const Fact& fact, const Seen& seen, Lines lines) {
-  const std::string field = info_name(fact);
-  const Value value = fact.get(seen);
+void write(const Metric& metric, const MetricSource& source, Lines lines) {
+  const std::string field = info_name(metric);
+  const Value value = metric.get(source);
   if (const auto* text = std::get_if<std::string>(&value)) lines.add(field, printable(*text));
   if (const auto* number = std::get_if<int64_t>(&value)) lines.add(field, std::to_string(*number));
   if (const auto* number = std::get_if<uint64_t>(&value)) {
     lines.add(field, *number);
-    if (fact.measure == Measure::kBytes) lines.add(field + "_human", human_bytes(*number));
+    if (metric.measure == Measure::kBytes) lines.add(field + "_human", human_bytes(*number));
   }
 }
 
-// `words`: beside its facts. `always`: also when nobody says which.
+// `words`: beside its metrics. `always`: also when nobody says which.
 struct Part {
   Section section;
   std::string_view title;
@@ -202,8 +202,8 @@ std::string info_text(const Front& front, const NodeStatus& status,
     if (!wanted(part)) continue;
     if (!text.empty()) text += "\r\n";
     text.append("# ").append(part.title).append("\r\n");
-    for (const Fact& fact : facts()) {
-      if (fact.section == part.section) write(fact, told.seen, Lines(text));
+    for (const Metric& metric : all_metrics()) {
+      if (metric.section == part.section) write(metric, told.source, Lines(text));
     }
     if (part.words != nullptr) part.words(told, Lines(text));
   }

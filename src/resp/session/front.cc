@@ -153,7 +153,7 @@ void FrontStats::count_error(std::string_view line) {
 void Front::reset_stats() {
   stats_ = {};
   command_stats_.reset();
-  pulse_.count_anew();
+  rate_history_.reset();
   commands_at_sweep_ = evictions_logged_ = 0;
 }
 
@@ -194,7 +194,7 @@ void Front::sweep() {
     const std::chrono::duration<double> since = now - sweep_at_;
     const auto commands = static_cast<double>(stats_.commands_processed - commands_at_sweep_);
     stats_.commands_per_second = static_cast<uint64_t>(commands / since.count());
-    pulse_.beat(command_stats_, clock_.wall(), now - sweep_at_);
+    rate_history_.record(command_stats_, clock_.wall(), now - sweep_at_);
   }
   commands_at_sweep_ = stats_.commands_processed;
   sweep_at_ = now;

@@ -100,7 +100,7 @@ class Front {
   const FrontStats& stats() const { return stats_; }
   CommandStats& command_stats() { return command_stats_; }
   const CommandStats& command_stats() const { return command_stats_; }
-  const Pulse& pulse() const { return pulse_; }
+  const RateHistory& rate_history() const { return rate_history_; }
   SlowLog& slow_log() { return slow_log_; }
   // All that this counted so far is forgotten: CONFIG RESETSTAT.
   void reset_stats();
@@ -203,7 +203,7 @@ class Front {
   mutable bool settled_ = false;  // serves() will always be true
   FrontStats stats_;
   CommandStats command_stats_;
-  Pulse pulse_;
+  RateHistory rate_history_;
   SlowLog slow_log_;
   uint64_t commands_at_sweep_ = 0;
   Instant sweep_at_;

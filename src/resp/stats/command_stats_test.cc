@@ -95,19 +95,19 @@ TEST_F(CommandStatsOfAFront, AreRememberedSecondBySecond) {
     clock_.pass(std::chrono::seconds(1));
     front_->sweep();
     settle();
-    return front_->pulse().beats().back();
+    return front_->rate_history().samples().back();
   };
   EXPECT_EQ(second("GET a\r\nGET a\r\nGET").calls_per_second, 2);
   EXPECT_EQ(second("").calls_per_second, 0);
   front_->reset_stats();
-  const Beat beat = second("GET a\r\nSET a b c");
-  EXPECT_EQ(beat.calls_per_second, 2);
-  EXPECT_EQ(beat.failed_per_second, 1);
-  EXPECT_GT(beat.median, Duration());
-  for (size_t i = 0; i < Pulse::kBeats; ++i) second("");
-  const std::vector<Beat> beats = front_->pulse().beats();
-  EXPECT_EQ(beats.size(), Pulse::kBeats);
-  EXPECT_TRUE(std::ranges::is_sorted(beats, {}, &Beat::at));
+  const RateSample sample = second("GET a\r\nSET a b c");
+  EXPECT_EQ(sample.calls_per_second, 2);
+  EXPECT_EQ(sample.failed_per_second, 1);
+  EXPECT_GT(sample.p50, Duration());
+  for (size_t i = 0; i < RateHistory::kSamples; ++i) second("");
+  const std::vector<RateSample> samples = front_->rate_history().samples();
+  EXPECT_EQ(samples.size(), RateHistory::kSamples);
+  EXPECT_TRUE(std::ranges::is_sorted(samples, {}, &RateSample::at));
 }
 
 TEST_F(CommandStatsOfAFront, BeginAnew) {

@@ -5,7 +5,7 @@
 
 namespace ram::resp {
 
-void Pulse::beat(const CommandStats& stats, WallMs at, Duration since) {
+void RateHistory::record(const CommandStats& stats, WallMs at, Duration since) {
   const CommandCounts all = stats.sum();
   const Latencies now = all.latencies.since(latencies_);
   const uint64_t failed = all.failed - failed_;
@@ -13,26 +13,26 @@ void Pulse::beat(const CommandStats& stats, WallMs at, Duration since) {
   failed_ = all.failed;
 
   const double seconds = std::chrono::duration<double>(since).count();
-  const Beat beat{.at = at,
-                  .calls_per_second = static_cast<double>(now.count()) / seconds,
-                  .failed_per_second = static_cast<double>(failed) / seconds,
-                  .median = now.quantile(0.5),
-                  .slowest_in_100 = now.quantile(0.99)};
-  if (beats_.size() < kBeats) {
-    beats_.push_back(beat);
+  const RateSample sample{.at = at,
+                          .calls_per_second = static_cast<double>(now.count()) / seconds,
+                          .failed_per_second = static_cast<double>(failed) / seconds,
+                          .p50 = now.quantile(0.5),
+                          .p99 = now.quantile(0.99)};
+  if (samples_.size() < kSamples) {
+    samples_.push_back(sample);
   } else {
-    beats_[next_] = beat;
-    next_ = (next_ + 1) % kBeats;
+    samples_[next_] = sample;
+    next_ = (next_ + 1) % kSamples;
   }
 }
 
-void Pulse::count_anew() {
+void RateHistory::reset() {
   latencies_ = {};
   failed_ = 0;
 }
 
-std::vector<Beat> Pulse::beats() const {
-  std::vector<Beat> in_order(beats_);
+std::vector<RateSample> RateHistory::samples() const {
+  std::vector<RateSample> in_order(samples_);
   std::rotate(in_order.begin(), in_order.begin() + static_cast<std::ptrdiff_t>(next_),
               in_order.end());
   return in_order;

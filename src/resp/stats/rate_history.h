@@ -13,30 +13,30 @@
 namespace ram::resp {
 
 // A second, or what the clock made of it.
-struct Beat {
+struct RateSample {
   WallMs at{};  // its end
   double calls_per_second = 0;
   double failed_per_second = 0;
   // Of its calls; zero if there were none.
-  Duration median{};
-  Duration slowest_in_100{};  // what 99 of 100 did not exceed
+  Duration p50{};
+  Duration p99{};
 };
 
-class Pulse {
+class RateHistory {
  public:
-  static constexpr size_t kBeats = 300;
+  static constexpr size_t kSamples = 300;
 
   // `since` the last one; longer than zero.
-  void beat(const CommandStats& stats, WallMs at, Duration since);
+  void record(const CommandStats& stats, WallMs at, Duration since);
   // The stats were reset.
-  void count_anew();
+  void reset();
   // The oldest first.
-  std::vector<Beat> beats() const;
+  std::vector<RateSample> samples() const;
 
  private:
-  Latencies latencies_;  // of all commands until the last beat
+  Latencies latencies_;  // of all commands until the last sample
   uint64_t failed_ = 0;
-  std::vector<Beat> beats_;  // a ring, once it is full
+  std::vector<RateSample> samples_;  // a ring, once it is full
   size_t next_ = 0;
 };
 

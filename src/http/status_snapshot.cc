@@ -1,4 +1,4 @@
-#include "http/sight.h"
+#include "http/status_snapshot.h"
 
 #include <chrono>
 #include <utility>
@@ -21,12 +21,12 @@ Status no_answer() {
 
 }  // namespace
 
-Lookout::~Lookout() {
+StatusCollector::~StatusCollector() {
   std::unique_lock lock(mutex_);
   ended_.wait(lock, [this] { return !asking_; });
 }
 
-Result<std::shared_ptr<const Sight>> Lookout::look() {
+Result<std::shared_ptr<const StatusSnapshot>> StatusCollector::collect() {
   std::unique_lock lock(mutex_);
   const uint64_t round = rounds_;
   const Instant now = clock_.now();
@@ -44,8 +44,8 @@ Result<std::shared_ptr<const Sight>> Lookout::look() {
   return last_;
 }
 
-void Lookout::ask_node() {
-  next_ = std::make_shared<Sight>();
+void StatusCollector::ask_node() {
+  next_ = std::make_shared<StatusSnapshot>();
   node_.status([this](Result<NodeStatus> status) {
     if (!status.ok()) return end(status.status());
     next_->node = std::move(*status);
@@ -53,7 +53,7 @@ void Lookout::ask_node() {
   });
 }
 
-void Lookout::ask_members() {
+void StatusCollector::ask_members() {
   node_.members([this](Result<std::vector<Member>> members) {
     if (!members.ok()) return end(members.status());
     next_->members = std::move(*members);
@@ -61,7 +61,7 @@ void Lookout::ask_members() {
   });
 }
 
-void Lookout::ask_tables() {
+void StatusCollector::ask_tables() {
   node_.tables([this](const Result<std::vector<TableInfo>>& tables) {
     if (!tables.ok()) return end(tables.status());
     tables_ = keys_ = 0;
@@ -74,24 +74,24 @@ void Lookout::ask_tables() {
   });
 }
 
-void Lookout::ask_front() {
+void StatusCollector::ask_front() {
   next_->tables = tables_;
   next_->keys = keys_;
   front_.inspect([this](const resp::Front& front) {
     next_->node = front.as_served(std::move(next_->node));
-    for (const resp::Fact& fact : resp::facts()) {
-      next_->facts.push_back({&fact, fact.get({front, next_->node})});
+    for (const resp::Metric& metric : resp::all_metrics()) {
+      next_->metrics.push_back({&metric, metric.get({front, next_->node})});
     }
     for (const resp::Command& command : resp::command_table()) {
       const resp::CommandCounts& counts = front.command_stats().of(command);
       if (counts.called()) next_->commands.push_back({&command, counts});
     }
-    next_->pulse = front.pulse().beats();
+    next_->rates = front.rate_history().samples();
     end({});
   });
 }
 
-void Lookout::end(const Status& status) {
+void StatusCollector::end(const Status& status) {
   next_->at = clock_.now();
   next_->wall = clock_.wall();
   const std::lock_guard lock(mutex_);

@@ -10,24 +10,24 @@
 
 namespace ram::http {
 
-class Visitors {
+class ConnectionLimiter {
  public:
-  static constexpr int kNobody = -1;
+  static constexpr int kNone = -1;
 
-  explicit Visitors(size_t at_once) : at_once_(at_once) {}
+  explicit ConnectionLimiter(size_t at_once) : at_once_(at_once) {}
 
-  // The socket of who has to go, and is forgotten; or kNobody.
+  // The socket of who has to go, and is forgotten; or kNone.
   int enter(int socket, std::string host);
   void leave(int socket);
 
  private:
-  struct Visitor {
+  struct Entry {
     int socket;
     std::string host;
   };
 
   const size_t at_once_;
-  std::vector<Visitor> visitors_;  // the oldest first
+  std::vector<Entry> entries_;  // the oldest first
 };
 
 }  // namespace ram::http

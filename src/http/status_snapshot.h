@@ -19,9 +19,9 @@
 
 namespace ram::http {
 
-struct Sight {
-  struct Told {
-    const resp::Fact* fact;
+struct StatusSnapshot {
+  struct Sample {
+    const resp::Metric* metric;
     resp::Value value;
   };
   struct Counted {
@@ -33,25 +33,25 @@ struct Sight {
   WallMs wall{};
   NodeStatus node;
   std::vector<Member> members;
-  std::vector<Told> facts;
-  std::vector<Counted> commands;  // those that were called
-  std::vector<resp::Beat> pulse;  // the oldest first
+  std::vector<Sample> metrics;
+  std::vector<Counted> commands;        // those that were called
+  std::vector<resp::RateSample> rates;  // the oldest first
   uint64_t tables = 0;
   uint64_t keys = 0;
 };
 
 // Thread-safe.
-class Lookout {
+class StatusCollector {
  public:
   // Both outlive this, and the front is not stopped before.
-  Lookout(const Node& node, resp::Server& front) : node_(node), front_(front) {}
+  StatusCollector(const Node& node, resp::Server& front) : node_(node), front_(front) {}
   // Waits for what was asked.
-  ~Lookout();
-  Lookout(const Lookout&) = delete;
-  Lookout& operator=(const Lookout&) = delete;
+  ~StatusCollector();
+  StatusCollector(const StatusCollector&) = delete;
+  StatusCollector& operator=(const StatusCollector&) = delete;
 
   // Blocks. Errors: kUnavailable, no answer within two seconds; kOverloaded.
-  Result<std::shared_ptr<const Sight>> look();
+  Result<std::shared_ptr<const StatusSnapshot>> collect();
 
  private:
   // A round, one step after the other: each begins the next from the thread that answered.
@@ -66,7 +66,7 @@ class Lookout {
   const net::BootClock clock_;
 
   // Of who does the step at hand.
-  std::shared_ptr<Sight> next_;
+  std::shared_ptr<StatusSnapshot> next_;
   Instant tables_due_{};
   uint64_t tables_ = 0;
   uint64_t keys_ = 0;
@@ -77,7 +77,7 @@ class Lookout {
   Instant asked_at_{};
   uint64_t rounds_ = 0;  // that have ended
   Status status_;        // of the last one
-  std::shared_ptr<const Sight> last_;
+  std::shared_ptr<const StatusSnapshot> last_;
 };
 
 }  // namespace ram::http
