@@ -212,7 +212,9 @@ void let_in_users(const Node& node, Plan& plan) {
   plan.page.site.users = plan.front.limits.users = users;
   plan.passwords->tell(users);
   if (plan.options.password_file.empty()) return;
-  plan.front.limits.on_sweep = [passwords = plan.passwords] { passwords->look(); };
+  plan.front.limits.on_sweep = [passwords = plan.passwords](uint64_t, size_t) {
+    passwords->look();
+  };
 }
 
 // Null: there is to be none.

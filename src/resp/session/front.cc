@@ -198,7 +198,7 @@ void Front::sweep() {
   }
   commands_at_sweep_ = stats_.commands_processed;
   sweep_at_ = now;
-  if (options_.on_sweep) options_.on_sweep();
+  if (options_.on_sweep) options_.on_sweep(stats_.commands_per_second, connections_.size());
   guard_.begin_turn();
   look_at_listeners();
   for (const auto& [id, connection] : connections_) connection->sweep(now);

@@ -83,8 +83,8 @@ struct FrontOptions {
 
   // Of the node; null: the front makes its own, which knows no passwords of this node.
   std::shared_ptr<access::Users> users;
-  // Called each second or so, on the front's thread: for files that the program follows.
-  std::function<void()> on_sweep;
+  // Called about once a second, on the front's thread, with the server's current load.
+  std::function<void(uint64_t commands_per_second, size_t clients)> on_sweep;
   // For CONFIG; null: there is no such program.
   std::shared_ptr<ProgramOptions> program;
 
