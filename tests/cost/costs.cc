@@ -3,8 +3,6 @@
 //
 // Each path runs some thousand times after it has warmed up; then callgrind is asked for what it
 // counted, under the path's name and how often it ran. `ram-costs N`: among N keys, not 4096.
-#include <valgrind/callgrind.h>
-
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -34,12 +32,15 @@
 #include "store/reading.h"
 #include "store/store.h"
 #include "store/store_slot.h"
+#include "tests/cost/counting.h"
 #include "value/answer.h"
 
 namespace {
 
 using namespace ram;                   // NOLINT(google-build-using-namespace)
 using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
+using cost::count;
+using cost::uncounted;
 
 uint64_t keys = 4'096;
 constexpr size_t kValueBytes = 100;
@@ -50,28 +51,6 @@ std::string_view key_of(uint64_t number) {
   std::snprintf(key, sizeof key, "%016llx",
                 static_cast<unsigned long long>(mix64(number % keys) | 1));
   return key;
-}
-
-// Goes on from path to path: none finds the keys of another in the cache.
-uint64_t next_round = 0;
-
-template <class Run>
-void count(const char* path, uint64_t times, uint64_t each, Run run) {
-  CALLGRIND_START_INSTRUMENTATION;
-  for (uint64_t i = 0; i < times; ++i) run(next_round++);
-  CALLGRIND_DUMP_STATS_AT("what came before");  // each dump begins anew
-  for (uint64_t i = 0; i < times; ++i) run(next_round++);
-  const std::string name = std::string(path) + " " + std::to_string(times * each);
-  CALLGRIND_DUMP_STATS_AT(name.c_str());
-  CALLGRIND_STOP_INSTRUMENTATION;
-}
-
-// What only this program does.
-template <class Run>
-void uncounted(Run run) {
-  CALLGRIND_TOGGLE_COLLECT;
-  run();
-  CALLGRIND_TOGGLE_COLLECT;
 }
 
 Parcel transaction_of(uint64_t number) {

@@ -5,7 +5,7 @@
     tests/cost/test_costs.py --renew    writes budgets.txt anew, to be committed with the reason
 
 Instructions do not depend on what else the machine does; they do on the compiler: the test is
-skipped where another one built the program. (ram-costs itself says what the paths are.)
+skipped where another one built the program. The programs name the paths.
 """
 
 import os
@@ -17,6 +17,7 @@ import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 BUILD = pathlib.Path(os.environ.get("RAM_BUILD_DIR", HERE.parent.parent / "build" / "release"))
+PROGRAMS = [str(BUILD / "tests" / "cost" / name) for name in ("ram-costs", "ram-connection-costs")]
 BUDGETS = HERE / "budgets.txt"
 # So much may a path grow unnoticed: addresses differ from run to run, and with them some branches.
 SLACK = 1.03
@@ -36,7 +37,7 @@ def counted(program):
             ["valgrind", "--tool=callgrind", f"--callgrind-out-file={directory}/out", program],
             capture_output=True, text=True, check=False)
         if ran.returncode != 0:
-            sys.exit(f"{program} failed:\n{ran.stderr}")
+            sys.exit(f"{program} failed:\n{ran.stdout}{ran.stderr}")
         costs = {}
         for part in pathlib.Path(directory).iterdir():
             text = part.read_text(errors="replace")
@@ -47,12 +48,15 @@ def counted(program):
         return costs
 
 
+def all_costs():
+    return {path: cost for program in PROGRAMS for path, cost in counted(program).items()}
+
+
 def main():
-    program = str(BUILD / "tests" / "cost" / "ram-costs")
-    made_by = compiler(program)
+    made_by = compiler(PROGRAMS[0])
     if "--renew" in sys.argv[1:]:
         lines = [f"# Instructions, as {made_by} makes them: tests/cost/test_costs.py --renew"]
-        lines += [f"{cost:7} {path}" for path, cost in sorted(counted(program).items())]
+        lines += [f"{cost:7} {path}" for path, cost in sorted(all_costs().items())]
         BUDGETS.write_text("\n".join(lines) + "\n")
         print(BUDGETS.read_text(), end="")
         return
@@ -61,7 +65,7 @@ def main():
         print(f"SKIPPED: {BUDGETS.name} is not about what {made_by} makes")
         return
     budgets = {path: int(cost) for cost, path in (line.split(maxsplit=1) for line in rest)}
-    costs = counted(program)
+    costs = all_costs()
     assert costs.keys() == budgets.keys(), f"other paths than in {BUDGETS.name}: --renew"
     dear = 0
     for path, cost in sorted(costs.items()):

@@ -1,0 +1,67 @@
+// What a request costs in the Redis server, from its bytes to its reply, in instructions. The
+// node is the test double, and its work on writes is not counted: costs.cc has that.
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <string>
+#include <thread>
+
+#include "resp/testing/test_support.h"
+#include "tests/cost/counting.h"
+
+namespace ram::resp {
+namespace {
+
+class ConnectionCosts : public FrontTest {
+ protected:
+  // Counts `requests` in a row, sent as one pipeline, of which each is answered with `reply`.
+  void count(const char* path, uint64_t requests, const std::string& request,
+             const std::string& reply) {
+    std::string sent;
+    std::string expected;
+    for (uint64_t i = 0; i < requests; ++i) {
+      sent += request;
+      expected += reply;
+    }
+    TestClient& client = connect();
+    cost::count(path, 512 / requests, requests, [&](uint64_t) {
+      client.type(sent);
+      for (turn(); client.wire.received.size() < expected.size(); turn()) await_node();
+      cost::uncounted([&] {
+        EXPECT_EQ(client.wire.received, expected);
+        client.wire.received.clear();
+      });
+    });
+  }
+
+ private:
+  void turn() {
+    wakes_ = 0;
+    front_->turn();
+  }
+  void await_node() {
+    cost::uncounted([&] {
+      while (fake_node().run_all() > 0 || wakes_ == 0) std::this_thread::yield();
+    });
+  }
+};
+
+TEST_F(ConnectionCosts, OfTheCommonRequests) {
+  fake_node().lease = true;
+  const std::string key(16, 'k');
+  const std::string value(100, 'v');
+  const std::string set = request({"SET", key, value});
+  const std::string get = request({"GET", key});
+  const std::string found = "$100\r\n" + value + "\r\n";
+  count("connection: SET", 1, set, "+OK\r\n");
+  count("connection: SET, 64 pipelined", 64, set, "+OK\r\n");
+  count("connection: GET", 1, get, found);
+  count("connection: GET, 64 pipelined", 64, get, found);
+  count("connection: MULTI SET GET EXEC", 1, request({"MULTI"}) + set + get + request({"EXEC"}),
+        "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n" + found);
+  const std::string script = "return redis.call('SET', KEYS[1], redis.call('GET', KEYS[1]))";
+  count("connection: EVAL of GET and SET", 1, request({"EVAL", script, "1", key}), "+OK\r\n");
+}
+
+}  // namespace
+}  // namespace ram::resp
