@@ -177,11 +177,15 @@ std::string describe_frame(const SharedBytes& bytes) {
   return text.str();
 }
 
-bool is_of_level_zero(const SharedBytes& bytes) {
+Level level_of_frame(const SharedBytes& bytes) {
   constexpr size_t kKindAt = 33;
   constexpr uint8_t kLastOfLevelZero = 26;
+  constexpr uint8_t kLastOfLevelOne = 32;
   const std::string_view frame = bytes.view();
-  return frame.size() <= kKindAt || static_cast<uint8_t>(frame[kKindAt]) <= kLastOfLevelZero;
+  if (frame.size() <= kKindAt) return kLevelZero;
+  const auto kind = static_cast<uint8_t>(frame[kKindAt]);
+  if (kind <= kLastOfLevelZero) return kLevelZero;
+  return kind <= kLastOfLevelOne ? kLevelOne : kLevelTwo;
 }
 
 size_t frame_kind(const SharedBytes& bytes) {

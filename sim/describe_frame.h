@@ -4,13 +4,14 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "base/level.h"
 
 namespace ram::sim {
 
 std::string describe_frame(const SharedBytes& frame);
 
-// False: the released version does not know this kind of message, and drops it.
-bool is_of_level_zero(const SharedBytes& frame);
+// Versions with a lower level do not know this kind of message, and drop it.
+Level level_of_frame(const SharedBytes& frame);
 
 // What sort of message is in it: a number below kFrameKinds.
 inline constexpr size_t kFrameKinds = 38;

@@ -25,7 +25,7 @@ void Levels::operate() {
     place.deliver([](node::NodeCore& core, Instant now) {
       core.raise(now, now + seconds(3), [](const Status&) {});
     });
-  } else if (place.level() == kLevelZero && random_.one_in(3)) {
+  } else if (place.level() != kLevelOfThis && random_.one_in(3)) {
     ++upgrades_;
     place.upgrade();
     // Or else it is upgraded when it comes back from something else. Who was told to leave would do
@@ -36,7 +36,7 @@ void Levels::operate() {
 
 void Levels::upgrade_the_refused() {
   for (const auto& place : places_) {
-    if (!place->lives() || place->paused() || place->level() != kLevelZero) continue;
+    if (!place->lives() || place->paused() || place->level() == kLevelOfThis) continue;
     const std::string waits = place->core().status(place->clock().now()).waiting_for;
     if (waits.find("needs ram") == std::string::npos) continue;
     ++upgrades_;

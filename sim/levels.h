@@ -1,6 +1,6 @@
-// Nodes of the released version among the others, and operators that upgrade them.
+// Nodes of released versions among the others, and operators that upgrade them.
 //
-// A place that holds level 0 stands for one: what that version would drop does not reach it
+// A place that holds a lower level stands for one: what that version would drop does not reach it
 // (stage.cc), and what would end it is a failure of the run. Who is refused for being old is
 // upgraded after a while, as are others now and then.
 #pragma once

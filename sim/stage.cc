@@ -11,7 +11,7 @@ Stage::Stage(World& world, const Swarm& swarm, const node::Mistakes& mistakes,
     : network_(
           world, swarm.ordered, addresses(swarm),
           [this](size_t place, const node::Peer& from, const SharedBytes& frame) {
-            if (places_[place]->level() == kLevelZero && !is_of_level_zero(frame)) return;
+            if (level_of_frame(frame) > places_[place]->level()) return;
             places_[place]->deliver([from, frame](node::NodeCore& core, Instant now) {
               core.receive(now, from, frame);
             });

@@ -202,8 +202,11 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
   }
   Random levels = world.stream("levels");
   if (levels.one_in(3)) {
+    Random releases = world.stream("releases");
+    const bool has_oldest = releases.one_in(2);
     for (size_t i = 0; i < swarm.places(); ++i) {
-      swarm.levels.push_back(levels.one_in(3) ? kLevelOfThis : kLevelZero);
+      const Level old = has_oldest && !releases.one_in(4) ? kLevelZero : kLevelOne;
+      swarm.levels.push_back(levels.one_in(3) ? kLevelOfThis : old);
     }
   }
   // The engine takes each rejection for news and sends all that follows again. Without order a long

@@ -51,7 +51,7 @@ struct Swarm {
   NetworkWeather rough;
 
   // Nodes.
-  // What each place understands at first: 0 stands for the released version. Empty: all that we do.
+  // What each place understands at first: a lower level stands for a release. Empty: the highest.
   std::vector<Level> levels;
   machine::Parameters parameters;
   // Leases that outlast elections: what must hold for leases of any length then shows. Nothing: as

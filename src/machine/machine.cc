@@ -69,7 +69,7 @@ void Machine::set_parameters(const Parameters& parameters) {
 
 void Machine::rise_to(Level level) {
   if (level <= parameters_.level) return;
-  parameters_.level = level;
+  if (std::exchange(parameters_.level, level) != kLevelZero) return;
   // Until now each node had marks of its own.
   tables_.mark_all(revision_);
   tables_.let_empty_go();

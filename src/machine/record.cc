@@ -11,14 +11,20 @@ namespace {
 
 constexpr uint8_t kRecordVersionOfLevelZero = 1;
 constexpr uint8_t kVersionOfLevelOne = 2;
+constexpr uint8_t kVersionWithLevel = 3;
+
+uint8_t record_version_of(Level level) {
+  if (level == kLevelZero) return kRecordVersionOfLevelZero;
+  return level == kLevelOne ? kVersionOfLevelOne : kVersionWithLevel;
+}
 
 // The header of a record, its times and its count 0.
 std::string header_of(RecordKind kind, NodeId origin, Sequence first, Sequence floor, Level level) {
   RAM_CHECK(origin);
   std::string bytes;
-  bytes.reserve(kRecordHeaderBytes + kRecordElapsedBytes);
+  bytes.reserve(kRecordHeaderBytesMax);
   Writer writer(bytes);
-  writer.u8(level == kLevelZero ? kRecordVersionOfLevelZero : kVersionOfLevelOne);
+  writer.u8(record_version_of(level));
   writer.u8(static_cast<uint8_t>(kind));
   writer.u64(origin.value);
   writer.u64(first.value);
@@ -26,6 +32,7 @@ std::string header_of(RecordKind kind, NodeId origin, Sequence first, Sequence f
   RAM_CHECK(bytes.size() == kRecordTimeAt);
   writer.i64(0);
   if (level != kLevelZero) writer.i64(0);
+  if (level > kLevelOne) writer.u8(static_cast<uint8_t>(level));
   writer.u32(0);
   return bytes;
 }
@@ -71,7 +78,7 @@ std::string encode_close_session(NodeId origin) {
 
 std::string encode_raise(NodeId origin, Level level, uint64_t order) {
   RAM_CHECK(level != kLevelZero);
-  std::string bytes = header_of(RecordKind::kRaise, origin, Sequence(), Sequence(), level);
+  std::string bytes = header_of(RecordKind::kRaise, origin, Sequence(), Sequence(), kLevelOne);
   Writer writer(bytes);
   writer.u8(static_cast<uint8_t>(level));
   writer.u64(order);
@@ -91,15 +98,16 @@ void stamp_record(SharedBytes& record, WallMs time, ElapsedMs elapsed) {
 RecordReader::RecordReader(std::string_view record) : reader_(record) {
   const uint8_t version = reader_.u8();
   RecordHeader header;
-  header.level = version == kVersionOfLevelOne ? Level{1} : kLevelZero;
+  header.level = version == kRecordVersionOfLevelZero ? kLevelZero : kLevelOne;
   header.kind = static_cast<RecordKind>(reader_.u8());
   header.origin = NodeId(reader_.u64());
   header.first = Sequence(reader_.u64());
   header.floor = Sequence(reader_.u64());
   header.time = static_cast<WallMs>(reader_.i64());
   if (header.level != kLevelZero) header.elapsed = static_cast<ElapsedMs>(reader_.i64());
+  if (version == kVersionWithLevel) header.level = Level{reader_.u8()};
   header.count = reader_.u32();
-  bool good = (version == kRecordVersionOfLevelZero || version == kVersionOfLevelOne) &&
+  bool good = version == record_version_of(header.level) && header.level <= kLevelOfThis &&
               header.origin && record.size() <= kRecordBytesMax;
   const bool is_bare = !header.first && !header.floor && header.count == 0;
   switch (header.kind) {
@@ -110,10 +118,10 @@ RecordReader::RecordReader(std::string_view record) : reader_(record) {
              header.first.value < UINT64_MAX - header.count;
       break;
     case RecordKind::kCloseSession:
-      good = good && is_bare;
+      good = good && is_bare && version != kVersionWithLevel;
       break;
     case RecordKind::kRaise:
-      good = good && is_bare && header.level != kLevelZero;
+      good = good && is_bare && version == kVersionOfLevelOne;
       header.level = Level{reader_.u8()};
       header.order = reader_.u64();
       good = good && header.level != kLevelZero;

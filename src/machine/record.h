@@ -3,8 +3,9 @@
 // Grammar (base/codec.h has u8, u64, bytes; docs/formats/record.md has worked bytes):
 //
 //   record = version:u8  kind:u8  origin:u64  first:u64  floor:u64  time:i64  [elapsed:i64]
-//            count:u32  rest
-//            version 1 is of level 0, and has no elapsed; version 2 is of level 1
+//            [level:u8]  count:u32  rest
+//            version 1 is of level 0, and has no elapsed; version 2 is of level 1; version 3 is of
+//            kind 1 only, and names its level, which is at least 2
 //            kind 1, transactions: of `origin`, numbered first, first+1, ...; `floor`: all replies
 //              at or below this number are no longer needed. count >= 1.
 //              rest = transaction:bytes * count (value/transaction_codec.h)
@@ -58,12 +59,12 @@ struct RecordHeader {
 // Of a record of level 0, and what others have more.
 inline constexpr size_t kRecordHeaderBytes = 38;
 inline constexpr size_t kRecordElapsedBytes = 8;
+inline constexpr size_t kRecordHeaderBytesMax = kRecordHeaderBytes + kRecordElapsedBytes + 1;
 // Where the leader's time stands: i64. After it, from level 1 on, the elapsed one.
 inline constexpr size_t kRecordTimeAt = 26;
 // What a transaction takes in a record beyond its own bytes, at most.
 inline constexpr size_t kRecordPerTransactionBytesMax = 5;
-static_assert(kRecordHeaderBytes + kRecordElapsedBytes + kRecordPerTransactionBytesMax +
-                  kTransactionBytesMax <=
+static_assert(kRecordHeaderBytesMax + kRecordPerTransactionBytesMax + kTransactionBytesMax <=
               kRecordBytesMax);
 
 // Puts a record together from transactions that are encoded already: around the first, which is not

@@ -110,6 +110,49 @@ TEST(RecordFormat, VersionTwoOfARaise) {
   EXPECT_FALSE(check_record(raise).ok());
 }
 
+std::string record_at(Level level) {
+  RecordWriter writer(kOrigin, Sequence(5), Sequence(3), level);
+  writer.add(Transaction().get("k").bytes());
+  std::string record(writer.finish().view());
+  stamp_record(record, WallMs(1700000000000), ElapsedMs(86'400'000));
+  return record;
+}
+
+TEST(RecordFormat, VersionThreeHasTheseBytes) {
+  const std::string record = record_at(kLevelTwo);
+  EXPECT_EQ(to_hex(record),
+            "03"                // version
+            "01"                // transactions
+            "0102030405060708"  // origin
+            "0500000000000000"  // first
+            "0300000000000000"  // floor
+            "0068e5cf8b010000"  // time
+            "005c260500000000"  // elapsed
+            "02"                // level
+            "01000000"          // count
+            "07"                // the transaction's length
+            "0001070174016b");
+  EXPECT_TRUE(check_record(record).ok());
+  EXPECT_EQ(RecordReader(record).header().level, kLevelTwo);
+  EXPECT_EQ(RecordReader(record).header().elapsed, ElapsedMs(86'400'000));
+}
+
+TEST(RecordFormat, VersionThreeIsOnlyForKnownLevelsFromTwoOn) {
+  EXPECT_EQ(record_at(kLevelOne).front(), 2);
+  std::string record = record_at(kLevelTwo);
+  for (const int level : {0, 1, static_cast<int>(kLevelOfThis) + 1}) {
+    record[kRecordTimeAt + 16] = static_cast<char>(level);
+    EXPECT_FALSE(check_record(record).ok()) << level;
+  }
+}
+
+TEST(RecordFormat, ARaiseToAnyLevelIsOfVersionTwo) {
+  const std::string raise = encode_raise(kOrigin, kLevelTwo, 5);
+  EXPECT_EQ(raise.front(), 2);
+  EXPECT_TRUE(check_record(raise).ok());
+  EXPECT_EQ(RecordReader(raise).header().level, kLevelTwo);
+}
+
 TEST(RecordCodec, ARecordOfLevelZeroHoldsNothingOfALaterOne) {
   RecordWriter writer(kOrigin, Sequence(1), Sequence());
   writer.add(Transaction().end_in("k", 1).bytes());
@@ -168,7 +211,7 @@ TEST(RecordCodec, BadHeadersAreRefused) {
     return record;
   };
   using namespace std::string_view_literals;
-  EXPECT_FALSE(check_record(with(0, "\x03"sv)).ok());               // version
+  EXPECT_FALSE(check_record(with(0, "\x04"sv)).ok());               // version
   EXPECT_FALSE(check_record(with(1, "\x00"sv)).ok());               // kind
   EXPECT_FALSE(check_record(with(1, "\x02"sv)).ok());               // kind, with a count
   EXPECT_FALSE(check_record(with(1, "\x03"sv)).ok());               // kind

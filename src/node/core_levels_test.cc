@@ -44,7 +44,7 @@ class Levels : public ::testing::Test {
   std::optional<Village> village_;
 };
 
-constexpr Level kOld = kLevelZero, kNew{1};
+constexpr Level kOld = kLevelZero, kNew = kLevelOfThis;
 
 TEST_F(Levels, FoundersWhoAllUnderstandMoreBeginWithIt) {
   start({kNew, kNew, kNew});
@@ -78,6 +78,23 @@ TEST_F(Levels, RiseWhenTheLastOldOneHasGoneAndSomebodySaysSo) {
   EXPECT_TRUE(village_->until([&] { return all_have(kNew); }));
   EXPECT_TRUE(raise(1).ok()) << "again";
   EXPECT_TRUE(write(1, Transaction().put_for("k", "v", 1'000)).ok());
+}
+
+TEST_F(Levels, RiseOneLevelAtATime) {
+  start({kOld, kLevelOne, kNew});
+  replace(0, kNew);
+  ASSERT_TRUE(raise(0).ok());
+  ASSERT_TRUE(village_->until([&] { return all_have(kLevelOne); }));
+  EXPECT_TRUE(write(2, Transaction().put_for("k", "v", 600'000)).ok());
+  EXPECT_EQ(raise(2).message(), "nothing to raise: n1 holds level 1");
+
+  replace(1, kNew);
+  EXPECT_TRUE(all_have(kLevelOne));
+  ASSERT_TRUE(raise(1).ok());
+  ASSERT_TRUE(village_->until([&] { return all_have(kLevelTwo); }));
+  EXPECT_TRUE(write(1, Transaction().put("other", "w")).ok());
+  replace(2, kNew);
+  EXPECT_EQ(village_->read(2, "k"), "v");
 }
 
 // Scans may go on at any node whose keys are in the order of the cluster.
@@ -127,7 +144,7 @@ TEST_F(Levels, WhoIsTooOldIsToldSoAndHarmsNobody) {
   village_->set_level(2, kOld);
   village_->start(2);
   const auto told = [&] {
-    return status(2).waiting_for == "the cluster needs ram 0.2 on all nodes; n2 holds level 0";
+    return status(2).waiting_for == "the cluster needs ram 0.3 on all nodes; n2 holds level 0";
   };
   ASSERT_TRUE(village_->until(told));
   village_->run(2s);

@@ -178,7 +178,7 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   if (!may_submit(forward.record.view(), from.id)) return;
   const machine::RecordHeader header = machine::RecordReader(forward.record.view()).header();
   // Who packed it had applied what says so, which is in our log then.
-  if (header.level > level_in_log()) return;
+  if (header.level > machine_->level() && header.level > level_in_log()) return;
   // It came again, and would go to everybody again. Where it is short, that costs less than to
   // look.
   const bool is_long = forward.record.size() > kBytesBeforeHeartbeatMax;

@@ -100,6 +100,7 @@ using Does = OperationKind;
 using If = ConditionKind;
 inline constexpr Level k0{0};
 inline constexpr Level k1{1};
+inline constexpr Level k2{2};
 
 // Each stands where its number says; there is no 0.
 // clang-format off
