@@ -203,6 +203,13 @@ class RAM_EXPORT Node {
   // Blocks until the state is kOk. Errors: kUnavailable after `timeout`, saying what it waits for.
   Status wait_until_ok(std::chrono::nanoseconds timeout);
 
+  // Replaces NodeOptions::join. A node that is still looking for a cluster starts over with the new
+  // list. A member stays in its cluster, and uses the list if it ever has to join again.
+  //
+  // Does not block. Errors: kInvalid, as for NodeOptions::join; kOverloaded; kUnavailable, the node
+  // has stopped.
+  Status set_join(std::vector<std::string> addresses);
+
   // A handle to the table `name` (at most 255 bytes).
   Table table(std::string_view name);
 

@@ -125,6 +125,13 @@ struct NodeOptions {
   Severity log_from = Severity::kInfo;
   // Where log lines go, called from the node's own thread; empty: standard error.
   std::function<void(Severity, std::string_view)> log;
+
+  // For programs that discover their peers. While `join` is empty, the node waits for
+  // Node::set_join() instead of bootstrapping a cluster of one.
+  bool wait_for_join = false;
+  // What a cluster_secret_file would contain, for programs that have the secret in memory. Set at
+  // most one of the two.
+  std::string cluster_secret;
 };
 
 class Owner;

@@ -110,6 +110,11 @@ Status Node::wait_until_ok(std::chrono::nanoseconds timeout) {
   });
 }
 
+Status Node::set_join(std::vector<std::string> addresses) {
+  if (Status here = inside_->is_here(); !here.ok()) return here;
+  return inside_->runtime->set_join(std::move(addresses));
+}
+
 std::string Node::address() const {
   return inside_->runtime->address();
 }

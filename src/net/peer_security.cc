@@ -15,9 +15,9 @@ constexpr Duration kLookEvery = std::chrono::seconds(1);
 Result<std::unique_ptr<PeerSecurity>> PeerSecurity::open(Loop& loop, Log& log,
                                                          const PeerSecurityOptions& options) {
   tls::Files files = options.files;
-  const bool has_secret = !files.secrets.empty();
+  const bool has_secret = files.has_secrets();
   const bool takes_certificates = tls::peers_show_certificates(files, options.secret_optional);
-  if (!takes_certificates) files = {.secrets = files.secrets};
+  if (!takes_certificates) files = {.secrets = files.secrets, .secrets_text = files.secrets_text};
   if (options.tls_required && !has_secret && !takes_certificates) {
     return Status::invalid(
         "cluster-tls: there is nothing that peers could prove themselves with; name a "

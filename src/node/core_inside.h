@@ -125,6 +125,7 @@ class NodeCore::Inside final : public consensus::Transport,
   // What is below belongs to the .cc files named above.
 
   bool spent() const { return founding_.abandoned() || departure_.expelled(); }
+  bool uncommitted() const { return founding_.phase() == Phase::kFresh && !fetching_.under_way(); }
   bool leads() const { return replica_ && replica_->is_leader(); }
   NodeId leader() const { return replica_ ? replica_->leader() : NodeId(); }
   // For the parts. Requires: replica_.

@@ -278,6 +278,9 @@ void NodeCore::turn(Instant now) {
 bool NodeCore::spent() const {
   return inside_->spent();
 }
+bool NodeCore::uncommitted() const {
+  return inside_->uncommitted();
+}
 void NodeCore::end_owners() {
   inside_->owned_.end_owners();
 }

@@ -210,6 +210,9 @@ class NodeCore {
   // True: this incarnation is of no more use (a founding was abandoned); destroy it and start
   // another with a new id. Its calls have ended.
   bool spent() const;
+  // True: it has accepted no bootstrap proposal and is receiving no snapshot, so no other node
+  // depends on this incarnation.
+  bool uncommitted() const;
   // CoreOptions::former of the incarnation after this one.
   Former former() const;
   // What this one leaves to the one after it, which frees it in small pieces; here it would be

@@ -76,8 +76,8 @@ Status check_destination(const std::string& text, const std::string& what) {
 }
 
 bool peers_prove_themselves(const NodeOptions& options) {
-  const bool secret_demanded =
-      !options.cluster_secret_file.empty() && !options.cluster_secret_optional;
+  const bool has_secret = !options.cluster_secret_file.empty() || !options.cluster_secret.empty();
+  const bool secret_demanded = has_secret && !options.cluster_secret_optional;
   return secret_demanded || options.cluster_tls_required;
 }
 
@@ -134,6 +134,7 @@ Status check_expect(const NodeOptions& options) {
                            std::to_string(kMembersMax) + " at most");
   }
   if (options.join.empty()) {
+    if (options.wait_for_join) return {};
     return Status::invalid(
         "expect: there is no join list (--join HOST:PORT), so this node would be a cluster of one; "
         "name the nodes that found the cluster, or the name that stands for them");

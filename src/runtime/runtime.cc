@@ -62,7 +62,8 @@ net::PeerSecurityOptions security_of(const NodeOptions& options) {
   return {.files = {.certificate = options.tls_cert,
                     .key = options.tls_key,
                     .authorities = options.tls_ca,
-                    .secrets = options.cluster_secret_file},
+                    .secrets = options.cluster_secret_file,
+                    .secrets_text = options.cluster_secret},
           .secret_optional = options.cluster_secret_optional,
           .tls_required = options.cluster_tls_required};
 }
@@ -215,10 +216,12 @@ void Runtime::make_core() {
   core.name = name_;
   core.address = address_;
   core.client = client_address_;
-  core.join = canonical(options_.join);
+  core.join = canonical(join_);
+  join_changed_ = false;
   const std::vector<std::string> names = Directory::names_in(core.join);
   core.names = {names.begin(), names.end()};
-  core.expect = options_.expect;
+  // A core that expects a founder, and has no address to ask, bootstraps nothing.
+  core.expect = waits_for_join_list() ? 1 : options_.expect;
   core.former = former_;
   core.parameters.failover_after = options_.failover_after;
   core.parameters.voters_max = static_cast<uint32_t>(options_.voters_max);
@@ -252,6 +255,11 @@ void Runtime::make_core() {
   };
   directory_ = std::make_unique<Directory>(*loop_, names, resolved);
   news_ = true;
+}
+
+// An incarnation keeps one join list for life. To the other nodes, a new list is a restart.
+void Runtime::adopt_join_list() {
+  if (join_changed_ && core_->uncommitted() && leave_deadline_ == kNever) make_core();
 }
 
 // ---- passes ----
@@ -289,6 +297,7 @@ void Runtime::pass() {
     make_core();
     if (leave_deadline_ != kNever) core_->leave();
   }
+  adopt_join_list();
   turn_ok_waits(now);
   ring_alarms(now);
   tell_listeners(now);
@@ -299,6 +308,7 @@ void Runtime::pass() {
 NodeStatus Runtime::status(Instant now) const {
   NodeStatus status = core_->status(now);
   if (status.role != NodeRole::kJoining) return status;
+  if (waits_for_join_list() && core_->uncommitted()) status.waiting_for = "a join list";
   const std::string refusals = links_->refusals();
   if (!refusals.empty() && !status.waiting_for.empty()) status.waiting_for += "; ";
   status.waiting_for += refusals;
@@ -499,6 +509,18 @@ void Runtime::operate(Errand errand) {
 
 void Runtime::recover(Recover recover) {
   push(std::move(recover), 0);
+}
+
+Status Runtime::set_join(std::vector<std::string> addresses) {
+  NodeOptions changed = options_;
+  changed.join = addresses;
+  if (Status status = check_options(changed); !status.ok()) return status;
+  Call call = Look([this, list = std::move(addresses)](const Status& status, auto, auto) {
+    if (!status.ok() || list == join_) return;
+    join_ = list;
+    join_changed_ = news_ = true;
+  });
+  return status_of(mailbox_.push(call, 0));
 }
 
 Result<std::shared_ptr<Listening::Inside>> Runtime::listen(

@@ -91,6 +91,8 @@ class Runtime {
   void when_ok(Instant deadline, NodeCore::FenceDone done);
   void operate(Errand errand);
   void recover(Recover recover);
+  // Node::set_join.
+  Status set_join(std::vector<std::string> addresses);
   // kOverloaded: it has kListenersMax.
   Result<std::shared_ptr<Listening::Inside>> listen(std::function<void(const Event&)> listener);
   // changes::Watches, and a thread that tells them.
@@ -155,6 +157,8 @@ class Runtime {
   Status listen();
   void run();
   void make_core();
+  void adopt_join_list();
+  bool waits_for_join_list() const { return options_.wait_for_join && join_.empty(); }
   void pass();
   void look_at_clocks();
   void feed(Instant now, Call call);
@@ -198,6 +202,8 @@ class Runtime {
   std::atomic<std::thread::id> teller_id_;
 
   // The rest is the thread's.
+  std::vector<std::string> join_ = options_.join;
+  bool join_changed_ = false;  // since the core was made
   std::unique_ptr<PeerLinks> links_;
   std::unique_ptr<NodeCore> core_;
   std::unique_ptr<Directory> directory_;  // until the core is a member

@@ -57,6 +57,14 @@ Result<Credentials> read_credentials(const Files& files, Log& log) {
     if (!parsed.ok()) return file_trouble(kSecretOption, files.secrets, parsed.status().message());
     credentials.secrets = std::move(*parsed);
   }
+  if (!files.secrets_text.empty()) {
+    if (!files.secrets.empty()) {
+      return Status::invalid("cluster_secret and cluster_secret_file are both set; set only one");
+    }
+    Result<std::vector<std::string>> parsed = parse_secrets(files.secrets_text);
+    if (!parsed.ok()) return Status::invalid("cluster_secret: " + parsed.status().message());
+    credentials.secrets = std::move(*parsed);
+  }
   warn_if_open("tls-key", files.key, log);
   warn_if_open(kSecretOption, files.secrets, log);
   return credentials;

@@ -15,13 +15,16 @@ struct Files {
   std::string key;
   std::string authorities;
   std::string secrets;
+  std::string secrets_text;  // no path: the contents, instead of a file of secrets
+
+  bool has_secrets() const { return !secrets.empty() || !secrets_text.empty(); }
 };
 
 // Whether nodes that have these show each other certificates. Those that clients want to see, and
 // nobody vouches for among peers, are of no use there; nor are any where a secret is demanded.
 inline bool peers_show_certificates(const Files& files, bool secret_optional) {
   return !files.certificate.empty() && !files.authorities.empty() &&
-         (files.secrets.empty() || secret_optional);
+         (!files.has_secrets() || secret_optional);
 }
 
 struct Credentials {
