@@ -12,12 +12,14 @@
 
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 
 #include "ram/export.h"
+#include "ram/status.h"
 
 namespace ram {
 
@@ -79,6 +81,15 @@ class RAM_EXPORT Watch {
   // Up to here all was told. It goes on while other keys change, so that it does not become too old
   // to go on from.
   Place place() const;
+
+  // Reads the node's history at the caller's pace: calls `each`, in this thread and in order, with
+  // the changes after `after` that this watch covers, whether or not its listener has heard them.
+  // `each` returns false to leave that change, and all later ones, for another call. Returns the
+  // place to continue from.
+  //
+  // Does not block. Errors: kInvalid, the history no longer reaches back to `after`; kJoining or
+  // kUnavailable, the node has left its cluster or has stopped.
+  Result<Place> replay(const Place& after, const std::function<bool(const Change&)>& each) const;
 
  private:
   friend class changes::Watches;

@@ -197,6 +197,28 @@ History::Piece History::read(uint64_t from, uint64_t until) const {
   return piece;
 }
 
+Result<Place> History::replay(const Place& after, FunctionRef<bool(const Change&)> each) const {
+  const Result<Start> start = find(after);
+  if (!start.ok()) return start.status();
+  Place reached = start->after;
+  for (uint64_t number = start->block;;) {
+    const Piece piece = read(number, UINT64_MAX);
+    if (!piece.lost.ok()) {
+      // What was handed out stands; the next call reports the gap.
+      return reached == start->after ? Result<Place>(not_known()) : Result<Place>(reached);
+    }
+    if (piece.blocks.empty()) return piece.up_to;
+    for (const auto& block : piece.blocks) {
+      auto change = std::ranges::upper_bound(block->changes, reached, is_before, &Change::place);
+      for (; change != block->changes.end(); ++change) {
+        if (!each(*change)) return reached;
+        reached = change->place;
+      }
+    }
+    number += piece.blocks.size();
+  }
+}
+
 uint64_t History::next() const {
   const std::lock_guard lock(mutex_);
   return next_number();

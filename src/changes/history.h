@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "base/bytes.h"
+#include "base/function_ref.h"
 #include "base/ids.h"
 #include "ram/change.h"
 #include "ram/status.h"
@@ -95,6 +96,9 @@ class History {
   };
   // Some blocks from number `from` on, below `end`.
   Piece read(uint64_t from, uint64_t end) const;
+  // Calls `each` with the changes after `after` until it returns false, and returns the place after
+  // the last one that it accepted. Errors: as find().
+  Result<Place> replay(const Place& after, FunctionRef<bool(const Change&)> each) const;
   // The number that the next block will have.
   uint64_t next() const;
 

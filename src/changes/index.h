@@ -21,6 +21,13 @@ struct Topic {
   std::optional<std::string> table;  // none: all
   std::string key;                   // that one, or what it begins with
   bool is_prefix = true;
+
+  bool covers(const Change& change) const {
+    if (!table) return true;
+    if (*table != change.table) return false;
+    return change.cause == Cause::kCleared ||
+           (is_prefix ? change.key.starts_with(key) : change.key == key);
+  }
 };
 
 // Somebody who watches; see watches.cc.

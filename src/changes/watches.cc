@@ -92,6 +92,15 @@ Place Watch::place() const {
   return watches == nullptr ? inside_->reached() : watches->place_of(*inside_);
 }
 
+Result<Place> Watch::replay(const Place& after,
+                            const std::function<bool(const Change&)>& each) const {
+  const bool is_here = inside_ != nullptr && !inside_->home.is_elsewhere();
+  const auto watches = is_here ? inside_->watches.lock() : nullptr;
+  if (watches == nullptr) return Status::unavailable("this watch has no running node");
+  return watches->history().replay(
+      after, [&](const Change& change) { return !inside_->topic.covers(change) || each(change); });
+}
+
 }  // namespace ram
 
 namespace ram::changes {

@@ -48,6 +48,30 @@ class WatchesTest : public ::testing::Test {
   Place last;
 };
 
+TEST_F(WatchesTest, ReplayContinuesWhereItWasStopped) {
+  const Watch prefix = watch({"t", "a"}, "prefix");
+  Place place = watches->history().now();
+  std::string wanted;
+  for (int i = 0; i < 200; ++i) {
+    writer.write_all({"t/a=" + std::to_string(i), "t/b=0", "t/ab=1"});
+    wanted += "t/a=" + std::to_string(i) + " t/ab=1 ";
+  }
+  std::string replayed;
+  while (place != watches->history().now()) {
+    int left = 3;
+    place = *prefix.replay(place, [&](const Change& change) {
+      if (left-- == 0) return false;
+      replayed += text_of(change) + " ";
+      return true;
+    });
+  }
+  EXPECT_EQ(replayed, wanted);
+  writer.write("t/a=0");
+  writer.restart();
+  EXPECT_EQ(prefix.replay(place, [](const Change&) { return true; }).status().code(),
+            Code::kInvalid);
+}
+
 TEST_F(WatchesTest, WhoWatchesHearsWhatComesFromThenOn) {
   writer.write("t/a=0");
   const Watch key = watch({"t", "a", false}, "key");
