@@ -12,6 +12,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string_view>
 
@@ -48,6 +49,12 @@ class RAM_EXPORT Subscription {
 
   // For who hands messages on: is counted as so many subscribers from now on.
   void count_as(uint64_t subscribers);
+
+  // Calls `done` once the other nodes count this subscription, as it is now, in the result of a
+  // publish. That takes one round trip. A node that does not answer within failover_after is not
+  // waited for. `done` runs on the node's thread, or at once in this one, and must not block. It is
+  // called even if the Subscription is destroyed first.
+  void when_counted(std::function<void()> done) const;
 
  private:
   friend class channels::Audience;

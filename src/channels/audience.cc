@@ -63,6 +63,13 @@ void Subscription::count_as(uint64_t subscribers) {
   inside_->count = subscribers;
 }
 
+void Subscription::when_counted(std::function<void()> done) const {
+  if (!done) return;
+  const bool is_here = inside_ != nullptr && !inside_->home.is_elsewhere();
+  const auto audience = is_here ? inside_->audience.lock() : nullptr;
+  audience == nullptr ? done() : audience->when_counted(std::move(done));
+}
+
 }  // namespace ram
 
 namespace ram::channels {
@@ -166,9 +173,33 @@ void Audience::close(const Status& why) {
     others_.clear();
   }
   end_all(why);
+  for (const auto& done : take_waiters()) done();
 }
 
 // ---- how many ----
+
+void Audience::set_wake(std::function<void()> wake) {
+  const std::lock_guard lock(mutex_);
+  wake_ = std::move(wake);
+}
+
+void Audience::when_counted(std::function<void()> done) {
+  {
+    const std::lock_guard lock(mutex_);
+    if (wake_ && closed_.ok()) {
+      waiters_.push_back(std::move(done));
+      if (!has_waiters_.exchange(true)) wake_();
+      return;
+    }
+  }
+  done();
+}
+
+std::vector<std::function<void()>> Audience::take_waiters() {
+  const std::lock_guard lock(mutex_);
+  has_waiters_.store(false);
+  return std::exchange(waiters_, {});
+}
 
 uint64_t Audience::count(TopicView topic) const {
   const std::lock_guard lock(mutex_);

@@ -45,6 +45,13 @@ class Audience : public std::enable_shared_from_this<Audience> {
 
   // ---- the node's thread ----
 
+  // `wake` is called, from any thread, when has_waiters() becomes true; never while this is closed.
+  // Without it there are no other nodes to wait for.
+  void set_wake(std::function<void()> wake);
+  // The callbacks of Subscription::when_counted() that have not been taken yet.
+  bool has_waiters() const { return has_waiters_.load(std::memory_order_acquire); }
+  std::vector<std::function<void()>> take_waiters();
+
   // Nobody here has to be told anything.
   bool is_empty() const { return listeners_.load(std::memory_order_acquire) == 0; }
   void tell(TopicView channel, std::string_view text);
@@ -67,12 +74,16 @@ class Audience : public std::enable_shared_from_this<Audience> {
   using Ears = std::vector<std::shared_ptr<Subscription::Inside>>;
 
   void remove(Subscription::Inside& ear);
+  void when_counted(std::function<void()> done);
   // `more` may be less than 0, as unsigned numbers wrap.
   void count_more(TopicView topic, uint64_t more);
 
   mutable std::mutex mutex_;
   std::atomic<size_t> listeners_{0};
+  std::atomic<bool> has_waiters_{false};
   // Under mutex_.
+  std::function<void()> wake_;
+  std::vector<std::function<void()>> waiters_;
   std::map<Topic, Ears, TopicOrder> topics_;
   size_t bytes_ = 0;  // of topics_, about
   Status closed_ = Status::joining("this node is not part of a cluster yet");

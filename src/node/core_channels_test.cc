@@ -184,5 +184,42 @@ TEST_F(Messages, EachNodeKnowsHowManySubscribeInAll) {
   EXPECT_TRUE(village.until([&] { return count(1, "e") == 1 && count(2, "e") == 1; }));
 }
 
+class CountedMessages : public Messages {
+ protected:
+  CountedMessages() {
+    village.audience(0).set_wake([] {});
+  }
+
+  // What the nodes 1 and 2 count for "c" at the moment when node 0 calls back.
+  std::pair<uint64_t, uint64_t> counts_when_confirmed(const Subscription& subscription) {
+    const auto counts = std::make_shared<std::optional<std::pair<uint64_t, uint64_t>>>();
+    subscription.when_counted([this, counts] { counts->emplace(count(1, "c"), count(2, "c")); });
+    EXPECT_TRUE(village.until([&] { return counts->has_value(); }));
+    return counts->value_or(std::pair(UINT64_MAX, UINT64_MAX));
+  }
+};
+
+TEST_F(CountedMessages, ASubscriptionIsConfirmedWhenAllNodesCountIt) {
+  Subscription one = listen(0, "c");
+  for (const uint64_t subscribers : {1U, 5U, 5U, 0U}) {
+    one.count_as(subscribers);
+    EXPECT_EQ(counts_when_confirmed(one), std::pair(subscribers, subscribers));
+  }
+}
+
+TEST_F(CountedMessages, AnUnreachableNodeDelaysOnlyTheFirstConfirmation) {
+  const size_t lost = village.leader() == 1 ? 2 : 1;
+  village.cut_off(lost, true);
+  Subscription one = listen(0, "c");
+  const auto [first, second] = counts_when_confirmed(one);
+  EXPECT_EQ(first + second, 1U);
+  one.count_as(2);
+  const auto is_confirmed = std::make_shared<bool>(false);
+  one.when_counted([is_confirmed] { *is_confirmed = true; });
+  village.run(20ms);
+  EXPECT_TRUE(*is_confirmed);
+  EXPECT_EQ(count(3 - lost, "c"), 2U);
+}
+
 }  // namespace
 }  // namespace ram::node

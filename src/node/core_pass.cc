@@ -67,6 +67,7 @@ void NodeCore::Inside::turn(Instant now) {
     turn_fences(now);
     turn_errands();
     copies_.turn(*replica_);
+    headcounts_.turn(context(now), machine_->level() != kLevelZero);
     ReadGate::barrier();
     outbox_.send(context(now), {stable_, rounds_.latest(), *leases_, pacing_});
     again_ |= give_out_states();

@@ -1,6 +1,7 @@
 #include "node/listeners/headcounts.h"
 
 #include <utility>
+#include <vector>
 
 #include "base/limits.h"
 
@@ -13,6 +14,10 @@ constexpr uint64_t kQuietBeatsMax = 8;
 
 }  // namespace
 
+Headcounts::~Headcounts() {
+  for (const Waiter& waiter : waiters_) waiter.done();
+}
+
 void Headcounts::beat(const Context& context, bool is_understood) {
   const consensus::Configuration& members = context.replica.latest();
   const Duration silent = 3 * kQuietBeatsMax * heartbeat_of(context.failover_after);
@@ -21,14 +26,52 @@ void Headcounts::beat(const Context& context, bool is_understood) {
     if (!counts) audience_.forget(heard.first);
     return !counts;
   });
+  std::erase_if(receivers_, [&](const auto& each) { return members.find(each.first) == nullptr; });
+  release(context);
   const uint64_t last = audience_.last();
   if (last == 0 || !is_understood) return;
-  if (last == told_ && ++quiet_beats_ < kQuietBeatsMax) return;
+  if (last == told_ && waiters_.empty() && ++quiet_beats_ < kQuietBeatsMax) return;
+  broadcast(context);
+}
+
+void Headcounts::turn(const Context& context, bool is_understood) {
+  if (!audience_.has_waiters()) return;
+  std::vector<std::function<void()>> taken = audience_.take_waiters();
+  // Members that do not understand counts have none to wait for.
+  const uint64_t change = is_understood ? audience_.last() : 0;
+  for (std::function<void()>& done : taken) {
+    waiters_.push_back({change, context.now + context.failover_after, std::move(done)});
+  }
+  if (is_understood) broadcast(context);
+  release(context);
+}
+
+Subscribers Headcounts::news_after(uint64_t after) const {
+  Subscribers message{audience_.news(after, kHeadcountBytes)};
+  if (!waiters_.empty()) ++message.news.last;
+  return message;
+}
+
+void Headcounts::broadcast(const Context& context) {
   quiet_beats_ = 0;
-  const Subscribers news{audience_.news(told_, kHeadcountBytes)};
-  told_ = last;
-  for (const consensus::Server& server : members.servers) {
+  const Subscribers news = news_after(std::exchange(told_, audience_.last()));
+  for (const consensus::Server& server : context.replica.latest().servers) {
     if (server.id != context.replica.id()) context.peers.post_to(server.id, news);
+  }
+}
+
+void Headcounts::release(const Context& context) {
+  while (!waiters_.empty()) {
+    for (const consensus::Server& server : context.replica.latest().servers) {
+      if (server.id == context.replica.id()) continue;
+      Receiver& receiver = receivers_[server.id];
+      if (receiver.is_late || receiver.acknowledged >= waiters_.front().change) continue;
+      if (context.now < waiters_.front().deadline) return;
+      receiver.is_late = true;
+    }
+    const std::function<void()> done = std::move(waiters_.front().done);
+    waiters_.pop_front();
+    done();
   }
 }
 
@@ -40,8 +83,10 @@ void Headcounts::on_message(const Context& context, NodeId from, Subscribers&& t
 }
 
 void Headcounts::on_message(const Context& context, NodeId from,
-                            const SubscribersQuestion& question) const {
-  context.peers.post_to(from, Subscribers{audience_.news(question.after, kHeadcountBytes)});
+                            const SubscribersQuestion& question) {
+  receivers_[from] = {.acknowledged = question.after, .is_late = false};
+  release(context);
+  if (question.after < audience_.last()) context.peers.post_to(from, news_after(question.after));
 }
 
 }  // namespace ram::node

@@ -2,10 +2,16 @@
 //
 // None of it is part of the state. Who missed something asks from where on.
 //
+// That question also serves as an acknowledgement. While a subscriber waits to be counted, the
+// counts go out at once and announce one more change than there is. Each receiver, of any version,
+// then asks for the rest, and so says how far it has heard.
+//
 // One thread.
 #pragma once
 
 #include <cstdint>
+#include <deque>
+#include <functional>
 #include <map>
 
 #include "base/clock.h"
@@ -20,18 +26,40 @@ class Headcounts {
  public:
   // `audience` keeps them, and outlives this.
   explicit Headcounts(channels::Audience& audience) : audience_(audience) {}
+  // Releases all waiters.
+  ~Headcounts();
+  Headcounts(const Headcounts&) = delete;
+  Headcounts& operator=(const Headcounts&) = delete;
 
   // With each heartbeat. `is_understood`: by all members.
   void beat(const Context& context, bool is_understood);
+  // In each pass: takes the audience's new waiters.
+  void turn(const Context& context, bool is_understood);
   // From a member.
   void on_message(const Context& context, NodeId from, Subscribers&& told);
-  void on_message(const Context& context, NodeId from, const SubscribersQuestion& question) const;
+  void on_message(const Context& context, NodeId from, const SubscribersQuestion& question);
 
  private:
+  struct Waiter {
+    uint64_t change;  // that the others must have heard
+    Instant deadline;
+    std::function<void()> done;
+  };
+  struct Receiver {
+    uint64_t acknowledged = 0;
+    bool is_late = false;  // it missed a deadline, and is not waited for until it answers
+  };
+
+  Subscribers news_after(uint64_t after) const;
+  void broadcast(const Context& context);
+  void release(const Context& context);
+
   channels::Audience& audience_;
   uint64_t told_ = 0;         // up to where others were told
   uint64_t quiet_beats_ = 0;  // in which there was nothing to tell
   std::map<NodeId, Instant> heard_;
+  std::map<NodeId, Receiver> receivers_;
+  std::deque<Waiter> waiters_;  // oldest first
 };
 
 }  // namespace ram::node
