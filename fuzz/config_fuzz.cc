@@ -21,12 +21,12 @@ void check(const OptionRow& row, const std::string& text) {
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
-  cli::ToldOptions told;
+  cli::OptionSources sources;
   const std::string_view bytes(reinterpret_cast<const char*>(data), size);
-  const Status status = cli::read_config(bytes, "ram.toml", told);
+  const Status status = cli::read_config(bytes, "ram.toml", sources);
   if (!status.ok() && !status.message().starts_with("ram.toml")) std::abort();
   for (const OptionRow& row : option_table()) {
-    if (status.ok() && told.is_told(row.name)) check(row, option_text(row, told.options()));
+    if (status.ok() && sources.is_set(row.name)) check(row, option_text(row, sources.options()));
   }
   return 0;
 }

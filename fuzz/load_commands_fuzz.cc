@@ -81,11 +81,11 @@ void check_word(const std::string& word) {
   const auto url = ram::cli::parse_redis_url(std::string(ram::cli::kRedisScheme) + word);
   if (url.ok() && url->user.find(':') != std::string::npos) std::abort();  // a password
 
-  const auto state = ram::cli::decode_founding_state(word);
+  const auto state = ram::cli::decode_bootstrap_state(word);
   // No node writes the time of a dump empty.
   const auto has_no_time = [](const auto& dump) { return dump.second.empty(); };
   if (!state || std::ranges::any_of(state->dumps, has_no_time)) return;
-  if (ram::cli::decode_founding_state(encode(*state)) != state) std::abort();
+  if (ram::cli::decode_bootstrap_state(encode(*state)) != state) std::abort();
 }
 
 void describe(const ram::cli::RespValue& value, std::string& text) {

@@ -33,7 +33,7 @@ constexpr const char* kExamples =
 int end_parsing(const CLI::App& ram, const CLI::ParseError& error) {
   const std::vector<CLI::App*> chosen = ram.get_subcommands();
   const std::string verb = chosen.empty() ? "" : chosen.front()->get_name();
-  if (error.get_exit_code() != 0) return fail(kWrongUsage, verb, explain_misuse(ram, error));
+  if (error.get_exit_code() != 0) return fail(kWrongUsage, verb, explain_usage_error(ram, error));
   std::ostringstream answer;
   ram.exit(error, answer, answer);
   return finish(verb, answer.str());

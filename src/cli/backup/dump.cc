@@ -63,7 +63,7 @@ class DumpFile {
       }
       return Status::invalid(name_ + " is no file that can be replaced; write ram dump > " + name_);
     }
-    hear_stop_wish();  // from here on there is something to remove
+    catch_interrupts();  // from here on there is something to remove
     // What users keep here is for them alone.
     file_ = ::open(part().c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, S_IRUSR | S_IWUSR);
     return file_ < 0 ? cannot_write(part()) : Status();
@@ -116,7 +116,7 @@ Status dump(RespClient& node, const DumpFlags& flags) {
   Progress progress("ram dump");
   for (size_t bytes = 0;;) {
     const Result<RespValue> piece = node.call({"RAM.DUMP", "NEXT"});
-    if (stop_wish() != 0) return Status::unavailable("stopped");
+    if (interrupt_signal() != 0) return Status::unavailable("stopped");
     if (!piece.ok()) return piece.status();
     if (piece->kind == RespValue::Kind::kNull) return file.finish();
     if (Status written = file.write(piece->text); !written.ok()) return written;
@@ -140,7 +140,7 @@ int run_dump(const DumpFlags& flags) {
   Result<RespClient> node = RespClient::connect(flags.address, kDumpTimeout, *credentials);
   if (!node.ok()) return fail("dump", node.status());
   const Status done = dump(*node, flags);
-  if (stop_wish() != 0) end_as_wished();
+  if (interrupt_signal() != 0) exit_by_interrupt();
   return done.ok() ? kDone : fail(kFailed, "dump", done.message());
 }
 

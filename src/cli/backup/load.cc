@@ -111,12 +111,12 @@ int stopped(const LoadFlags& flags, const LoadTarget& target, const Status& why,
   (void)fail("load", Status(why.code(), why.message() + "; " + std::to_string(target.taken()) +
                                             " writes were taken; to go on where it stopped: " +
                                             same_again(flags, stream)));
-  if (stop_wish() != 0) end_as_wished();
+  if (interrupt_signal() != 0) exit_by_interrupt();
   return why.code() == Code::kInvalid ? kWrongUsage : kFailed;
 }
 
 Status asked_to_stop() {
-  return stop_wish() == 0 ? Status() : Status::unavailable("stopped");
+  return interrupt_signal() == 0 ? Status() : Status::unavailable("stopped");
 }
 
 // ---- from a file ----
@@ -495,7 +495,7 @@ bool lacks_its_scheme(const std::string& source) {
 int run_load(const LoadFlags& flags) {
   const Result<Credentials> credentials = flags.credentials.read();
   if (!credentials.ok()) return fail("load", credentials.status());
-  hear_stop_wish();
+  catch_interrupts();
   const auto connect = [&] {
     return RespClient::connect(flags.address, kLoadReplyTimeout, *credentials);
   };

@@ -56,7 +56,7 @@ Status LoadTarget::insist(FunctionRef<Verdict()> attempt) {
     if (verdict == Verdict::kDone) return {};
     const auto waited = steady_clock::now() - begun;
     const auto patience = answered_ ? patience_ : std::min(patience_, kPatienceWithStrangers);
-    if (verdict == Verdict::kOver || stop_wish() != 0 || waited >= patience) return why_;
+    if (verdict == Verdict::kOver || interrupt_signal() != 0 || waited >= patience) return why_;
     if (waited >= kMoment && !std::exchange(told, true)) tell_(why_.message());
     std::this_thread::sleep_for(kPause);  // tidy: sleep: the node said that it cannot just now
   }

@@ -64,7 +64,7 @@ Result<Tally> carry(Load& load, Members& members, uint64_t seed,
     });
   }
   for (size_t left = at_work; left > 0; left = at_work) {
-    if (stop_wish() != 0) load.stop = true;
+    if (interrupt_signal() != 0) load.stop = true;
     tell(load.answers);
     std::this_thread::sleep_for(50ms);
   }

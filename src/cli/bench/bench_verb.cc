@@ -109,7 +109,7 @@ int run_bench_verb(const BenchFlags& flags) {
                     " open files, and this process may have " + std::to_string(most) +
                     "; raise that (ulimit -Hn), or ask for fewer --connections");
   }
-  hear_stop_wish();
+  catch_interrupts();
   Progress progress("bench");
   const Result<BenchResult> result =
       run_bench(*plan, [&progress](std::string_view what, uint64_t answers) {

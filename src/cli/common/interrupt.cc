@@ -12,18 +12,18 @@ static_assert(std::atomic<int>::is_always_lock_free);
 
 }  // namespace
 
-void hear_stop_wish() {
+void catch_interrupts() {
   struct sigaction action {};
   action.sa_handler = [](int number) { stop_signal.store(number); };
   action.sa_flags = static_cast<int>(SA_RESETHAND);
   for (const int number : {SIGINT, SIGTERM}) (void)sigaction(number, &action, nullptr);
 }
 
-int stop_wish() {
+int interrupt_signal() {
   return stop_signal.load();
 }
 
-void end_as_wished() {
+void exit_by_interrupt() {
   const int number = stop_signal.load();
   (void)std::signal(number, SIG_DFL);
   (void)std::raise(number);

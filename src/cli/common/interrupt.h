@@ -1,16 +1,16 @@
-// Ctrl-C and SIGTERM as a wish, of which a verb that is at work hears between two steps. The second
-// ends the process: whoever repeats it does not want to wait.
+// Ctrl-C and SIGTERM as a request to stop, which a subcommand checks between two steps. A second
+// signal ends the process at once.
 //
-// For main's thread.
+// Main thread only.
 #pragma once
 
 namespace ram::cli {
 
-// From now on.
-void hear_stop_wish();
-// The signal; 0: none.
-int stop_wish();
-// By that signal, so that whoever waits for this process sees why it ended.
-[[noreturn]] void end_as_wished();
+// From now on, the first signal is only recorded.
+void catch_interrupts();
+// The recorded signal, or 0.
+int interrupt_signal();
+// Ends the process by the recorded signal, so that its parent sees why it ended.
+[[noreturn]] void exit_by_interrupt();
 
 }  // namespace ram::cli

@@ -64,7 +64,7 @@ bool is(const CLI::Error& error, CLI::ExitCodes kind) {
 
 }  // namespace
 
-std::string explain_misuse(const CLI::App& ram, const CLI::Error& error) {
+std::string explain_usage_error(const CLI::App& ram, const CLI::Error& error) {
   const std::vector<CLI::App*> chosen = ram.get_subcommands();
   const CLI::App& app = chosen.empty() ? ram : *chosen.front();
   const std::vector<std::string> unknown = app.remaining();

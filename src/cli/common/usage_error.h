@@ -9,6 +9,6 @@
 namespace ram::cli {
 
 // "FLAG: what is wrong; what to do".
-std::string explain_misuse(const CLI::App& ram, const CLI::Error& error);
+std::string explain_usage_error(const CLI::App& ram, const CLI::Error& error);
 
 }  // namespace ram::cli

@@ -133,8 +133,8 @@ std::optional<std::string> typed(const toml::array& items) {
   return list;
 }
 
-Status tell(const OptionRow& row, const toml::node& node, const std::string& by,
-            ToldOptions& told) {
+Status set_option(const OptionRow& row, const toml::node& node, const std::string& by,
+                  OptionSources& sources) {
   const bool is_text = std::holds_alternative<TextField>(row.field);
   const bool is_list = std::holds_alternative<ListField>(row.field);
   std::optional<std::string> value = typed(node);
@@ -145,10 +145,10 @@ Status tell(const OptionRow& row, const toml::node& node, const std::string& by,
                            "; write " + std::string(row.name) +
                            (is_list ? " = [\"...\", \"...\"]" : " = \"...\""));
   }
-  return told.tell(row, *value, by);
+  return sources.set(row, *value, by);
 }
 
-Status tell_all(const toml::table& table, const std::string& path, ToldOptions& told) {
+Status set_all(const toml::table& table, const std::string& path, OptionSources& sources) {
   using Entry = std::pair<const toml::key*, const toml::node*>;
   std::vector<Entry> entries;
   for (const auto& [key, node] : table) entries.emplace_back(&key, &node);
@@ -162,14 +162,14 @@ Status tell_all(const toml::table& table, const std::string& path, ToldOptions& 
     if (name == "config") {
       return Status::invalid(at + "config: a file names no other; leave it out");
     }
-    if (Status wrong = tell(*row, *node, at + name, told); !wrong.ok()) return wrong;
+    if (Status wrong = set_option(*row, *node, at + name, sources); !wrong.ok()) return wrong;
   }
   return {};
 }
 
 }  // namespace
 
-Status read_config(std::string_view saved, const std::string& path, ToldOptions& told) {
+Status read_config(std::string_view saved, const std::string& path, OptionSources& sources) {
   const Result<std::string> text = plain_text(saved);
   if (!text.ok()) return Status::invalid(path + " " + text.status().message());
   const std::string_view bytes = *text;
@@ -189,7 +189,7 @@ Status read_config(std::string_view saved, const std::string& path, ToldOptions&
   }
   // tidy: exception: the library that Debian has reports by throwing
   try {
-    return tell_all(toml::parse(bytes), path, told);
+    return set_all(toml::parse(bytes), path, sources);
     // tidy: exception: as above
   } catch (const toml::parse_error& error) {
     const size_t line = error.source().begin.line;
@@ -197,10 +197,10 @@ Status read_config(std::string_view saved, const std::string& path, ToldOptions&
   }
 }
 
-Status read_config_file(const std::string& path, ToldOptions& told) {
+Status read_config_file(const std::string& path, OptionSources& sources) {
   const Result<std::string> text = read_text_file(path, kFileBytesMax);
   if (!text.ok()) return Status::invalid(path + " " + text.status().message());
-  return read_config(*text, path, told);
+  return read_config(*text, path, sources);
 }
 
 }  // namespace ram::cli

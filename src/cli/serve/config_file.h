@@ -14,9 +14,9 @@
 namespace ram::cli {
 
 // kInvalid: it cannot be read, or something in it is wrong. "PATH: ..." or "PATH, line 3: ...".
-Status read_config_file(const std::string& path, ToldOptions& told);
+Status read_config_file(const std::string& path, OptionSources& sources);
 
 // What it does with a file's bytes, as people save them (base/saved_text.h). Total.
-Status read_config(std::string_view saved, const std::string& path, ToldOptions& told);
+Status read_config(std::string_view saved, const std::string& path, OptionSources& sources);
 
 }  // namespace ram::cli

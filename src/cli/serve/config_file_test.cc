@@ -12,12 +12,12 @@ namespace ram::cli {
 namespace {
 
 std::string wrong_in(std::string_view text) {
-  ToldOptions told;
-  return read_config(text, "ram.toml", told).message();
+  OptionSources sources;
+  return read_config(text, "ram.toml", sources).message();
 }
 
 TEST(ConfigFile, HasValuesAsFlagsHaveThemOrAsTomlDoes) {
-  ToldOptions told;
+  OptionSources sources;
   const Status read = read_config(R"(
     name = "n1"          # a comment
     join = ["a:1", "b:2"]
@@ -27,9 +27,9 @@ TEST(ConfigFile, HasValuesAsFlagsHaveThemOrAsTomlDoes) {
     clock-drift = 0.1
     leases = false
     insecure = true)",
-                                  "ram.toml", told);
+                                  "ram.toml", sources);
   EXPECT_EQ(read.message(), "");
-  const ServeOptions& options = told.options();
+  const ServeOptions& options = sources.options();
   EXPECT_EQ(options.name, "n1");
   EXPECT_EQ(options.join, std::vector<std::string>({"a:1", "b:2"}));
   EXPECT_EQ(options.memory_bytes_max, size_t{1} << 30);
@@ -41,20 +41,21 @@ TEST(ConfigFile, HasValuesAsFlagsHaveThemOrAsTomlDoes) {
 }
 
 TEST(ConfigFile, FlagsWinOverTheEnvironmentAndThatOverTheFile) {
-  ToldOptions told;
-  EXPECT_TRUE(told.tell(*find_option("name"), "of-flag", "--name").ok());
+  OptionSources sources;
+  EXPECT_TRUE(sources.set(*find_option("name"), "of-flag", "--name").ok());
   const char* const variables[] = {"RAM_NAME=of-variable", "RAM_MAX_VOTERS=3", nullptr};
   std::vector<std::string> unknown;
-  EXPECT_TRUE(read_environment(variables, told, unknown).ok());
-  EXPECT_TRUE(read_config("name = 'of-file'\nmax-voters = 7\nexpect = 2", "ram.toml", told).ok());
-  EXPECT_EQ(told.options().name, "of-flag");
-  EXPECT_EQ(told.options().voters_max, 3);
-  EXPECT_EQ(told.options().expect, 2);
-  EXPECT_EQ(told.options().failover_after, NodeOptions().failover_after);
-  EXPECT_EQ(told.attributed("max-voters: out of range"), "RAM_MAX_VOTERS: out of range");
-  EXPECT_EQ(told.attributed("expect: 2 nodes"), "ram.toml, line 3: expect: 2 nodes");
-  EXPECT_EQ(told.attributed("--join: empty"), "--join: empty");
-  EXPECT_EQ(told.attributed("no option: here"), "no option: here");
+  EXPECT_TRUE(read_environment(variables, sources, unknown).ok());
+  EXPECT_TRUE(
+      read_config("name = 'of-file'\nmax-voters = 7\nexpect = 2", "ram.toml", sources).ok());
+  EXPECT_EQ(sources.options().name, "of-flag");
+  EXPECT_EQ(sources.options().voters_max, 3);
+  EXPECT_EQ(sources.options().expect, 2);
+  EXPECT_EQ(sources.options().failover_after, NodeOptions().failover_after);
+  EXPECT_EQ(sources.attributed("max-voters: out of range"), "RAM_MAX_VOTERS: out of range");
+  EXPECT_EQ(sources.attributed("expect: 2 nodes"), "ram.toml, line 3: expect: 2 nodes");
+  EXPECT_EQ(sources.attributed("--join: empty"), "--join: empty");
+  EXPECT_EQ(sources.attributed("no option: here"), "no option: here");
 }
 
 TEST(ConfigFile, AWrongNameIsToldWithItsLineAndTheRightOne) {
@@ -123,27 +124,27 @@ TEST(ConfigFile, IsTakenAsEditorsSaveIt) {
 }
 
 TEST(ConfigFile, WhatIsNoFileIsSaid) {
-  ToldOptions told;
-  EXPECT_NE(read_config_file("/nowhere/ram.toml", told).message().find("No such file"),
+  OptionSources sources;
+  EXPECT_NE(read_config_file("/nowhere/ram.toml", sources).message().find("No such file"),
             std::string::npos);
-  EXPECT_NE(read_config_file("/", told).message().find("directory"), std::string::npos);
-  EXPECT_NE(read_config_file("/dev/zero", told).message().find("more than 65536 bytes"),
+  EXPECT_NE(read_config_file("/", sources).message().find("directory"), std::string::npos);
+  EXPECT_NE(read_config_file("/dev/zero", sources).message().find("more than 65536 bytes"),
             std::string::npos);
 }
 
 // Its settings, and those that it shows as what holds without them.
 TEST(ConfigFile, TheExampleIsRight) {
   const std::string path = RAM_SOURCE_DIR "/examples/ram.toml";
-  ToldOptions told;
-  ASSERT_EQ(read_config_file(path, told).message(), "");
-  EXPECT_EQ(told.options().join.size(), 3);
+  OptionSources sources;
+  ASSERT_EQ(read_config_file(path, sources).message(), "");
+  EXPECT_EQ(sources.options().join.size(), 3);
   std::ifstream file(path);
   std::string defaults;
   for (std::string line; std::getline(file, line);) {
     if (line.size() > 1 && line[0] == '#' && line[1] != ' ') defaults += line.substr(1) + "\n";
   }
   ASSERT_GT(std::ranges::count(defaults, '\n'), 5);
-  ToldOptions shown;
+  OptionSources shown;
   ASSERT_EQ(read_config(defaults, path, shown).message(), "");
   for (const OptionRow& row : option_table()) {
     EXPECT_EQ(option_text(row, shown.options()), option_text(row, ServeOptions())) << row.name;

@@ -21,7 +21,7 @@ using resp::kFoundingKey;
 using resp::kFoundingTable;
 
 constexpr size_t kEditsAtOnce = 1'000;
-constexpr size_t kFoundingBatchBytes = size_t{1} << 20;
+constexpr size_t kBootstrapBatchBytes = size_t{1} << 20;
 constexpr auto kSayEvery = 10s;
 constexpr auto kLookEvery = 50ms;
 // Nodes that are started together need some time to say what they have.
@@ -67,7 +67,7 @@ std::string_view add(std::string_view table, resp::Words words, Batch& edits) {
 
 // ---- what stands at the key ----
 
-std::string encode(const FoundingState& state) {
+std::string encode(const BootstrapState& state) {
   std::string text = "1 " + std::to_string(state.writes) + " " + std::to_string(state.loader) +
                      " " + (state.time.empty() ? "-" : state.time);
   for (const auto& [member, time] : state.dumps) {
@@ -76,12 +76,12 @@ std::string encode(const FoundingState& state) {
   return text;
 }
 
-std::optional<FoundingState> decode_founding_state(std::string_view text) {
+std::optional<BootstrapState> decode_bootstrap_state(std::string_view text) {
   if (take_word(text) != "1") return std::nullopt;
   const std::optional<uint64_t> writes = resp::parse_u64(take_word(text));
   const std::optional<uint64_t> loader = resp::parse_u64(take_word(text));
   if (!writes || !loader) return std::nullopt;
-  FoundingState state{.writes = *writes, .loader = *loader};
+  BootstrapState state{.writes = *writes, .loader = *loader};
   if (const std::string_view time = take_word(text); time != "-") state.time = time;
   while (!text.empty()) {
     const std::optional<uint64_t> member = resp::parse_u64(take_word(text));
@@ -91,7 +91,7 @@ std::optional<FoundingState> decode_founding_state(std::string_view text) {
   return state;
 }
 
-Result<std::string> check_founding_dump(const std::string& path) {
+Result<std::string> check_bootstrap_dump(const std::string& path) {
   if (path == "-") return Status::invalid("it is to be a file, which is read twice");
   Result<CommandReader> commands = open_commands(path);
   if (!commands.ok()) return commands.status();
@@ -120,10 +120,10 @@ Result<std::string> check_founding_dump(const std::string& path) {
 
 // ---- who loads ----
 
-DumpFounding::DumpFounding(Node& node, Options options)
+DumpBootstrap::DumpBootstrap(Node& node, Options options)
     : node_(node), options_(std::move(options)), thread_([this] { run(); }) {}
 
-DumpFounding::~DumpFounding() {
+DumpBootstrap::~DumpBootstrap() {
   {
     const std::lock_guard lock(mutex_);
     ending_ = true;
@@ -132,12 +132,12 @@ DumpFounding::~DumpFounding() {
   thread_.join();
 }
 
-bool DumpFounding::pause(std::chrono::milliseconds time) {
+bool DumpBootstrap::pause(std::chrono::milliseconds time) {
   std::unique_lock lock(mutex_);
   return !ended_.wait_for(lock, time, [this] { return ending_; });
 }
 
-void DumpFounding::say(Severity severity, const std::string& line) {
+void DumpBootstrap::say(Severity severity, const std::string& line) {
   const auto now = std::chrono::steady_clock::now();
   if (line == said_ && now - said_at_ < kSayEvery) return;
   said_ = line;
@@ -145,13 +145,13 @@ void DumpFounding::say(Severity severity, const std::string& line) {
   options_.log(severity, line);
 }
 
-void DumpFounding::run() {
+void DumpBootstrap::run() {
   while (pause(kLookEvery)) {
     if (node_.wait_until_ok(1s).ok() && node_.fence().ok() && step() == Step::kOver) return;
   }
 }
 
-DumpFounding::Step DumpFounding::step() {
+DumpBootstrap::Step DumpBootstrap::step() {
   const Result<NodeStatus> status = node_.status();
   const Result<std::vector<Member>> members = node_.members();
   if (!status.ok() || !members.ok()) return Step::kAgain;
@@ -179,7 +179,7 @@ DumpFounding::Step DumpFounding::step() {
     return Step::kOver;
   }
   if (text.empty()) return say_dump({}, 0);
-  std::optional<FoundingState> state = decode_founding_state(text);
+  std::optional<BootstrapState> state = decode_bootstrap_state(text);
   if (!state) {
     say(Severity::kError, "another version of ram founds the cluster from a dump: waiting for it");
     return Step::kAgain;
@@ -189,7 +189,7 @@ DumpFounding::Step DumpFounding::step() {
   return choose(std::move(*state), revision, *members);
 }
 
-DumpFounding::Step DumpFounding::say_dump(FoundingState state, uint64_t revision) {
+DumpBootstrap::Step DumpBootstrap::say_dump(BootstrapState state, uint64_t revision) {
   if (options_.time.empty()) {
     say(Severity::kError, options_.path +
                               " cannot be founded from, and there is no cluster yet: "
@@ -200,8 +200,8 @@ DumpFounding::Step DumpFounding::say_dump(FoundingState state, uint64_t revision
   return after(write(std::move(state), revision, revision));
 }
 
-DumpFounding::Step DumpFounding::choose(FoundingState state, uint64_t revision,
-                                        const std::vector<Member>& members) {
+DumpBootstrap::Step DumpBootstrap::choose(BootstrapState state, uint64_t revision,
+                                          const std::vector<Member>& members) {
   std::pair<std::string, uint64_t> latest;
   std::string missing;
   for (const Member& member : members) {
@@ -230,8 +230,8 @@ DumpFounding::Step DumpFounding::choose(FoundingState state, uint64_t revision,
   return done == Committed::kDone ? load(revision) : after(done);
 }
 
-DumpFounding::Step DumpFounding::take_over(FoundingState state, uint64_t revision,
-                                           const std::vector<Member>& members) {
+DumpBootstrap::Step DumpBootstrap::take_over(BootstrapState state, uint64_t revision,
+                                             const std::vector<Member>& members) {
   const auto loads = std::ranges::find(members, state.loader, &Member::id);
   const bool is_there = loads != members.end() && loads->state != MemberState::kSilent;
   if (is_there && state.loader != self_) return Step::kAgain;
@@ -254,8 +254,8 @@ DumpFounding::Step DumpFounding::take_over(FoundingState state, uint64_t revisio
   return done == Committed::kDone ? load(result.revision) : after(done);
 }
 
-DumpFounding::Committed DumpFounding::write(FoundingState state, uint64_t revision,
-                                            uint64_t& written) {
+DumpBootstrap::Committed DumpBootstrap::write(BootstrapState state, uint64_t revision,
+                                              uint64_t& written) {
   ++state.writes;
   Batch edits;
   edits.put(kFoundingTable, kFoundingKey, encode(state));
@@ -266,7 +266,7 @@ DumpFounding::Committed DumpFounding::write(FoundingState state, uint64_t revisi
   return written == state.writes ? done : leave_as_it_is(written);
 }
 
-DumpFounding::Committed DumpFounding::leave_as_it_is(uint64_t revision) {
+DumpBootstrap::Committed DumpBootstrap::leave_as_it_is(uint64_t revision) {
   say(Severity::kWarning,
       "somebody wrote to this cluster before it was founded from " + options_.path +
           ", which is not taken: load it with ram load, or start all nodes anew");
@@ -277,7 +277,7 @@ DumpFounding::Committed DumpFounding::leave_as_it_is(uint64_t revision) {
 
 // ---- loading ----
 
-DumpFounding::Step DumpFounding::load(uint64_t revision) {
+DumpBootstrap::Step DumpBootstrap::load(uint64_t revision) {
   say(Severity::kInfo, "founding from " + options_.path + ", the dump of " + options_.time);
   Result<CommandReader> commands = open_commands(options_.path);
   if (!commands.ok()) {
@@ -308,7 +308,7 @@ DumpFounding::Step DumpFounding::load(uint64_t revision) {
       if (!add(place.table(), words, edits).empty()) return changed();
       bytes += words[1].size() + words[2].size();
       keys += is_user(words) ? 0 : 1;
-      if (edits.edits() < kEditsAtOnce && bytes < kFoundingBatchBytes) continue;
+      if (edits.edits() < kEditsAtOnce && bytes < kBootstrapBatchBytes) continue;
     } else if (whole) {
       edits.erase(kFoundingTable, kFoundingKey);
     } else {
@@ -324,8 +324,8 @@ DumpFounding::Step DumpFounding::load(uint64_t revision) {
   return Step::kOver;
 }
 
-DumpFounding::Committed DumpFounding::commit(const Batch& edits, uint64_t revision,
-                                             BatchResult* result) {
+DumpBootstrap::Committed DumpBootstrap::commit(const Batch& edits, uint64_t revision,
+                                               BatchResult* result) {
   do {
     Batch batch = edits;
     revision == 0 ? batch.if_absent(kFoundingTable, kFoundingKey)

@@ -1,18 +1,17 @@
-// `ram serve --found-from FILE`: a cluster that is being founded takes a dump before its first
-// answer.
+// `ram serve --found-from FILE`: a cluster loads a dump while it bootstraps, before it serves.
 //
-// Each founder says in the log, at one key (resp/registry/bootstrap.h), of which moment its dump
-// is. Once all members have said so, the one with the latest dump loads it, in transactions that
-// hold only while that key is as this node wrote it; the last of them erases the key. Until then no
-// node answers clients: so nobody sees a part of it.
+// Each initial member writes the time of its dump to one key (resp/registry/bootstrap.h). Once all
+// have done so, the member with the latest dump loads it, in transactions that apply only while
+// that key is unchanged. The last transaction deletes the key. Until then no node answers clients,
+// so no client sees a partial load.
 //
-// - Nothing is loaded into a cluster that somebody wrote to: the writes of that key must have been
-//   the first of all, which their revisions tell.
-// - If the loader dies, another with a dump as late clears what there is and begins again; one that
-//   was only cut off finds its key changed, and has no effect any more.
-// - Where the key is gone, and something was ever written, the cluster is there: nothing happens.
+// - Nothing is loaded into a cluster that a client has written to. The key's revision shows whether
+//   its writes were the only ones.
+// - If the loader dies, a member with an equally recent dump clears the data and starts over. A
+//   loader that was only partitioned finds the key changed, and its writes no longer apply.
+// - If the key is absent and anything was ever written, the cluster exists and nothing happens.
 //
-// A thread of its own, from the start until the cluster is there. Thread-safe.
+// Runs on its own thread until the cluster exists. Thread-safe.
 #pragma once
 
 #include <condition_variable>
@@ -30,38 +29,38 @@
 
 namespace ram::cli {
 
-// What stands at that key.
-struct FoundingState {
+// The value of that key.
+struct BootstrapState {
   // Of the key: as many as the cluster had, if nobody else wrote. 0: that is known.
   uint64_t writes = 0;
   uint64_t loader = 0;                    // the member that loads; 0: nobody yet
   std::string time;                       // of its dump
   std::map<uint64_t, std::string> dumps;  // by member: of which moment its dump is
 
-  bool operator==(const FoundingState&) const = default;
+  bool operator==(const BootstrapState&) const = default;
 };
-std::string encode(const FoundingState& state);
+std::string encode(const BootstrapState& state);
 // Nothing: another version wrote it.
-std::optional<FoundingState> decode_founding_state(std::string_view text);
+std::optional<BootstrapState> decode_bootstrap_state(std::string_view text);
 
-// Ok, and of which moment it is: `path` is a whole dump, and nothing else. Reads all of it.
-Result<std::string> check_founding_dump(const std::string& path);
+// Checks that `path` is a complete dump and nothing else, and returns its time. Reads all of it.
+Result<std::string> check_bootstrap_dump(const std::string& path);
 
-class DumpFounding {
+class DumpBootstrap {
  public:
   struct Options {
     std::string path;
-    std::string time;  // as check_founding_dump() said
+    std::string time;  // as check_bootstrap_dump() said
     std::function<void(Severity, std::string_view)> log;
     // Called once if the dump cannot be loaded here, with the reason: this node is of no use then.
     std::function<void(std::string_view why)> give_up;
   };
 
   // `node` outlives this.
-  DumpFounding(Node& node, Options options);
+  DumpBootstrap(Node& node, Options options);
   // Waits for a call of the node; let that stop before.
-  ~DumpFounding();
-  DumpFounding(const DumpFounding&) = delete;
+  ~DumpBootstrap();
+  DumpBootstrap(const DumpBootstrap&) = delete;
 
  private:
   enum class Step : uint8_t { kOver, kAgain };
@@ -69,13 +68,13 @@ class DumpFounding {
 
   void run();
   Step step();
-  Step say_dump(FoundingState state, uint64_t revision);
-  Step choose(FoundingState state, uint64_t revision, const std::vector<Member>& members);
-  Step take_over(FoundingState state, uint64_t revision, const std::vector<Member>& members);
+  Step say_dump(BootstrapState state, uint64_t revision);
+  Step choose(BootstrapState state, uint64_t revision, const std::vector<Member>& members);
+  Step take_over(BootstrapState state, uint64_t revision, const std::vector<Member>& members);
   Step load(uint64_t revision);
   // Writes the key if `revision` last changed it, 0: if there is none; `written` is the new one.
   // kChanged: it was another's, or others wrote to the cluster before.
-  Committed write(FoundingState state, uint64_t revision, uint64_t& written);
+  Committed write(BootstrapState state, uint64_t revision, uint64_t& written);
   // Others have written: theirs is what counts.
   Committed leave_as_it_is(uint64_t revision);
   // What follows where nothing is to be loaded.

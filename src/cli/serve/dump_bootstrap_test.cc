@@ -10,22 +10,22 @@
 namespace ram::cli {
 namespace {
 
-TEST(DumpFounding, StatesAreReadAsTheyWereWritten) {
-  FoundingState state{.writes = 3, .loader = 0, .time = "", .dumps = {{7, "2026"}, {9, "2027"}}};
-  EXPECT_EQ(decode_founding_state(encode(state)), state);
+TEST(DumpBootstrap, StatesAreReadAsTheyWereWritten) {
+  BootstrapState state{.writes = 3, .loader = 0, .time = "", .dumps = {{7, "2026"}, {9, "2027"}}};
+  EXPECT_EQ(decode_bootstrap_state(encode(state)), state);
   state = {.writes = 0, .loader = UINT64_MAX, .time = "2026-12-21T09:15:03.123Z", .dumps = {}};
-  EXPECT_EQ(decode_founding_state(encode(state)), state);
+  EXPECT_EQ(decode_bootstrap_state(encode(state)), state);
   for (const char* text : {"", "2 3 0 -", "1 x 0 -", "1 3 0 - 7", "1 3 0 - x 2026", "1 3"}) {
-    EXPECT_EQ(decode_founding_state(text), std::nullopt) << text;
+    EXPECT_EQ(decode_bootstrap_state(text), std::nullopt) << text;
   }
 }
 
-TEST(DumpFounding, OnlyAWholeDumpWillDo) {
+TEST(DumpBootstrap, OnlyAWholeDumpWillDo) {
   const std::string path =
       std::filesystem::temp_directory_path() / ("ram-founding-" + std::to_string(getpid()));
   const auto check = [&](const std::string& commands) {
     std::ofstream(path) << commands;
-    const Result<std::string> time = check_founding_dump(path);
+    const Result<std::string> time = check_bootstrap_dump(path);
     return time.ok() ? *time : time.status().message();
   };
   const std::string head = "ECHO 'ram dump 1 of 2026'\n";

@@ -35,7 +35,7 @@ std::string variable_of(const OptionRow& row) {
   return name;
 }
 
-Status read_environment(const char* const* variables, ToldOptions& told,
+Status read_environment(const char* const* variables, OptionSources& sources,
                         std::vector<std::string>& unknown) {
   for (; *variables != nullptr; ++variables) {
     const std::string_view variable = *variables;
@@ -44,7 +44,7 @@ Status read_environment(const char* const* variables, ToldOptions& told,
     const std::string value(variable.substr(std::min(name.size() + 1, variable.size())));
     const auto row = std::ranges::find(option_table(), name, variable_of);
     if (row != option_table().end()) {
-      if (Status wrong = told.tell(*row, value, name); !wrong.ok()) return wrong;
+      if (Status wrong = sources.set(*row, value, name); !wrong.ok()) return wrong;
       continue;
     }
     if (is_of_kubernetes(name, value) || name == kOfVerbs || is_build_setting(name)) continue;

@@ -18,7 +18,7 @@ std::string variable_of(const OptionRow& row);
 
 // `variables` are "NAME=VALUE", and a null behind the last. Those that nobody knows are added to
 // `unknown`, by name. kInvalid: a value is wrong, or a name is misspelled.
-Status read_environment(const char* const* variables, ToldOptions& told,
+Status read_environment(const char* const* variables, OptionSources& sources,
                         std::vector<std::string>& unknown);
 
 }  // namespace ram::cli

@@ -10,9 +10,9 @@ using Names = std::vector<std::string>;
 struct Read {
   explicit Read(std::vector<const char*> variables) {
     variables.push_back(nullptr);
-    wrong = read_environment(variables.data(), told, unknown).message();
+    wrong = read_environment(variables.data(), sources, unknown).message();
   }
-  ToldOptions told;
+  OptionSources sources;
   Names unknown;
   std::string wrong;
 };
@@ -20,9 +20,9 @@ struct Read {
 TEST(Environment, HasEveryOptionUnderTheNameOfItsFlag) {
   const Read read({"HOME=/", "RAM_MAX_MEMORY=64MiB", "RAM_NAME=a=b", "RAM_INSECURE=1"});
   EXPECT_EQ(read.wrong, "");
-  EXPECT_EQ(read.told.options().memory_bytes_max, size_t{64} << 20);
-  EXPECT_EQ(read.told.options().name, "a=b");
-  EXPECT_TRUE(read.told.options().insecure);
+  EXPECT_EQ(read.sources.options().memory_bytes_max, size_t{64} << 20);
+  EXPECT_EQ(read.sources.options().name, "a=b");
+  EXPECT_TRUE(read.sources.options().insecure);
   EXPECT_EQ(read.unknown, Names());
 }
 

@@ -4,24 +4,24 @@
 
 namespace ram::cli {
 
-void Departure::ask(Callback<Status> left) {
+void LeaveRequests::add(Callback<Status> left) {
   std::unique_lock lock(mutex_);
-  if (ended_) {
-    const Status status = *ended_;
+  if (outcome_) {
+    const Status status = *outcome_;
     lock.unlock();
     return left(status);
   }
-  asking_.push_back(std::move(left));
+  waiting_.push_back(std::move(left));
   lock.unlock();
   begin_();
 }
 
-void Departure::end(const Status& status) {
+void LeaveRequests::answer(const Status& status) {
   std::unique_lock lock(mutex_);
-  ended_ = status;
-  const std::vector<Callback<Status>> asking = std::exchange(asking_, {});
+  outcome_ = status;
+  const std::vector<Callback<Status>> waiting = std::exchange(waiting_, {});
   lock.unlock();
-  for (const Callback<Status>& left : asking) left(status);
+  for (const Callback<Status>& left : waiting) left(status);
 }
 
 }  // namespace ram::cli

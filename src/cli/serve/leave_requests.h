@@ -1,4 +1,4 @@
-// That clients asked this node to leave: they are told how it did.
+// The RAM.LEAVE requests that wait for this node to leave its cluster.
 //
 // Thread-safe.
 #pragma once
@@ -12,19 +12,19 @@
 
 namespace ram::cli {
 
-class Departure {
+class LeaveRequests {
  public:
-  // `begin` has the process stop. It is called each time that one asks.
-  explicit Departure(std::function<void()> begin) : begin_(std::move(begin)) {}
+  // `begin` starts the shutdown. It is called for each request that has to wait.
+  explicit LeaveRequests(std::function<void()> begin) : begin_(std::move(begin)) {}
 
-  void ask(Callback<Status> left);
-  void end(const Status& status);
+  void add(Callback<Status> left);
+  void answer(const Status& status);
 
  private:
   const std::function<void()> begin_;
   std::mutex mutex_;
-  std::optional<Status> ended_;
-  std::vector<Callback<Status>> asking_;
+  std::optional<Status> outcome_;
+  std::vector<Callback<Status>> waiting_;
 };
 
 }  // namespace ram::cli

@@ -21,7 +21,7 @@ Status check_address_space(const MemoryRoom& room) {
                              " to start; raise ulimit -v");
 }
 
-ClientShare share_of_clients(size_t wanted,
+ClientShare fit_client_limit(size_t wanted,
                              const std::function<void(Severity, std::string_view)>& log) {
   const uint64_t have = raise_descriptors(kDescriptorsWanted);
   const ClientShare share = client_share(have);
@@ -35,8 +35,8 @@ ClientShare share_of_clients(size_t wanted,
   return share;
 }
 
-size_t share_of_data(size_t wanted, bool chosen, const MemoryRoom& room,
-                     const std::function<void(Severity, std::string_view)>& log) {
+size_t fit_memory_limit(size_t wanted, bool chosen, const MemoryRoom& room,
+                        const std::function<void(Severity, std::string_view)>& log) {
   const size_t fits = std::max<size_t>(data_room(room.bytes), kMemoryBytesMin);
   if (wanted <= fits) return wanted;
   log(Severity::kWarning,

@@ -1,7 +1,6 @@
-// How many clients and how much data a node takes at this machine: what was asked for, or what
-// there is room for, with a warning.
+// Fits the limits on clients and memory to this machine, and warns when they do not fit.
 //
-// For main's thread, before others start.
+// Main thread only, before other threads start.
 #pragma once
 
 #include <cstddef>
@@ -18,13 +17,12 @@ namespace ram::cli {
 // kUnavailable, with a line, if `room` is too small for the program and the stacks of its threads.
 Status check_address_space(const MemoryRoom& room);
 
-// Has this process open as many files as it may.
-ClientShare share_of_clients(size_t wanted,
+// Raises the limit on open files as far as it can, and returns the clients' share.
+ClientShare fit_client_limit(size_t wanted,
                              const std::function<void(Severity, std::string_view)>& log);
 
-// What data may take: `wanted`, or, where nobody chose that, what fits beside all else that a node
-// needs.
-size_t share_of_data(size_t wanted, bool chosen, const MemoryRoom& room,
-                     const std::function<void(Severity, std::string_view)>& log);
+// The memory limit for data: `wanted`, lowered to what fits unless the operator has `chosen` it.
+size_t fit_memory_limit(size_t wanted, bool chosen, const MemoryRoom& room,
+                        const std::function<void(Severity, std::string_view)>& log);
 
 }  // namespace ram::cli

@@ -1,5 +1,5 @@
-// The options of `ram serve`, and who said them. Whoever is asked first wins: flags, then the
-// environment, then the file of --config. Defaults are what nobody said.
+// The options of `ram serve`, and the source of each. The first source that sets an option wins:
+// flags, then the environment, then the --config file.
 #pragma once
 
 #include <map>
@@ -11,21 +11,21 @@
 
 namespace ram::cli {
 
-class ToldOptions {
+class OptionSources {
  public:
   const ServeOptions& options() const { return options_; }
-  bool is_told(std::string_view name) const { return told_by_.contains(name); }
+  bool is_set(std::string_view name) const { return source_of_.contains(name); }
 
-  // Takes what `by` ("--join", "RAM_JOIN", "ram.toml, line 3: join") says, unless somebody else
-  // said it before. Who is wrong is told so in any case: kInvalid, "BY: ...".
-  Status tell(const OptionRow& row, const std::string& typed, const std::string& by);
+  // Sets an option unless it is set already. `by` names the source: "--join", "RAM_JOIN" or
+  // "ram.toml, line 3: join". An invalid value is reported in either case: kInvalid, "BY: ...".
+  Status set(const OptionRow& row, const std::string& typed, const std::string& by);
 
-  // `line`, which may begin with the name of an option, with who said that in its place.
+  // If `line` begins with the name of an option, replaces that name with the option's source.
   std::string attributed(const std::string& line) const;
 
  private:
   ServeOptions options_;
-  std::map<std::string_view, std::string> told_by_;  // by the names of the table
+  std::map<std::string_view, std::string> source_of_;  // by the names of the table
 };
 
 }  // namespace ram::cli

@@ -49,9 +49,9 @@ int fail_within(ExitCode code, std::string_view message) {
   return code;
 }
 
-int fail_to_start(const Status& status, const ToldOptions& told) {
+int fail_to_start(const Status& status, const OptionSources& sources) {
   return fail_within(status.code() == Code::kInvalid ? kWrongUsage : kFailed,
-                     told.attributed(status.message()));
+                     sources.attributed(status.message()));
 }
 
 // Whether other machines can reach this node in no other way.
@@ -124,20 +124,20 @@ http::ServerOptions page_of(const ServeOptions& options) {
 }
 
 // What was told, as far as this machine allows.
-Plan plan_of(const ToldOptions& told, const MemoryRoom& room, const std::string& allocator) {
-  ServeOptions options = told.options();
+Plan plan_of(const OptionSources& sources, const MemoryRoom& room, const std::string& allocator) {
+  ServeOptions options = sources.options();
   options.log = log_to_stderr();
-  const ClientShare clients = share_of_clients(options.clients_max, options.log);
+  const ClientShare clients = fit_client_limit(options.clients_max, options.log);
   options.clients_max = std::min(clients.taken, options.clients_max);
   options.memory_bytes_max =
-      share_of_data(options.memory_bytes_max, told.is_told("max-memory"), room, options.log);
+      fit_memory_limit(options.memory_bytes_max, sources.is_set("max-memory"), room, options.log);
   if (options.advertise_client.empty()) {
     options.advertise_client = only_with_tls(options) ? options.tls_listen : options.listen;
   }
 
   ServeOptions for_clients = options;
   // An answer before common clients send their command again, and after a failover.
-  if (!told.is_told("request-timeout")) {
+  if (!sources.is_set("request-timeout")) {
     for_clients.request_timeout = std::clamp<std::chrono::nanoseconds>(
         3 * options.failover_after, resp::kClientPatience,
         std::max<std::chrono::nanoseconds>(resp::kClientPatience, options.request_timeout));
@@ -160,7 +160,7 @@ Plan plan_of(const ToldOptions& told, const MemoryRoom& room, const std::string&
 // Of which moment the dump of --found-from is; empty: there is none, and none is needed.
 Result<std::string> read_dump_time(const ServeOptions& options) {
   if (options.found_from.empty()) return std::string();
-  Result<std::string> time = check_founding_dump(options.found_from);
+  Result<std::string> time = check_bootstrap_dump(options.found_from);
   if (time.ok()) return time;
   const std::string why = "--found-from: " + options.found_from + ": " + time.status().message();
   if (options.join.empty()) return Status::invalid(why);
@@ -225,16 +225,16 @@ Result<std::unique_ptr<http::Server>> start_page(Node& node, resp::Server& front
 }
 
 // Null: the cluster is not to be founded from a dump. `give_up` is called if that fails.
-std::unique_ptr<DumpFounding> found_from_dump(Node& node, const Plan& plan,
-                                              const std::function<void()>& give_up) {
+std::unique_ptr<DumpBootstrap> found_from_dump(Node& node, const Plan& plan,
+                                               const std::function<void()>& give_up) {
   const std::string& path = plan.options.found_from;
   if (path.empty()) return nullptr;
   const auto tell = [path, give_up, log = plan.options.log](std::string_view why) {
     log(Severity::kError, "founding from " + path + " failed: " + std::string(why));
     give_up();
   };
-  return std::make_unique<DumpFounding>(
-      node, DumpFounding::Options{
+  return std::make_unique<DumpBootstrap>(
+      node, DumpBootstrap::Options{
                 .path = path, .time = plan.dump_time, .log = plan.options.log, .give_up = tell});
 }
 
@@ -259,24 +259,26 @@ Status outcome_of_leaving(const Status& left, const ServeOptions& options) {
 }
 
 // Returns only if something cannot start.
-int run(Plan plan, const ToldOptions& told, const std::vector<std::string>& unknown,
+int run(Plan plan, const OptionSources& sources, const std::vector<std::string>& unknown,
         StopSignals& signals) {
   const ServeOptions& options = plan.options;
   Result<std::unique_ptr<Node>> node = Node::start(options);
-  if (!node.ok()) return fail_to_start(node.status(), told);
+  if (!node.ok()) return fail_to_start(node.status(), sources);
 
-  Departure departure([&signals] { signals.stop("command=RAM.LEAVE"); });
-  plan.front.limits.leave = [&departure](Callback<Status> left) { departure.ask(std::move(left)); };
+  LeaveRequests leave_requests([&signals] { signals.stop("command=RAM.LEAVE"); });
+  plan.front.limits.leave = [&leave_requests](Callback<Status> left) {
+    leave_requests.add(std::move(left));
+  };
   let_in_users(**node, plan);
   if (follows_files(options)) signals.on_read_again(FollowedFiles::read_again);
   Result<std::unique_ptr<resp::Server>> front = resp::Server::start(**node, std::move(plan.front));
-  if (!front.ok()) return fail_to_start(front.status(), told);
+  if (!front.ok()) return fail_to_start(front.status(), sources);
   // To the end of the process: it tells of the departure, too.
   const Result<std::unique_ptr<http::Server>> page = start_page(**node, **front, plan.page);
-  if (!page.ok()) return fail_to_start(page.status(), told);
+  if (!page.ok()) return fail_to_start(page.status(), sources);
 
   std::atomic<bool> gave_up = false;
-  std::unique_ptr<DumpFounding> founding = found_from_dump(**node, plan, [&gave_up, &signals] {
+  std::unique_ptr<DumpBootstrap> founding = found_from_dump(**node, plan, [&gave_up, &signals] {
     gave_up = true;
     signals.stop("reason=--found-from");
   });
@@ -291,7 +293,7 @@ int run(Plan plan, const ToldOptions& told, const std::vector<std::string>& unkn
   options.log(Severity::kInfo, "stopping " + signals.wait());
   const Status left = (*node)->stop();
   founding.reset();
-  departure.end(outcome_of_leaving(left, options));
+  leave_requests.answer(outcome_of_leaving(left, options));
   (*front)->stop();  // which sends these answers
   const int code = left.ok() ? kDone : fail_within(kFailed, left.message());
   flush_stderr();
@@ -299,40 +301,41 @@ int run(Plan plan, const ToldOptions& told, const std::vector<std::string>& unkn
   std::_Exit(gave_up ? kFailed : code);
 }
 
-int run_serve(const ToldOptions& told, const std::vector<std::string>& unknown) {
+int run_serve(const OptionSources& sources, const std::vector<std::string>& unknown) {
   const MemoryRoom room = memory_room();
   if (Status small = check_address_space(room); !small.ok()) {
     return fail(kFailed, "serve", small.message());
   }
   const std::string allocator = settle_allocator();
   let_orphans_go();
-  set_log_level(told.options().log_from);
+  set_log_level(sources.options().log_from);
   StopSignals signals(log_to_stderr());
-  Plan plan = plan_of(told, room, allocator);
-  if (Status bad = read_files(plan); !bad.ok()) return fail_to_start(bad, told);
-  if (Status bad = check(plan); !bad.ok()) return fail_to_start(bad, told);
-  return run(std::move(plan), told, unknown, signals);
+  Plan plan = plan_of(sources, room, allocator);
+  if (Status bad = read_files(plan); !bad.ok()) return fail_to_start(bad, sources);
+  if (Status bad = check(plan); !bad.ok()) return fail_to_start(bad, sources);
+  return run(std::move(plan), sources, unknown, signals);
 }
 
-// What flags say is in `told`.
-int run_with_all_options(ToldOptions& told) {
+// What flags say is in `sources`.
+int run_with_all_options(OptionSources& sources) {
   std::vector<std::string> unknown;
-  Status status = read_environment(environ, told, unknown);
-  if (const std::string& file = told.options().config; status.ok() && !file.empty()) {
-    status = read_config_file(file, told);
+  Status status = read_environment(environ, sources, unknown);
+  if (const std::string& file = sources.options().config; status.ok() && !file.empty()) {
+    status = read_config_file(file, sources);
   }
   if (!status.ok()) return fail(kWrongUsage, "serve", status.message());
-  if (Status bad = check(told.options()); !bad.ok()) return fail_to_start(bad, told);
-  return run_serve(told, unknown);
+  if (Status bad = check(sources.options()); !bad.ok()) return fail_to_start(bad, sources);
+  return run_serve(sources, unknown);
 }
 
 }  // namespace
 
 Verb add_serve(CLI::App& ram) {
   CLI::App* app = ram.add_subcommand("serve", "Run a node until SIGTERM or Ctrl-C");
-  auto told = std::make_shared<ToldOptions>();  // shared: with the function that reads it later
-  add_serve_flags(*app, *told);
-  return {app, [told] { return run_with_all_options(*told); }};
+  auto sources =
+      std::make_shared<OptionSources>();  // shared: with the function that reads it later
+  add_serve_flags(*app, *sources);
+  return {app, [sources] { return run_with_all_options(*sources); }};
 }
 
 }  // namespace ram::cli

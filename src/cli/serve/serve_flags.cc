@@ -24,11 +24,11 @@ constexpr const char* kExamples =
     "  ram serve --name n4 --listen 127.0.0.1:6374 --cluster-listen 127.0.0.1:7374 \\\n"
     "            --join 127.0.0.1:7371";
 
-void add(CLI::App& serve, const OptionRow& row, ToldOptions& told) {
+void add(CLI::App& serve, const OptionRow& row, OptionSources& sources) {
   const std::string flag = "--" + std::string(row.name);
   const std::string help(row.help);
-  const auto tell = [&row, &told, flag](const std::string& typed) {
-    return told.tell(row, typed, flag).ok();
+  const auto tell = [&row, &sources, flag](const std::string& typed) {
+    return sources.set(row, typed, flag).ok();
   };
   CLI::Option* added = nullptr;
   if (std::holds_alternative<SwitchField>(row.field)) {
@@ -55,8 +55,8 @@ void add(CLI::App& serve, const OptionRow& row, ToldOptions& told) {
 
 }  // namespace
 
-void add_serve_flags(CLI::App& serve, ToldOptions& told) {
-  for (const OptionRow& row : option_table()) add(serve, row, told);
+void add_serve_flags(CLI::App& serve, OptionSources& sources) {
+  for (const OptionRow& row : option_table()) add(serve, row, sources);
   serve.footer(kExamples);
 }
 

@@ -7,7 +7,7 @@
 
 namespace ram::cli {
 
-// Adds them to `serve`, which tells `told` when it reads its command line.
-void add_serve_flags(CLI::App& serve, ToldOptions& told);
+// Adds them to `serve`. Parsing the command line sets them in `sources`.
+void add_serve_flags(CLI::App& serve, OptionSources& sources);
 
 }  // namespace ram::cli
