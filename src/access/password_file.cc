@@ -31,7 +31,7 @@ Result<std::vector<std::string>> read_passwords(const std::string& path) {
   if (text->find('#') != std::string::npos) {
     return Status::invalid(path + " has no password: lines that begin with # are comments");
   }
-  return Status::invalid(path + " is empty; write a password into its first line");
+  return Status::invalid(path + " is empty; write a password on its first line");
 }
 
 }  // namespace ram::access

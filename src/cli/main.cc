@@ -16,18 +16,18 @@ namespace ram::cli {
 namespace {
 
 constexpr const char* kAbout =
-    "ram: a consistent distributed in-memory table.\n\n"
-    "All of the data is in the memory of every node; any node takes any read and any write, and\n"
-    "no read is ever stale. A node speaks the Redis protocol: use any Redis client.";
+    "ram: a replicated in-memory key-value store.\n\n"
+    "Every node holds all the data and accepts any read or write, and no read is ever stale.\n"
+    "Nodes speak the Redis protocol, so any Redis client works.";
 
 constexpr const char* kExamples =
     "Examples:\n"
     "  ram serve                      one node: clients on 127.0.0.1:6379, peers on "
     "127.0.0.1:7379\n"
-    "  ram serve --help               how to start three that form a cluster\n"
-    "  ram status                     how that node and its cluster are\n"
+    "  ram serve --help               how to start a cluster of three\n"
+    "  ram status                     the state of that node and its cluster\n"
     "  redis-cli -p 6379 set color green\n\n"
-    "Exit codes: 0 done, 1 failed (standard error says what, and what to do), 2 wrong usage.";
+    "Exit codes: 0 success, 1 failure (standard error says why), 2 wrong usage.";
 
 // Help and version are answers like any other; the rest is misuse.
 int end_parsing(const CLI::App& ram, const CLI::ParseError& error) {
@@ -56,7 +56,7 @@ int run(int argc, char** argv) {
   if (!word.starts_with('-') && std::ranges::find(names, word) == names.end()) {
     const std::string meant = nearest(word, names);
     return fail(kWrongUsage, "",
-                "'" + word + "' is no verb; " +
+                "'" + word + "' is not a subcommand; " +
                     (meant.empty() ? "ram --help lists them" : "write ram " + meant));
   }
   // CLI11 reports by exceptions; they end here.

@@ -6,7 +6,7 @@
 namespace ram::cli {
 
 Verb add_version(CLI::App& ram) {
-  CLI::App* app = ram.add_subcommand("version", "The version of this binary");
+  CLI::App* app = ram.add_subcommand("version", "Print the version");
   return {app, [] {
             return finish("version", "ram " + std::string(kVersion) + " (wire version " +
                                          std::to_string(kWireVersion) + ")\n");

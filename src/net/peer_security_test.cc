@@ -107,7 +107,7 @@ TEST_F(PeerSecurityTest, WhoKnowsTheSecretIsAPeer) {
 TEST_F(PeerSecurityTest, NobodyElseIs) {
   listen(knowing("bob", kSecret));
   dial(knowing("alice", kOther));
-  EXPECT_EQ(trouble(), "it does not know the secret that this node shows (--cluster-secret-file)");
+  EXPECT_EQ(trouble(), "it rejected this node's cluster secret (--cluster-secret-file)");
   dial(nullptr);
   EXPECT_NE(trouble().find("refused by it: a peer has to prove here"), std::string::npos);
   EXPECT_EQ(inbound->links(), 0);
@@ -116,7 +116,7 @@ TEST_F(PeerSecurityTest, NobodyElseIs) {
   // Nor does who has a secret talk to those who have none.
   listen(nullptr);
   dial(knowing("alice2", kSecret));
-  EXPECT_EQ(trouble(), "it does not speak TLS there");
+  EXPECT_EQ(trouble(), "it does not speak TLS on that port");
   EXPECT_EQ(log.count("it speaks TLS, and this node was given nothing to prove itself with"), 1)
       << log.all();
 }
@@ -148,7 +148,7 @@ TEST_F(PeerSecurityTest, WhileTheSecretIsIntroducedAllTalk) {
   listen(nullptr);
   dial(knowing("1", optional, true));
   ASSERT_TRUE(comes_up()) << log.all();
-  EXPECT_EQ(log.count("up, without TLS: it does not speak TLS there"), 1) << log.all();
+  EXPECT_EQ(log.count("up, without TLS: it does not speak TLS on that port"), 1) << log.all();
   listen(knowing("2", optional, true));
   dial(nullptr);
   ASSERT_TRUE(comes_up()) << log.all();

@@ -46,105 +46,101 @@ constexpr ChoiceField kClusterTlsField = {
 
 constexpr OptionRow kRows[] = {
     {"config", "", &ServeOptions::config, kFile,
-     "Read more options from this file, in TOML:\n"
-     "max-memory = \"4GiB\". A flag wins over a variable\n"
-     "(RAM_MAX_MEMORY), and that over the file",
+     "Read more options from this TOML file, for example\n"
+     "max-memory = \"4GiB\". A flag overrides an environment\n"
+     "variable (RAM_MAX_MEMORY), which overrides the file",
      ""},
     {"name", "", &NodeOptions::name, "NAME",
-     "What people call this node; a restarted node of the same\n"
-     "name takes the old one's place. Default: its address",
-     "of 1 to 255 bytes, without spaces"},
+     "The node's name. A restarted node with the same name\n"
+     "takes the old one's place. Default: its peer address",
+     "1 to 255 bytes long, without spaces"},
     {"log-level", "", choice<&NodeOptions::log_from>(kSeverities), "LEVEL",
-     "Log lines of this level and above", ""},
+     "Log messages of this level and above", ""},
 
-    {"listen", kAddresses, ListenField{&ServeOptions::listen}, "",
-     "Where clients reach this node, with the Redis protocol", ""},
+    {"listen", kAddresses, ListenField{&ServeOptions::listen}, "", "The address for Redis clients",
+     ""},
     {"tls-listen", kAddresses, ListenField{&ServeOptions::tls_listen}, "",
-     "The same with TLS; needs --tls-cert", ""},
+     "The address for Redis clients with TLS; needs --tls-cert", ""},
     {"http-listen", kAddresses, ListenField{&ServeOptions::http_listen}, "",
-     "Where browsers see how this node is, Prometheus reads\n"
-     "/metrics, and probes ask /health and /ready. Default: none",
+     "The address of the web page, Prometheus /metrics, and the\n"
+     "/health and /ready probes. Default: none",
      ""},
     {"cluster-listen", kAddresses, &NodeOptions::cluster_listen, kAddress,
-     "Where other nodes reach this node", ""},
+     "The address for other nodes", ""},
     {"advertise", kAddresses, &NodeOptions::advertise, kAddress,
-     "What other nodes are told to dial, where that is not\n"
-     "--cluster-listen (behind NAT, or listening at 0.0.0.0)",
+     "The address that other nodes dial. Set it behind NAT, or\n"
+     "when listening on 0.0.0.0. Default: --cluster-listen",
      ""},
     {"advertise-client", kAddresses, &NodeOptions::advertise_client, kAddress,
-     "What is shown as this node's client address, where that\n"
-     "is not --listen",
+     "The client address given to Sentinel clients and to\n"
+     "ram status. Default: --listen",
      ""},
 
     {"password-file", kSecurity, &ServeOptions::password_file, kFile,
-     "Has the password that clients need, in a line; of several\n"
-     "each is accepted, so it can be changed while they run.\n"
-     "Lines that begin with # are comments.\n"
-     "Without it only clients of this machine are served, or\n"
-     "those of ACL SETUSER",
+     "The passwords of the user `default`, one on each line.\n"
+     "Lines that begin with # are comments. Without this file,\n"
+     "`default` can log in only from this machine, unless\n"
+     "ACL SETUSER gives it a password",
      ""},
     {"cluster-secret-file", kSecurity, &NodeOptions::cluster_secret_file, kFile,
-     "A secret that all nodes know (openssl rand -hex 32), by\n"
-     "which they know each other, and which encrypts what they\n"
-     "say. Of several, a line each, the first is shown and all\n"
-     "are taken",
+     "The secret that authenticates nodes and encrypts their\n"
+     "traffic (openssl rand -hex 32). If the file has several\n"
+     "lines, the node presents the first and accepts all",
      ""},
     {"cluster-secret-optional", kSecurity, &NodeOptions::cluster_secret_optional, "",
-     "While the nodes of a running cluster are given the secret:\n"
-     "take those that have none yet, too",
+     "Also accept nodes without the secret, while you add it\n"
+     "to a running cluster",
      ""},
-    {"tls-cert", kSecurity, &NodeOptions::tls_cert, kFile,
-     "This node's certificate, and the chain behind it (PEM)", ""},
+    {"tls-cert", kSecurity, &NodeOptions::tls_cert, kFile, "The node's certificate and its chain",
+     ""},
     {"tls-key", kSecurity, &NodeOptions::tls_key, kFile,
-     "Its key, if that is not in the same file (PEM)", ""},
+     "The private key, if it is not in the --tls-cert file", ""},
     {"tls-ca", kSecurity, &NodeOptions::tls_ca, kFile,
-     "Who issues the certificates of nodes and clients (PEM).\n"
-     "Nodes without a secret know each other by theirs",
+     "The CA of the certificates of nodes and clients, and its\n"
+     "revocation lists. Nodes without a cluster secret\n"
+     "authenticate each other by certificate",
      ""},
     {"cluster-tls", kSecurity, kClusterTlsField, "HOW",
-     "required: refuse nodes that prove nothing, as a secret does\n"
-     "by itself",
+     "required: refuse nodes that do not authenticate. A cluster\n"
+     "secret implies this",
      ""},
     {"insecure", kSecurity, &NodeOptions::insecure, "",
-     "Trust everyone who reaches this node: peers beyond loopback\n"
-     "need no secret, and clients there no password",
+     "Trust everyone who can reach this node: peers and clients\n"
+     "on other machines need no secret or password",
      ""},
 
     {"join", kCluster, &NodeOptions::join, "HOST:PORT,...",
-     "Peer addresses of nodes to form a cluster with. With our\n"
-     "own among them: found it together with the others, once.\n"
-     "Without: only join. No --join at all: a cluster of one.\n"
-     "A name that stands for several nodes founds nothing unless\n"
-     "--expect says how many",
+     "The peer addresses of the cluster. If this node is among\n"
+     "them, they bootstrap the cluster together; otherwise it\n"
+     "only joins. A DNS name for several nodes needs --expect to\n"
+     "bootstrap. Default: a cluster of one",
      "at most 64 addresses, each once"},
     {"expect", kCluster, &NodeOptions::expect, "N",
-     "How many nodes found the cluster, when --join does not list\n"
-     "them one by one: a name that stands for all of them, say.\n"
-     "The same on all",
-     "from 1 to 64 (in C++ 0: not said), and no more than --join has where that has IP addresses "
-     "alone"},
+     "How many nodes bootstrap the cluster, if --join is a DNS\n"
+     "name for all of them. Use the same value on all nodes",
+     "from 1 to 64 (in C++, 0 is unset), and at most the length of a --join list of IP addresses"},
     {"found-from", kCluster, &ServeOptions::found_from, kFile,
-     "A dump (ram dump) that the cluster takes when it is\n"
-     "founded, before it answers anybody. Give it to all\n"
-     "founders; where the cluster is there nothing happens",
+     "Bootstrap the cluster from this dump (ram dump) before it\n"
+     "serves clients. Give it to all initial members. Ignored if\n"
+     "the cluster already exists",
      ""},
     {"max-voters", kCluster, &NodeOptions::voters_max, "N",
-     "Members beyond this many hold all data but have no vote;\n"
-     "fixed when the cluster is founded",
+     "Further members are standbys, with all data and no vote.\n"
+     "Fixed at bootstrap",
      "from 1 to 15 (nodes beyond it are standbys, which hold all data too)",
      [](const ServeOptions& options) {
        return options.voters_max >= 1 && options.voters_max <= kVotersMax;
      }},
     {"failover-after", kCluster, &NodeOptions::failover_after, "",
-     "How long a silent leader is waited for; fixed when the\n"
-     "cluster is founded",
+     "The election timeout: how long followers wait for an\n"
+     "unreachable leader. Fixed at bootstrap",
      "from 20ms to 1m",  // below, a pause is taken for a crash; above, a crash is a long outage
      [](const ServeOptions& options) {
        return options.failover_after >= 20ms && options.failover_after <= 1min;
      }},
     {"owner-timeout", kCluster, &NodeOptions::owner_timeout, "",
-     "How long a silent node keeps the keys that its clients own\n"
-     "(RAM.OWN); fixed when the cluster is founded",
+     "How long an unreachable node keeps its ephemeral keys\n"
+     "(RAM.OWN). Fixed at bootstrap",
      "from twice --failover-after to 24h",
      [](const ServeOptions& options) {
        // By default it is as long as it has to be.
@@ -153,73 +149,70 @@ constexpr OptionRow kRows[] = {
               options.owner_timeout <= 24h;
      }},
     {"leave-timeout", kCluster, &NodeOptions::leave_timeout, "",
-     "How long SIGTERM may take to leave the cluster cleanly,\n"
-     "so that nobody waits for this node; 0: not at all",
+     "How long the node may take to leave the cluster after\n"
+     "SIGTERM. With 0 it stops at once",
      "from 0 (stop at once) to 10m",
      [](const ServeOptions& options) {
        return options.leave_timeout >= 0ns && options.leave_timeout <= 10min;
      }},
     {"evict-after", kCluster, &NodeOptions::evict_after, "",
-     "While this node leads: a member that is silent for so long\n"
-     "is removed. It comes back by itself",
+     "The leader removes a member that is unreachable for this\n"
+     "long. The member can rejoin by itself",
      "from --failover-after to 24h",
      [](const ServeOptions& options) {
        return options.evict_after >= options.failover_after && options.evict_after <= 24h;
      }},
     {"hold-level", kCluster, &NodeOptions::hold_level, "N",
-     "Keep the cluster from using what versions with a higher\n"
-     "level brought, so that it can go back to the older one\n"
-     "(0: that of 0.1). ram status shows levels",
+     "Keep the cluster version at or below this level, so that\n"
+     "an upgrade can be rolled back (0 is version 0.1).\n"
+     "ram status shows the levels",
      "from 0 to 255",
      [](const ServeOptions& options) { return options.hold_level.value_or(0) <= UINT8_MAX; }},
     {"reads", kCluster, choice<&NodeOptions::reads>(kReads), "HOW",
-     "How this node's reads become current: local (from memory,\n"
-     "under a lease), leader (asks it) or quorum (it asks a\n"
-     "majority, no clock is trusted); clients may ask for more",
+     "The read mode: local (from memory, under a read lease),\n"
+     "leader (ask the leader) or quorum (ask a majority, and\n"
+     "trust no clock). A client may choose a stricter mode",
      ""},
     {"leases", kCluster, kLeasesField, "HOW",
-     "off: no clock is trusted, every read asks a majority;\n"
-     "fixed when the cluster is founded",
+     "off: no read leases, so every read asks a majority and no\n"
+     "clock is trusted. Fixed at bootstrap",
      ""},
     {"clock-drift", kCluster, &NodeOptions::clock_drift, "",
-     "By how much the rates of two nodes' clocks may differ, 0.2\n"
-     "is 20 %; fixed when the cluster is founded",
+     "How much the rates of two nodes' clocks may differ; 0.2 is\n"
+     "20 %. Fixed at bootstrap",
      "from 0 to 1, and 0.2 means that clocks may differ by 20 %",  // leases get too short beyond
      [](const ServeOptions& options) {
        return options.clock_drift >= 0 && options.clock_drift <= 1;
      }},
 
     {"request-timeout", kLimits, &NodeOptions::request_timeout, "",
-     "How long a command may wait, for a new leader say, before\n"
-     "it fails. By default clients are answered within 1.8s, as\n"
-     "common ones send their command again after two",
+     "How long a command may wait, for example for a failover.\n"
+     "The default is below the timeouts of common clients. It\n"
+     "grows to three times --failover-after, up to 5s",
      "above 0 and at most 24h",
      [](const ServeOptions& options) {
        return options.request_timeout > 0ns && options.request_timeout <= 24h;
      }},
     {"max-clients", kLimits, &ServeOptions::clients_max, "N",
-     "Connections of clients; one more is refused. Fewer where\n"
-     "this process may open too few files (ulimit -Hn)",
+     "The limit on client connections. It is lower if the\n"
+     "process may not open enough files (ulimit -Hn)",
      "from 1 to 10000",
      [](const ServeOptions& options) {
        return options.clients_max >= 1 && options.clients_max <= kClientsMax;
      }},
     {"max-memory", kLimits, SizeField{&NodeOptions::memory_bytes_max}, "",
-     "Writes that would need more are refused (OOM). Of data;\n"
-     "the log of recent writes comes on top: up to 144MiB, and\n"
-     "656MiB while a node receives the state. All nodes hold the\n"
-     "same: the least of them counts. By default less where there\n"
-     "is not so much memory",
+     "The memory limit for data; writes beyond it fail (OOM).\n"
+     "The Raft log needs up to 144MiB more, or 656MiB during a\n"
+     "snapshot transfer. The lowest limit among the nodes\n"
+     "applies. The default is lower on a small machine",
      "at least 1MiB"},
     {"when-full", kLimits, choice<&NodeOptions::when_full>(kWhenFull), "HOW",
-     "refuse: as --max-memory says; expire-first: keys that have\n"
-     "an end go before it, nearest first, so that there is room.\n"
-     "The same on all nodes",
+     "refuse: writes fail (OOM). expire-first: evict keys with a\n"
+     "TTL, soonest expiry first. Use the same value on all nodes",
      ""},
     {"watch-history", kLimits, SizeField{&NodeOptions::watch_history_bytes}, "",
-     "What changed last is kept beside the data for those who\n"
-     "watch it (RAM.WATCH) and were away for a moment; 0: nobody\n"
-     "can watch",
+     "Memory for recent changes, so that a watch (RAM.WATCH) can\n"
+     "resume after a disconnect. 0 disables watches",
      "0, or at least 1MiB",
      [](const ServeOptions& options) {
        return options.watch_history_bytes == 0 ||

@@ -54,7 +54,7 @@ struct Reader {
 
   template <class Number>
   std::string number(Number& target) const {
-    if (!is_number(typed)) return wrong("is no number; write for example 5");
+    if (!is_number(typed)) return wrong("is not a number; write for example 5");
     uint64_t value = 0;
     const auto [end, error] = std::from_chars(typed.data(), typed.data() + typed.size(), value);
     if (error != std::errc() || !std::in_range<Number>(value)) {
@@ -81,7 +81,7 @@ struct Reader {
     if (std::string bad = number(value); !bad.empty()) return bad;
     // Where 0 is the default it says that there is none.
     if (value == 0 && ServeOptions().*field == 0) {
-      return wrong("is none at all; write for example 3, or leave it out");
+      return wrong("is not allowed; write for example 3, or leave it out");
     }
     options.*field = value;
     return {};
@@ -94,17 +94,18 @@ struct Reader {
   }
   std::string operator()(TimeField field) const {
     return keep(options.*field, parse_duration(typed),
-                "is no duration; write for example 500ms, 5s or 2m");
+                "is not a duration; write for example 500ms, 5s or 2m");
   }
   std::string operator()(ShareField field) const {
-    return keep(options.*field, parse_share(typed), "is no share; write for example 0.2 or 20%");
+    return keep(options.*field, parse_share(typed),
+                "is not a fraction; write for example 0.2 or 20%");
   }
   std::string operator()(SwitchField field) const {
-    return keep(options.*field, parse_switch(typed), "is neither; write true or false");
+    return keep(options.*field, parse_switch(typed), "is not a boolean; write true or false");
   }
   std::string operator()(const SizeField& field) const {
     return keep(options.*field.bytes, parse_size(typed),
-                "is no size; write for example 512MiB or 4GiB");
+                "is not a size; write for example 512MiB or 4GiB");
   }
   std::string operator()(const ChoiceField& field) const {
     std::string_view word = typed;
@@ -115,7 +116,7 @@ struct Reader {
       field.set(options, i);
       return {};
     }
-    return wrong("is none of them; write " + joined(field.words, " or "));
+    return wrong("is not a valid value; write " + joined(field.words, " or "));
   }
 };
 

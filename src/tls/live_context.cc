@@ -42,7 +42,7 @@ void LiveContext::follow() {
   if (!followed_.changed()) return;
   Result<Context> context = read(files_, make_, *log_);
   if (!context.ok()) {
-    log_->warning("--" + context.status().message() + "; what was read before stays in use");
+    log_->warning("--" + context.status().message() + "; the previous files stay in use");
     return;
   }
   context_ = std::move(*context);
@@ -51,7 +51,7 @@ void LiveContext::follow() {
        {&files_.certificate, &files_.key, &files_.authorities, &files_.secrets}) {
     if (!path->empty()) names += " " + *path;
   }
-  log_->info("read again:" + names);
+  log_->info("reloaded:" + names);
 }
 
 }  // namespace ram::tls

@@ -61,7 +61,7 @@ TEST_F(LiveContextTest, FollowsItsFileOnceThatHasSettled) {
   EXPECT_TRUE(takes(*live, kOther));
   EXPECT_TRUE(takes(*live, kSecret));
   live->look({});
-  EXPECT_EQ(log_.lines, std::vector{"read again: " + path_});
+  EXPECT_EQ(log_.lines, std::vector{"reloaded: " + path_});
 }
 
 TEST_F(LiveContextTest, ReadsAgainWhatItMayReadByNowOrIsToldTo) {
@@ -90,7 +90,7 @@ TEST_F(LiveContextTest, KeepsWhatItHasWhenTheFileIsNoUse) {
   for (int i = 0; i < 3; ++i) live->look({});
   EXPECT_TRUE(takes(*live, kSecret));
   ASSERT_EQ(log_.lines.size(), 1);
-  EXPECT_TRUE(log_.lines.front().ends_with("; what was read before stays in use"));
+  EXPECT_TRUE(log_.lines.front().ends_with("; the previous files stay in use"));
   EXPECT_TRUE(log_.lines.front().starts_with("--cluster-secret-file: " + path_ + " line 1 has 5 "));
 }
 
@@ -118,10 +118,10 @@ TEST_F(LiveContextTest, TellsOfACertificateBeforeItEnds) {
   EXPECT_TRUE(log_.lines.empty());
   for (int i = 0; i < 3; ++i) live->look(WallMs{end - 100'000});
   ASSERT_EQ(log_.lines.size(), 1);
-  EXPECT_TRUE(log_.lines[0].starts_with("--tls-cert: " + path_ + " ends within 1 h, on 20"));
+  EXPECT_TRUE(log_.lines[0].starts_with("--tls-cert: " + path_ + " expires within 1 h, on 20"));
   live->look(WallMs{end});
   ASSERT_EQ(log_.lines.size(), 2);
-  EXPECT_TRUE(live->trouble().starts_with("ended on 20")) << live->trouble();
+  EXPECT_TRUE(live->trouble().starts_with("expired on 20")) << live->trouble();
 }
 
 }  // namespace

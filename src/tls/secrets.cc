@@ -50,7 +50,7 @@ Result<std::vector<std::string>> parse_secrets(std::string_view text) {
     if (line.size() < kSecretBytesMin) {
       return wrong("has " + std::to_string(line.size()) + " characters, and a secret needs " +
                    std::to_string(kSecretBytesMin) +
-                   ", drawn at random; make one with openssl rand -hex 32");
+                   " random ones; make one with openssl rand -hex 32");
     }
     if (line.size() > kSecretBytesMax) {
       return wrong("has more than " + std::to_string(kSecretBytesMax) +
@@ -58,13 +58,12 @@ Result<std::vector<std::string>> parse_secrets(std::string_view text) {
     }
     if (std::ranges::find(secrets, line) != secrets.end()) continue;
     if (secrets.size() == kSecretsMax) {
-      return wrong("is one secret more than the " + std::to_string(kSecretsMax) +
-                   " that there may be");
+      return wrong("exceeds the limit of " + std::to_string(kSecretsMax) + " secrets; remove one");
     }
     secrets.emplace_back(line);
   }
   if (secrets.empty()) {
-    return Status::invalid("has no secret in it; make one with openssl rand -hex 32");
+    return Status::invalid("contains no secret; make one with openssl rand -hex 32");
   }
   return secrets;
 }

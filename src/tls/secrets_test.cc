@@ -20,17 +20,16 @@ TEST(Secrets, AreLines) {
 }
 
 TEST(Secrets, ThatCanBeGuessedAreRefusedAndNotRepeated) {
-  EXPECT_EQ(
-      trouble_of("\nhunter2\n"),
-      "line 2 has 7 characters, and a secret needs 24, drawn at random; make one with openssl "
-      "rand -hex 32");
+  EXPECT_EQ(trouble_of("\nhunter2\n"),
+            "line 2 has 7 characters, and a secret needs 24 random ones; make one with openssl "
+            "rand -hex 32");
   EXPECT_EQ(trouble_of("# " + kOne + "\n\n"),
-            "has no secret in it; make one with openssl rand -hex 32");
+            "contains no secret; make one with openssl rand -hex 32");
   EXPECT_EQ(trouble_of(std::string(1025, 'x')),
             "line 1 has more than 1024 characters; is it the right file?");
   std::string many;
   for (char letter = 'a'; letter <= 'q'; ++letter) many += std::string(24, letter) + "\n";
-  EXPECT_EQ(trouble_of(many), "line 17 is one secret more than the 16 that there may be");
+  EXPECT_EQ(trouble_of(many), "line 17 exceeds the limit of 16 secrets; remove one");
 }
 
 TEST(Secrets, AreKnownByWhatWasShown) {

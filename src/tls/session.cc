@@ -54,30 +54,30 @@ std::string reason_of(SSL* ssl, bool among_peers) {
   switch (ERR_GET_REASON(code)) {
     case SSL_R_WRONG_VERSION_NUMBER:
     case SSL_R_HTTP_REQUEST:
-      return "it does not speak TLS there";
+      return "it does not speak TLS on that port";
     case SSL_R_CERTIFICATE_VERIFY_FAILED:
       if (refusal == X509_V_ERR_INVALID_PURPOSE && among_peers) {
-        return "its certificate is no node's: it does not say that it is good for servers "
-               "(extendedKeyUsage serverAuth)";
+        return "its certificate is not a server certificate; issue it with "
+               "extendedKeyUsage=serverAuth";
       }
-      return std::string("its certificate is not taken: ") + X509_verify_cert_error_string(refusal);
+      return std::string("its certificate was rejected: ") + X509_verify_cert_error_string(refusal);
     case SSL_R_NO_SUITABLE_SIGNATURE_ALGORITHM:
       if (!among_peers) break;
-      return "it shows no secret that is known here (--cluster-secret-file)";
+      return "it presented no known cluster secret (--cluster-secret-file)";
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
-      return "it shows no secret that is known here, and no certificate";
+      return "it presented no known cluster secret and no certificate";
     case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:
       if (!among_peers) break;
-      return "it does not know the secret that this node shows (--cluster-secret-file)";
+      return "it rejected this node's cluster secret (--cluster-secret-file)";
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
-      return "it asks for a certificate";
+      return "it requires a certificate";
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
-      return "it does not know who issued our certificate (its --tls-ca)";
+      return "it does not trust the CA of our certificate (see its --tls-ca)";
     default:
       break;
   }
   const char* reason = ERR_reason_error_string(code);
-  return std::string("TLS failed: ") + (reason != nullptr ? reason : "it ended the connection");
+  return std::string("TLS failed: ") + (reason != nullptr ? reason : "it closed the connection");
 }
 
 }  // namespace
@@ -194,7 +194,7 @@ size_t Session::read(std::span<char> room) {
   }
   if (result != 1) note(result);
   if (failure_.empty() && answers_bytes_ > kAnswersBytesMax) {
-    failure_ = "it asks for new keys, and does not take them";
+    failure_ = "it requests key updates without reading the replies";
   }
   return size;
 }

@@ -86,9 +86,9 @@ TEST(Session, WhoKnowsNoSecretOfOursIsAStranger) {
   Pair pair(peers(knowing({kSecret})), peers(knowing({kOther})), "n1");
   EXPECT_FALSE(pair.listener->established());
   EXPECT_EQ(pair.dialler->failure(),
-            "it does not know the secret that this node shows (--cluster-secret-file)");
+            "it rejected this node's cluster secret (--cluster-secret-file)");
   EXPECT_EQ(pair.listener->failure(),
-            "it shows no secret that is known here (--cluster-secret-file)");
+            "it presented no known cluster secret (--cluster-secret-file)");
 }
 
 // The first is shown, whatever else is known.
@@ -142,16 +142,16 @@ TEST(Session, NoOtherCertificateMakesAPeer) {
   const Context node =
       peers(having(authority.issue({"n1", "serverAuth"}), authority.certificate()));
   const std::string not_for_servers =
-      "it does not say that it is good for servers (extendedKeyUsage serverAuth)";
+      "not a server certificate; issue it with extendedKeyUsage=serverAuth";
   const std::pair<Credentials, std::string> others[] = {
       {having(authority.issue({"alice", "clientAuth"}), authority.certificate()), not_for_servers},
       {having(authority.issue({"alice", ""}), authority.certificate()), not_for_servers},
       {having(stranger.issue({"n2", "serverAuth"}), authority.certificate()),
-       "its certificate is not taken: "},
+       "its certificate was rejected: "},
       {having(authority.issue({.name = "n2", .uses = "serverAuth", .seconds = -1}),
               authority.certificate()),
        "certificate has expired"},
-      {knowing({kSecret}), "it does not know who issued our certificate"},
+      {knowing({kSecret}), "it does not trust the CA of our certificate"},
   };
   for (const auto& [credentials, why] : others) {
     Pair dials(peers(credentials), node, "id");
@@ -194,9 +194,9 @@ TEST(Session, AClientKnowsTheHostThatItDialled) {
     EXPECT_TRUE(pair.up()) << pair.why();
   }
   EXPECT_EQ(Pair(client, server, "n2.example").dialler->failure(),
-            "its certificate is not taken: hostname mismatch");
+            "its certificate was rejected: hostname mismatch");
   EXPECT_EQ(Pair(client, server, "10.0.0.2").dialler->failure(),
-            "its certificate is not taken: IP address mismatch");
+            "its certificate was rejected: IP address mismatch");
 }
 
 TEST(Session, AClientMayHaveACertificateWithItsName) {
@@ -251,7 +251,7 @@ TEST(Session, WhoAsksAndTakesNothingIsGivenUp) {
     ASSERT_EQ(SSL_do_handshake(client.get()), 1);
     carry();
   }
-  EXPECT_EQ(listener->failure(), "it asks for new keys, and does not take them");
+  EXPECT_EQ(listener->failure(), "it requests key updates without reading the replies");
   EXPECT_LT(listener->take_output().size(), 20'000);
 }
 
@@ -261,7 +261,7 @@ TEST(Session, SaysWhenTheOtherSideSpeaksNoTls) {
   const std::unique_ptr<Session> dialler = context.dial("n1");
   dialler->receive("-ERR nodes of a ram cluster talk to each other on this port\r\n");
   EXPECT_EQ(dialler->read(room), 0);
-  EXPECT_EQ(dialler->failure(), "it does not speak TLS there");
+  EXPECT_EQ(dialler->failure(), "it does not speak TLS on that port");
   EXPECT_TRUE(Session::begins(context.dial("n1")->take_output()));
   EXPECT_FALSE(Session::begins("RAMP"));
 }

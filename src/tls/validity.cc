@@ -43,11 +43,11 @@ std::string ending(const Validity& validity, WallMs now) {
   const auto at = [](WallMs time) { return milliseconds(static_cast<int64_t>(time)); };
   const milliseconds left = at(validity.until) - at(now);
   const std::string date = date_of(validity.until);
-  if (left <= milliseconds::zero()) return "ended on " + date + ": nobody takes it any more";
+  if (left <= milliseconds::zero()) return "expired on " + date + "; replace the file";
   if (left > (at(validity.until) - at(validity.from)) / 10) return "";
   const auto days = std::chrono::ceil<std::chrono::days>(left).count();
   const auto hours = std::chrono::ceil<std::chrono::hours>(left).count();
-  return "ends within " +
+  return "expires within " +
          (days > 1 ? std::to_string(days) + " days" : std::to_string(hours) + " h") + ", on " +
          date;
 }

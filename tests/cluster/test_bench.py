@@ -98,13 +98,13 @@ class Bench(unittest.TestCase):
     def test_what_is_wrong_is_said(self):
         for code, arguments, line in (
                 (WRONG_USAGE, ("ycsb",), "there is no workload 'ycsb'"),
-                (WRONG_USAGE, ("get", "--duration", "x"), "--duration: 'x' is no time"),
-                (WRONG_USAGE, ("--command", "GET 'a"), "is no command"),
-                (WRONG_USAGE, ("--command", "", self.addresses[0]), "is no command"),
+                (WRONG_USAGE, ("get", "--duration", "x"), "--duration: 'x' is not a duration"),
+                (WRONG_USAGE, ("--command", "GET 'a"), "is not a command"),
+                (WRONG_USAGE, ("--command", "", self.addresses[0]), "is not a command"),
                 (WRONG_USAGE, ("get", self.addresses[0], "--rate", "nan"), "--rate: "),
                 (WRONG_USAGE, ("get", self.addresses[0], "--requests", "0"), "--requests"),
                 (FAILED, ("--command", "LPOP {key}", self.addresses[0], "--requests", "9"),
-                 "all answers were errors: ERR "),
+                 "all replies were errors: ERR "),
                 (FAILED, ("get", f"127.0.0.1:{nodes.free_ports(1)[0]}"), "nobody listens at")):
             got = nodes.run("bench", *arguments)
             self.assertEqual((got[0], got[1]), (code, ""), arguments)
@@ -116,7 +116,7 @@ class Bench(unittest.TestCase):
                                self.addresses[0], "--connections", "200"], capture_output=True,
                               text=True, check=False, env=nodes.ENVIRONMENT)
         self.assertEqual((done.returncode, done.stdout), (FAILED, ""))
-        self.assertRegex(done.stderr, r"^ram bench: 200 connections take \d+ open files, .* 100;")
+        self.assertRegex(done.stderr, r"^ram bench: 200 connections need \d+ open files, .* 100;")
 
     def test_a_server_that_ends_is_named(self):
         with nodes.Nodes() as others:

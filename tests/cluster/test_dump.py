@@ -118,9 +118,9 @@ class Dump(unittest.TestCase):
         between_commands = whole.index(b"*3\r\n", len(whole) // 2)
         for size in (between_commands, between_commands + 9):
             cut.write_bytes(whole[:size])
-            self.assertIn("this dump is cut", self.load(target, file=cut, code=2))
+            self.assertIn("this dump is truncated", self.load(target, file=cut, code=2))
             self.assertEqual(target.ask("DBSIZE"), 0)
-            self.assertIn("is cut", self.load(target, "--partial", file=cut, code=1))
+            self.assertIn("is truncated", self.load(target, "--partial", file=cut, code=1))
             self.assertGreater(target.ask("DBSIZE"), 400)
             # Of a stream nobody knows before its end.
             piped = subprocess.run([nodes.BINARY, "load", "-", f"127.0.0.1:{target.client_port}"],
@@ -186,7 +186,7 @@ class Dump(unittest.TestCase):
         self.assertEqual(node.ask("DBSIZE"), 5_000)
         node.ask("FLUSHDB")
         self.kill_half_way(node, self.file)
-        self.assertIn("goes on", self.load(node))  # a key whose time is up is not missed
+        self.assertIn("resuming", self.load(node))  # a key whose time is up is not missed
 
     def test_two_dumps_in_one_file_are_called_so(self):
         self.file.write_bytes((HERE / "dump-1.ram").read_bytes() * 2)
@@ -233,7 +233,7 @@ class Dump(unittest.TestCase):
                 apply_unheard()
         relay.accept()
         relay.pass_all()
-        self.assertIn("goes on with command", load.stderr.read())
+        self.assertIn("resuming at command", load.stderr.read())
         self.assertEqual(load.wait(), 0)
         self.assertEqual(int(node.ask("GET", "n")), count)
         self.assertEqual(len(node.ask("RAM.TABLES")), 1)  # the place is forgotten
@@ -259,13 +259,13 @@ class Dump(unittest.TestCase):
                 relay.accept()
                 relay.pass_all()
                 self.assertRegex(load.stderr.read(),
-                                 r"not taken: 1 HSET [^,]*, 1 INCR: ERR [^,]*, 10 LPUSH [^,]*$")
+                                 r"not loaded: 1 HSET [^,]*, 1 INCR: ERR [^,]*, 10 LPUSH [^,]*$")
                 self.assertEqual(load.wait(), 1)
                 self.assertEqual(node.ask("GET", "n"), b"7000")
 
     def test_a_dump_from_a_pipe_is_checked_too(self):
         node = self.one_node()
-        self.assertIn("of a newer ram (format 2)",
+        self.assertIn("from a newer ram (format 2)",
                       self.pipe(node, "ECHO 'ram dump 2 of 2027'\nSET a 1\n", code=2))
         self.assertEqual(node.ask("RAM.TABLES"), [])
         dump = "ECHO 'ram dump 1 of 2026'\nSET a 1\nECHO 'ram dump whole, keys: %d'\n"
@@ -278,7 +278,7 @@ class Dump(unittest.TestCase):
         self.file.write_text(text, encoding="ascii")
         node = self.one_node()
         for load in (lambda: self.load(node, code=1), lambda: self.pipe(node, text, code=1)):
-            self.assertIn("not taken: 1 transaction at the end, which is cut\n", load())
+            self.assertIn("not loaded: 1 truncated transaction at the end\n", load())
             self.assertEqual(content(node), {("0", b"a"): (b"2", -1), ("0", b"c"): (b"1", -1)})
             node.ask("FLUSHALL")
         large = "MULTI\n" + f"SET a {'v' * 60_000}\n" * 1_200 + "EXEC\n"
@@ -287,15 +287,15 @@ class Dump(unittest.TestCase):
 
     def typed(self, said):
         """What `said` tells to type, as a shell reads it."""
-        told = re.search("to go on where it stopped: ram (.*)\n$", said)
+        told = re.search("to resume: ram (.*)\n$", said)
         self.assertIsNotNone(told, said)
         return [nodes.BINARY, *shlex.split(told[1])]
 
     def test_what_has_nothing_to_load_is_no_success(self):
         node = self.one_node()
         self.file.write_bytes(b"\n")
-        self.assertIn("there is no command in it", self.load(node, code=2))
-        self.assertIn("there is no command in it", self.load(node, file="-", code=2))
+        self.assertIn("it contains no commands", self.load(node, code=2))
+        self.assertIn("it contains no commands", self.load(node, file="-", code=2))
         self.file.write_bytes(b"SET a 1\n")
         self.assertIn("its last command is number 1", self.load(node, "--from", 2, code=2))
         self.assertEqual(node.ask("RAM.TABLES"), [])
@@ -388,7 +388,7 @@ class Dump(unittest.TestCase):
                 self.assertEqual(len(client.call("RAM.TABLES")), 1)  # the place is forgotten
         node = self.one_node("alone")
         self.file.write_text(f"{lines[0]}\nSET a 1\n", encoding="ascii")
-        self.assertIn("not taken: 1 user default: ERR nobody would be left",
+        self.assertIn("not loaded: 1 user default: ERR nobody would be left",
                       self.load(node, "--users", code=1))
         self.assertEqual(node.ask("GET", "a"), b"1")
 
@@ -483,7 +483,7 @@ class Dump(unittest.TestCase):
         (after,) = self.founders(1, "--password-file", str(password),
                                  "--found-from", str(self.nodes.directory / "backup.ram"))
         after.start()
-        nodes.wait_until(lambda: "founded from" in after.log(), "it has the dump")
+        nodes.wait_until(lambda: "bootstrapped from" in after.log(), "it has the dump")
         type_at(after, go_on)
         admin = log_in(after, "of all")
         self.assertEqual(admin.call("ACL", "LIST"), users)
@@ -518,7 +518,7 @@ class Dump(unittest.TestCase):
                 pipe.write(whole[:len(whole) // 2])
             killed.kill()
         left = [node for node in after if node is not killed]
-        nodes.wait_until(lambda: any("founded from" in node.log() for node in left),
+        nodes.wait_until(lambda: any("bootstrapped from" in node.log() for node in left),
                          "another has loaded it")
         for node in left:
             node.wait_ok()
@@ -533,7 +533,7 @@ class Dump(unittest.TestCase):
         first.told("--found-from", str(self.file))
         for node in (first, *others):
             node.start()
-        nodes.wait_until(lambda: re.search("no dump: f[12], f[12]; start each with --found-from",
+        nodes.wait_until(lambda: re.search("no dump: f[12], f[12]; start each of them",
                                            first.log()), "it names both")
         for node in others:
             # It may wait for a leader first, if that was who left last.
@@ -554,7 +554,7 @@ class Dump(unittest.TestCase):
         for join in ((), ("--join", f"127.0.0.1:{ports[1]},127.0.0.1:{ports[2]}")):
             told = self.ram("serve", "--listen", f"127.0.0.1:{ports[0]}", "--cluster-listen",
                             f"127.0.0.1:{ports[1]}", *join, "--found-from", self.file, code=2)
-            self.assertIn("this dump is cut", told)
+            self.assertIn("this dump is truncated", told)
 
     def test_a_dump_that_changes_meanwhile_founds_nothing(self):
         def write(file, day, said, there):
@@ -571,7 +571,7 @@ class Dump(unittest.TestCase):
         write(self.file, 21, 9, 5)
         second.told("--found-from", str(older)).start()
         self.assertEqual(first.process.wait(timeout=nodes.PATIENCE), 1)
-        self.assertIn("it was changed meanwhile", first.log())
+        self.assertIn("the file changed since", first.log())
 
     def test_ends_are_kept_by_the_wall_clock(self):
         source = self.one_node("source")

@@ -226,7 +226,7 @@ class Load(unittest.TestCase):
     def test_a_flush_hides_neither_users_nor_scripts(self):
         said = self.load(b"ACL SETUSER ann on\nEVAL gone 0\nHSET h a 1\nFLUSHALL\n"
                          b"EVAL anywhere 0\nFLUSHDB\n", "--users", code=1)
-        self.assertRegex(said, "not taken: 1 EVAL [^,]*$")
+        self.assertRegex(said, "not loaded: 1 EVAL [^,]*$")
         self.assertIn(b"ann", self.client.call("ACL", "USERS"))
 
     def test_random_histories_of_tables_end_as_in_redis(self):
@@ -265,7 +265,7 @@ class Load(unittest.TestCase):
                              b"v" * ((16 << 20) + 1), piped=piped, code=1)
             self.assertIn("line 4, key s: INCR: ERR", said)
             self.assertIn("line 6: AUTH", said)
-            self.assertIn("line 7, key big: SET (larger", said)
+            self.assertIn("line 7, key big: SET (too large", said)
 
     def follow_advice(self, source):
         """Does what `ram load` says about `source`, on another port. Returns what is loaded."""

@@ -29,7 +29,7 @@ class Memory(unittest.TestCase):
             small = nodes.Limited(resource.RLIMIT_AS, 900 * MIB)
             cluster = all_nodes.cluster(3, place=small)
             self.assertRegex(cluster[0].log(),
-                             r"data may take 225\.0 MiB, not the usual [^\n]*\(ulimit -v\)")
+                             r"the memory limit is 225\.0 MiB instead of [^\n]*\(ulimit -v\)")
             with self.assertRaisesRegex(resp.NotApplied, "^OOM"):
                 for first in range(0, 200_000, 100):
                     write(cluster[first % 3], first, 100, 10_000)
@@ -60,7 +60,7 @@ class Memory(unittest.TestCase):
         with nodes.Nodes() as all_nodes:
             node, = all_nodes.cluster(1, ("--max-memory", "1000TiB"))
             nodes.wait_until(
-                lambda: "warning --max-memory is 1000.0 TiB, but no more than " in node.log(),
+                lambda: "warning --max-memory is 1000.0 TiB, but only " in node.log(),
                 "it is warned of")
             self.assertEqual(node.status()["memory_bytes_max"], 1000 << 40)
 

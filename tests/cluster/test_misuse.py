@@ -456,7 +456,7 @@ class Crowd(OneLine):
             self.assert_one_line(error, "has as many clients as it takes")
             takes = int(early.call("CONFIG", "GET", "maxclients")[1])
             for node in (leader, other):
-                self.assertIn(f"it takes {takes} clients", node.log())
+                self.assertIn(f"it accepts only {takes} clients", node.log())
                 self.assertIn(f"clients_max={takes} refused=1\n", node.log())
                 lines = re.findall("refused clients", node.log())
                 self.assertLess(len(lines), len(told) / 2)

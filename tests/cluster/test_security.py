@@ -88,10 +88,10 @@ class Peers(clients.Checks, unittest.TestCase):
             other.start()
             nodes.wait_until(lambda: "refused by it: a peer has to prove here" in plain.log(),
                              "who has no secret is told so")
-            nodes.wait_until(lambda: "it does not know the secret that this node shows" in
+            nodes.wait_until(lambda: "it rejected this node's cluster secret" in
                              other.log(), "who has another secret is told so")
             for stranger, why in ((plain, "a peer has to prove here that it belongs"),
-                                  (other, "it does not know the secret that this node shows")):
+                                  (other, "it rejected this node's cluster secret")):
                 nodes.wait_until(lambda n=stranger, w=why: w in n.status()["waiting_for"],
                                  "its status says so, too")
             self.assertEqual(len(alone.members()), 1)
@@ -111,7 +111,7 @@ class Peers(clients.Checks, unittest.TestCase):
             for step, secrets in enumerate(((ONE, TWO), (TWO, ONE), (TWO,)), start=1):
                 for node in cluster:
                     secret_file(all_nodes.directory, node.name, *secrets)
-                    nodes.wait_until(lambda n=node, s=step: n.log().count("read again") == s,
+                    nodes.wait_until(lambda n=node, s=step: n.log().count("reloaded") == s,
                                      f"{node.name} has read its file again")
                 load.wait_for_more()
                 restart(cluster[step - 1], signal.SIGKILL)
@@ -225,7 +225,7 @@ class Clients(unittest.TestCase):
         code, _, trouble = nodes.run("status", f"127.0.0.1:{self.node.client_port}", "--tls-ca",
                                      self.authority.path)
         self.assertEqual(code, 1)
-        self.assertIn("it does not speak TLS there", trouble)
+        self.assertIn("it does not speak TLS on that port", trouble)
         code, _, trouble = nodes.run("status", address, "--tls-ca", "/none")
         self.assertEqual(code, 2)
         self.assertIn("--tls-ca: /none cannot be read", trouble)
@@ -240,7 +240,7 @@ class Clients(unittest.TestCase):
 
     def test_files_are_read_again_when_it_is_told_to(self):
         self.node.process.send_signal(signal.SIGHUP)
-        nodes.wait_until(lambda: "read again: " in self.node.log(), "they are read again")
+        nodes.wait_until(lambda: "reloaded: " in self.node.log(), "they are read again")
         self.assertTrue(self.node.runs())
 
     def test_a_port_scan_is_a_line_or_two(self):

@@ -66,8 +66,8 @@ class Settings(unittest.TestCase):
                 with self.assertRaisesRegex(resp.CommandError, "max number of clients"):
                     node.ask("PING")
                 nodes.wait_until(lambda: "clients_max=2" in node.log(), "a line of level warning")
-                for name, value, why in (("max-memory", "1GiB", "fixed while the node runs"),
-                                         ("request-timeout", "5", "no duration"),
+                for name, value, why in (("max-memory", "1GiB", "cannot be changed at run time"),
+                                         ("request-timeout", "5", "not a duration"),
                                          ("max-clients", "0", "out of range")):
                     with self.assertRaisesRegex(resp.CommandError, f"'{name}'.*{why}"):
                         second.call("CONFIG", "SET", "log-level", "debug", name, value)

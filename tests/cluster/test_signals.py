@@ -99,7 +99,7 @@ class Signals(unittest.TestCase):
             nodes.wait_until(ends, "it ends")
             self.assertGreaterEqual(time.monotonic() - since, 1)
             self.assertEqual(last.process.returncode, -signal.SIGTERM)
-            self.assertIn("ends at once, asked again signal=SIGTERM", last.log())
+            self.assertIn("asked again, so exiting at once signal=SIGTERM", last.log())
 
     def test_the_first_one_after_a_command_to_leave_is_the_same_wish(self):
         with nodes.Nodes() as all_nodes:
@@ -124,7 +124,7 @@ class Signals(unittest.TestCase):
             terminal = Terminal()
             node = self.add(all_nodes, place=terminal)
             node.process.send_signal(signal.SIGHUP)
-            wait_for_line(node, "goes on signal=SIGHUP")
+            wait_for_line(node, "ignored signal=SIGHUP")
             self.assertTrue(node.is_ok())
             terminal.close()
             self.assertEqual(node.process.wait(timeout=nodes.PATIENCE), 0)

@@ -153,7 +153,7 @@ class PasswordFile(unittest.TestCase):
             self.assertEqual(client.ask("GET", "k"), b"$-1\r\n")
             self.file.write_text("")
             self.node.process.send_signal(signal.SIGHUP)
-            nodes.wait_until(lambda: "the passwords stay as they were" in self.node.log(),
+            nodes.wait_until(lambda: "the previous passwords stay valid" in self.node.log(),
                              "the log says what is wrong")
             self.assertTrue(self.takes("two"))
 
@@ -161,7 +161,7 @@ class PasswordFile(unittest.TestCase):
         self.assertEqual(self.verb("status", REDISCLI_AUTH="one")[0], 0)
         code, _, error = self.verb("status", HOME="/")
         self.assertEqual(code, 1)
-        self.assertIn("asks for a password (NOAUTH): --password-file FILE", error)
+        self.assertIn("requires a password (NOAUTH); pass it with --password-file FILE", error)
         code, _, error = self.verb("leave", REDISCLI_AUTH="guess")
         self.assertEqual((code, "WRONGPASS" in error), (1, True), error)
         with Raw(self.node.client_port) as client:
@@ -189,7 +189,7 @@ class OneNode(unittest.TestCase):
         node = self.nodes.add("n1", *ports, flags=flags).start()
         nodes.wait_until(lambda: "clients at" in node.log(), "it listens")
         if "--found-from" in flags:  # loading `default` ends its connections
-            nodes.wait_until(lambda: "founded from" in node.log(), "it has the dump")
+            nodes.wait_until(lambda: "bootstrapped from" in node.log(), "it has the dump")
         admin = self.enterContext(Raw(node.client_port))
         if password:
             self.assertEqual(admin.ask("AUTH", password), OK)
@@ -323,7 +323,7 @@ class UsersOfADump(OneNode):
         self.assert_asks_for(node.client_port, "new")
         self.assert_refused(admin.ask("AUTH", "old"), b"-WRONGPASS")
         node = self.nodes.add("n1", *nodes.free_ports(2), flags=flags).start()
-        nodes.wait_until(lambda: "founded from" in node.log() and "clients at" in node.log(),
+        nodes.wait_until(lambda: "bootstrapped from" in node.log() and "clients at" in node.log(),
                          "it has the dump")
         with Raw(node.client_port) as stranger:
             self.assertEqual(stranger.ask("GET", "a"), NOAUTH)
@@ -454,7 +454,7 @@ class AclFiles(OneNode):
                         "user app on sanitize-payload >example ~app:* +@read (~b +set)\n")
         self.user("app", "~* +@all")
         before = self.admin.ask("ACL", "LIST")
-        self.assertIn(b"--users takes its users, too: 3", self.ram("load", file).stdout)
+        self.assertIn(b"users skipped without --users: 3", self.ram("load", file).stdout)
         self.assertEqual(self.admin.ask("ACL", "LIST"), before)
         done = self.ram("load", "--users", file)
         self.assertEqual(done.returncode, 0, done.stderr)

@@ -194,7 +194,7 @@ class Migration(unittest.TestCase):
                 load.kill()
                 load.wait()
         relay.pass_all()
-        self.assertIn("not taken: 500 of type hash\n", load.stderr.read())
+        self.assertIn("not loaded: 500 of type hash\n", load.stderr.read())
         self.assertEqual(load.wait(), 1)
         self.assertEqual(self.ram().dbsize(), 5_000)
 
@@ -217,7 +217,7 @@ class Migration(unittest.TestCase):
         file.write_text("# of Redis\nsecret\n", encoding="utf-8")
         told = self.load("--source-password-file", file,
                          f"redis://few@127.0.0.1:{self.server.port}/0", code=1)
-        self.assertIn("not taken: 1 that Redis does not let this user read: NOPERM", told)
+        self.assertIn("not loaded: 1 that Redis does not let this user read: NOPERM", told)
         self.assertEqual(self.ram().keys(), [b"a"])
 
     def test_takes_an_append_only_file(self):

@@ -61,7 +61,7 @@ class DumpFile {
       if (stat(name_.c_str(), &there) == 0 && S_ISDIR(there.st_mode)) {
         return Status::invalid(name_ + " is a directory; name a file in it");
       }
-      return Status::invalid(name_ + " is no file that can be replaced; write ram dump > " + name_);
+      return Status::invalid(name_ + " is not a regular file; write ram dump > " + name_);
     }
     catch_interrupts();  // from here on there is something to remove
     // What users keep here is for them alone.
@@ -132,7 +132,7 @@ Status dump(RespClient& node, const DumpFlags& flags) {
 
 int run_dump(const DumpFlags& flags) {
   if (flags.output.empty() && isatty(STDOUT_FILENO) != 0) {
-    return fail(kWrongUsage, "dump", "that would fill this terminal; write ram dump > FILE");
+    return fail(kWrongUsage, "dump", "standard output is a terminal; write ram dump > FILE");
   }
   const Result<Credentials> credentials = flags.credentials.read();
   if (!credentials.ok()) return fail("dump", credentials.status());
@@ -147,22 +147,24 @@ int run_dump(const DumpFlags& flags) {
 }  // namespace
 
 Verb add_dump(CLI::App& ram) {
-  CLI::App* app = ram.add_subcommand("dump", "Write all tables, as of one moment, to a file");
+  CLI::App* app = ram.add_subcommand("dump", "Write a consistent backup of all tables");
   auto flags = std::make_shared<DumpFlags>();  // shared: with the function that reads it later
   app->add_option("address", flags->address, "Client address (--listen) of any node of the cluster")
       ->type_name("HOST:PORT")
       ->capture_default_str();
   add_credentials(*app, flags->credentials);
   app->add_option("--output", flags->output,
-                  "Write there, and not to standard output: the file\n"
-                  "has its name only once it is whole")
+                  "Write to this file instead of standard output. The file\n"
+                  "appears only when the dump is complete")
       ->check(check_not_empty)
       ->type_name("FILE");
   app->add_flag("--stale", flags->stale,
-                "What that node has, perhaps old, also where the cluster\nhas lost its majority");
+                "Dump that node's copy, which may be stale. Works without\n"
+                "a quorum");
   app->footer(
-      "What is written meanwhile is not in it. It is a stream of Redis commands, which others can\n"
-      "read, too; its last line says that it is whole.\n\n"
+      "A dump is a snapshot: it has no writes made after it began. It is a stream of Redis "
+      "commands,\n"
+      "so Redis can read it too. Its last command marks it as complete.\n\n"
       "Examples:\n"
       "  ram dump > backup.ram\n"
       "  ram dump 10.0.0.1:6379 --output backup.ram\n"

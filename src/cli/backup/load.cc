@@ -65,7 +65,7 @@ std::string listed(const Counts& counts) {
   size_t shown = 0;
   for (const auto& [what, count] : counts) {
     if (shown == kShownMax) {
-      return line + ", and " + std::to_string(counts.size() - shown) + " kinds more";
+      return line + ", and " + std::to_string(counts.size() - shown) + " more kinds";
     }
     line += (shown++ == 0 ? "" : ", ") + std::to_string(count) + " " + what;
   }
@@ -77,11 +77,11 @@ int end(const LoadFlags& flags, const LoadTarget& target, Counts left_out, uint6
   const int told = finish(
       "load", std::to_string(target.taken()) + " writes of " + printable(flags.source) +
                   " are in the cluster of " + flags.address +
-                  (users == 0 ? "" : "; --users takes its users, too: " + std::to_string(users)) +
+                  (users == 0 ? "" : "; users skipped without --users: " + std::to_string(users)) +
                   "\n");
   if (left_out.empty()) return told;
   for (const std::string& example : target.examples()) note("load", example);
-  return fail(kFailed, "load", "not taken: " + listed(left_out));
+  return fail(kFailed, "load", "not loaded: " + listed(left_out));
 }
 
 // What is typed to go on. `stream`: the name of one, as nobody can tell that it is the same.
@@ -108,9 +108,9 @@ std::string same_again(const LoadFlags& flags, const std::string& stream) {
 
 int stopped(const LoadFlags& flags, const LoadTarget& target, const Status& why,
             const std::string& stream = "") {
-  (void)fail("load", Status(why.code(), why.message() + "; " + std::to_string(target.taken()) +
-                                            " writes were taken; to go on where it stopped: " +
-                                            same_again(flags, stream)));
+  (void)fail("load", Status(why.code(),
+                            why.message() + "; " + std::to_string(target.taken()) +
+                                " writes were loaded; to resume: " + same_again(flags, stream)));
   if (interrupt_signal() != 0) exit_by_interrupt();
   return why.code() == Code::kInvalid ? kWrongUsage : kFailed;
 }
@@ -148,14 +148,14 @@ Status only_from_a_file(const std::string& why) {
 // Why `words` cannot be run in `table`; empty: they can.
 std::string why_not(std::string_view table, resp::Words words, bool too_large) {
   const std::string name = to_upper(words[0].substr(0, 64));
-  if (too_large) return name + " (larger than ram takes: docs/reference/limits.md)";
-  if (!resp::is_clients_table(table)) return name + " (no table's name)";
+  if (too_large) return name + " (too large, see docs/reference/limits.md)";
+  if (!resp::is_clients_table(table)) return name + " (invalid table name)";
   const resp::Command* const command = resp::find_command(words);
   if (command == nullptr) {
     const std::string_view why = resp::why_missing(name);
     return name + (why.empty() ? " (unknown)" : " " + std::string(why));
   }
-  if (!command->has(resp::kWrite) && !is_user(words)) return name + " (no write)";
+  if (!command->has(resp::kWrite) && !is_user(words)) return name + " (not a write)";
   return resp::arity_fits(*command, words) ? "" : name + " (wrong number of arguments)";
 }
 
@@ -172,7 +172,7 @@ std::string origin_of(const FileCommand& command) {
 
 // As `ram dump > FILE` leaves one where no node answered.
 Status nothing_there() {
-  return Status::invalid("there is no command in it");
+  return Status::invalid("it contains no commands");
 }
 
 // Ok, or why the file is not to be taken.
@@ -182,8 +182,8 @@ Status judge(const Survey& survey, const LoadFlags& flags) {
     return Status::invalid("--from: its last command is number " + std::to_string(survey.commands));
   }
   if (survey.time.empty() || survey.whole || flags.partial) return {};
-  return Status::invalid("this dump is cut after " + std::to_string(survey.commands) +
-                         " commands, and nothing was taken of it; --partial takes what there is");
+  return Status::invalid("this dump is truncated after " + std::to_string(survey.commands) +
+                         " commands, so nothing was loaded; --partial loads what there is");
 }
 
 bool can_be_read_twice(const std::string& path) {
@@ -203,7 +203,7 @@ Status begin(const LoadFlags& flags, const Survey* survey, LoadTarget& target, u
   if (survey == nullptr && !goes_on) source = std::string(kStreamMark) + access::random_digits(16);
   if (survey == nullptr) stream = source;
   const auto no_place = [&flags] {
-    return Status::invalid("--from: '" + flags.from + "' is no place in it that is known");
+    return Status::invalid("--from: '" + flags.from + "' is not a position in this source");
   };
   if (!flags.from.empty() && !goes_on && resp::parse_u64(flags.from).value_or(0) == 0) {
     return no_place();
@@ -213,8 +213,8 @@ Status begin(const LoadFlags& flags, const Survey* survey, LoadTarget& target, u
   from = resp::parse_u64(target.place()).value_or(0);
   if (from == 0) return no_place();
   if (from > 1 && flags.from.empty()) {
-    note("load", "goes on with command " + std::to_string(from) +
-                     ", where a load of the same stopped; --from 1 begins again");
+    note("load", "resuming at command " + std::to_string(from) +
+                     ", where an earlier load of this source stopped; --from 1 starts over");
   }
   return {};
 }
@@ -321,17 +321,17 @@ Result<std::optional<Survey>> survey_source(const LoadFlags& flags) {
 // What is missing where the commands end so.
 Counts cut_off(CommandReader::Next came, const CommandPlace& place) {
   Counts cut;
-  if (came == CommandReader::Next::kCut) ++cut["command at the end, which is cut"];
-  if (place.in_transaction()) ++cut["transaction at the end, which is cut"];
+  if (came == CommandReader::Next::kCut) ++cut["truncated command at the end"];
+  if (place.in_transaction()) ++cut["truncated transaction at the end"];
   return cut;
 }
 
 // Ok, or why the dump that was taken is not all of one.
 Status check_end(const CommandPlace& place, const DumpCheck& dump) {
   if (!place.in_dump() && (dump.time().empty() || dump.is_whole())) return dump.end();
-  return Status::invalid("this dump is incomplete: it is cut after " +
+  return Status::invalid("this dump is incomplete: it is truncated after " +
                          std::to_string(place.number()) +
-                         " commands; those were loaded, and nobody knows how many are missing");
+                         " commands; those were loaded, and an unknown number is missing");
 }
 
 // Ok, unless tables have fewer keys than the dump has for them without an end: the place of a load
@@ -346,8 +346,8 @@ Status check_kept(const DumpCheck& dump, LoadTarget& target) {
   }
   if (missing == 0) return {};
   return Status::invalid("the cluster lacks at least " + std::to_string(missing) +
-                         " of its keys, which were erased since the load first began; to have "
-                         "them, load it once more, without --from");
+                         " of its keys, which were deleted since the load first began; to restore "
+                         "them, load it again without --from");
 }
 
 int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
@@ -409,8 +409,7 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
       taken = held.end(words, take);
       if (taken.ok()) taken = take(command);
     } else if (!held.hold(command)) {
-      return abandon(
-          only_from_a_file("it has a transaction that is too large to wait for its end"));
+      return abandon(only_from_a_file("it has a transaction that is too large to buffer"));
     }
     if (!taken.ok()) return stop(taken);
     if (progress.due()) {
@@ -519,7 +518,8 @@ int run_load(const LoadFlags& flags) {
 }  // namespace
 
 Verb add_load(CLI::App& ram) {
-  CLI::App* app = ram.add_subcommand("load", "Take a dump, an append-only file, or a Redis' keys");
+  CLI::App* app =
+      ram.add_subcommand("load", "Load a dump, an append-only file, or the keys of a Redis");
   auto flags = std::make_shared<LoadFlags>();  // shared: with the function that reads it later
   app->add_option("source", flags->source,
                   "A file of Redis commands, - for standard input, or\n"
@@ -533,31 +533,31 @@ Verb add_load(CLI::App& ram) {
       ->capture_default_str();
   add_credentials(*app, flags->credentials);
   app->add_option("--from", flags->from,
-                  "Begin there, and not where a load of the same stopped: the\n"
-                  "number of a command; of a pipe what the line said with\n"
-                  "which it stopped")
+                  "Start at this command number instead of resuming. To resume\n"
+                  "from a pipe, give the value that the stopped load printed")
       ->check(check_not_empty)
-      ->type_name("PLACE");
+      ->type_name("POSITION");
   app->add_flag("--partial", flags->partial,
-                "Take a dump of which the end is missing; accept a Redis\n"
-                "that has only a part of the data");
-  app->add_flag("--users", flags->users,
-                "Take the users in it, too, in the place of those of the\nsame names");
+                "Accept a truncated dump, or a Redis that has only part\n"
+                "of the data");
+  app->add_flag("--users", flags->users, "Also load the users, replacing those of the same names");
   app->add_option("--source-password-file", flags->source_password_file,
-                  "A file with the password of that Redis")
+                  "A file with the password of the source Redis")
       ->check(check_not_empty)
       ->type_name("FILE");
   app->add_option("--source-tls-ca", flags->source_authorities,
-                  "The CA of a rediss:// source, a PEM file; default: the\nsystem's")
+                  "The CA of a rediss:// source. Default: the system's CAs")
       ->check(check_not_empty)
       ->type_name("FILE");
   app->footer(
-      "What the cluster has stays, but for keys of the same names. Redis' strings are taken, with\n"
-      "their ends; how much else there is, is said at the end, and the exit code is 1 then. If it\n"
-      "was stopped or killed, type it again: it goes on where it was, and writes nothing twice.\n\n"
-      "Not so from a pipe: typed again, it begins again, and an INCR counts twice. It goes on\n"
-      "only with the --from that it names when it is stopped. And of a dump that is cut it takes\n"
-      "what comes, and fails at the end.\n\n"
+      "Loaded keys replace keys of the same names; other keys stay. Strings are loaded with their\n"
+      "TTLs. Whatever cannot be loaded is counted at the end, and the exit code is then 1.\n\n"
+      "To resume a load that was stopped or killed, run it again: nothing is written twice. A "
+      "load\n"
+      "from a pipe resumes only with the --from that it printed; without it, an INCR counts "
+      "twice.\n"
+      "From a pipe, a truncated dump is loaded as far as it goes, and then reported as a "
+      "failure.\n\n"
       "Examples:\n"
       "  ram load backup.ram\n"
       "  ram load appendonly.aof 10.0.0.1:6379\n"

@@ -52,13 +52,13 @@ CommandReader::Next CommandReader::next_array() {
     return ended_ && at_ == buffer_.size() ? Next::kCut : malformed(what);
   };
   size_t count = 0;
-  if (!take_number('*', count)) return cut_or("* is followed by no number");
-  if (count > limits_.words_max) return malformed("a command has too many words");
+  if (!take_number('*', count)) return cut_or("* is not followed by a number");
+  if (count > limits_.words_max) return malformed("a command has too many arguments");
   bool too_large = false;
   size_t kept = 0;
   for (size_t i = 0; i < count; ++i) {
     size_t size = 0;
-    if (!take_number('$', size)) return cut_or("a word does not begin with $ and its size");
+    if (!take_number('$', size)) return cut_or("an argument does not begin with $ and its size");
     const bool fits = size <= limits_.word_bytes_max && kept + size <= limits_.command_bytes_max;
     if (fits) {
       if (!have(size)) return Next::kCut;
@@ -70,7 +70,7 @@ CommandReader::Next CommandReader::next_array() {
       if (!skip(size)) return Next::kCut;
       parts_.push_back({at_, 0});
     }
-    if (!take_end_of_line()) return cut_or("a word is longer than its size says");
+    if (!take_end_of_line()) return cut_or("an argument is longer than its declared size");
   }
   for (const Part part : parts_) words_.emplace_back(buffer_.data() + part.offset, part.size);
   return too_large ? Next::kTooLarge : Next::kCommand;
@@ -90,7 +90,7 @@ CommandReader::Next CommandReader::next_line() {
   const size_t first = line.find_first_not_of(" \t");
   const bool is_comment = first < line.size() && line[first] == '#';
   if (has_bare_returns(line, is_comment)) {
-    return malformed("its lines end with \\r alone; save it with \\n there");
+    return malformed("its lines end with \\r alone; save it with \\n line endings");
   }
   if (is_comment) return Next::kCommand;
   resp::Parser parser({.inline_bytes_max = bytes_max});
@@ -98,7 +98,8 @@ CommandReader::Next CommandReader::next_line() {
   if (parser.next(bytes) != resp::Parser::Progress::kRequest) {
     return malformed(parser.error() + "; put a word that contains ' between double quotes");
   }
-  if (parser.words().size() > limits_.words_max) return malformed("a command has too many words");
+  if (parser.words().size() > limits_.words_max)
+    return malformed("a command has too many arguments");
   bool too_large = false;
   for (const resp::Span word : parser.words()) {
     const bool fits = word.size <= limits_.word_bytes_max;
@@ -110,8 +111,8 @@ CommandReader::Next CommandReader::next_line() {
 
 CommandReader::Next CommandReader::malformed(std::string_view what) {
   if (failed_) return Next::kMalformed;
-  error_ = line() != 0 ? "no command in line " + std::to_string(line())
-                       : "no command at byte " + std::to_string(bytes());
+  error_ = line() != 0 ? "invalid command in line " + std::to_string(line())
+                       : "invalid command at byte " + std::to_string(bytes());
   error_.append(": ").append(what);
   return Next::kMalformed;
 }

@@ -85,8 +85,8 @@ TEST(LoadCommands, SaysWhereSomethingIsNoCommand) {
     CommandReader reader = reader_of("PING\n" + std::string(bytes));
     EXPECT_EQ(reader.next(), Next::kCommand);
     EXPECT_EQ(reader.next(), Next::kMalformed) << bytes;
-    EXPECT_TRUE(reader.error().starts_with(*bytes == '*' ? "no command at byte "
-                                                         : "no command in line 2: "))
+    EXPECT_TRUE(reader.error().starts_with(*bytes == '*' ? "invalid command at byte "
+                                                         : "invalid command in line 2: "))
         << reader.error();
   }
   const CommandReader::Limits limits{.command_bytes_max = 60'000};

@@ -27,8 +27,8 @@ constexpr std::string_view kScanCount = "512";
 constexpr size_t kValueBytesAtOnce = size_t{8} << 20;
 
 Status unexpected(std::string_view command) {
-  return Status::unavailable("Redis answers " + std::string(command) +
-                             " as none does that is known");
+  return Status::unavailable("the source gave an unexpected reply to " + std::string(command) +
+                             "; check that it is a Redis");
 }
 
 uint64_t number_in(std::string_view text, std::string_view before) {
@@ -84,9 +84,9 @@ Status of_source(const Status& failure) {
   const std::string& why = failure.message();
   if (why.starts_with("--tls-ca")) return Status::invalid("--source-" + why.substr(2));
   return {failure.code(), why.substr(0, why.find("; ")) +
-                              (why.starts_with("no TLS")
+                              (why.starts_with("the TLS handshake")
                                    ? "; name the TLS port, and the CA with --source-tls-ca FILE"
-                                   : "; name the address of a Redis that runs")};
+                                   : "; give the address of a running Redis")};
 }
 
 }  // namespace
@@ -140,9 +140,8 @@ Result<RedisName> name_of_redis(RespClient& redis, const std::string& url) {
   constexpr std::string_view kRun = "run_id:";
   const Result<RespValue> info = redis.call({"INFO", "server"});
   if (info.status().message().find("(NOAUTH)") != std::string::npos) {
-    return Status::unavailable(url +
-                               " asks for a password (NOAUTH): --source-password-file FILE "
-                               "names where it is");
+    return Status::unavailable(
+        url + " requires a password (NOAUTH); pass it with --source-password-file FILE");
   }
   if (is_refusal(info.status())) return RedisName{.name = access::hash_of(url)};
   if (!info.ok()) return info.status();
@@ -177,7 +176,7 @@ Status RedisCopy::run(const std::string& table, const std::function<Status()>& s
   if (!place.empty()) {
     next = std::ranges::find(*all, from, table_in_place);
     if (next == all->end() || cursor.empty()) {
-      return Status::invalid("--from: '" + place + "' is no place in this Redis");
+      return Status::invalid("--from: '" + place + "' is not a position in this Redis");
     }
   }
   for (; next != all->end(); ++next) {
@@ -235,7 +234,7 @@ Result<std::vector<std::string>> RedisCopy::selectable_tables() {
     if (!selected.ok()) return selected;
     tables.push_back(std::move(table));
   }
-  return Status::invalid("the source does not tell its databases; name one: redis://HOST:PORT/0");
+  return Status::invalid("the source does not list its databases; name one: redis://HOST:PORT/0");
 }
 
 Status RedisCopy::copy_table(const std::string& table, std::string cursor,

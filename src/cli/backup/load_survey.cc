@@ -115,12 +115,12 @@ Status DumpCheck::step(const CommandPlace& place, resp::Words words) {
   const std::optional<resp::DumpHead> head = resp::parse_dump_head(words[1]);
   if (head && !time_.empty()) {
     return Status::invalid("a second dump begins with command " + std::to_string(place.number()) +
-                           "; load each by itself");
+                           "; load each one separately");
   }
   if (head && place.number() == 1) {
     if (head->version > resp::kDumpVersion) {
-      return Status::invalid("this dump is of a newer ram (format " +
-                             std::to_string(head->version) + "); load it with that");
+      return Status::invalid("this dump is from a newer ram (format " +
+                             std::to_string(head->version) + "); load it with that version");
     }
     time_ = head->time;
   }
@@ -132,7 +132,7 @@ Status DumpCheck::end() const {
   if (time_.empty() || !said_ || *said_ == sets_) return {};
   return Status::invalid("this dump says that it has " + std::to_string(*said_) +
                          " keys, and has " + std::to_string(sets_) + ": something was " +
-                         (sets_ < *said_ ? "taken out" : "put in"));
+                         (sets_ < *said_ ? "removed" : "added"));
 }
 
 Result<Survey> survey(CommandReader& commands) {

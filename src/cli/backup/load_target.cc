@@ -294,8 +294,8 @@ LoadTarget::Verdict LoadTarget::commit(const std::string& next_mark) {
   }
   if (there != mark_) {
     why_ = Status::unavailable(
-        "the cluster no longer knows how far this load was; it was emptied, or somebody else loads "
-        "the same");
+        "the cluster no longer has this load's position; it was flushed, or another process is "
+        "loading the same source");
     return Verdict::kOver;
   }
 
@@ -328,7 +328,7 @@ LoadTarget::Verdict LoadTarget::read_refusal(const Replies& replies,
                                              const std::vector<size_t>& places) {
   const RespValue& exec = replies.back();
   if (exec.kind != Kind::kError) {  // its place has changed: the next attempt sees how
-    why_ = Status::unavailable("somebody else loads the same");
+    why_ = Status::unavailable("another process is loading the same source");
     return Verdict::kAgain;
   }
   if (!exec.text.starts_with("EXECABORT")) {

@@ -137,7 +137,7 @@ Result<BenchResult> run_bench(
                                  : static_cast<int64_t>(plan.requests);
   const ServerUsage before = *processes ? sum_of(**processes) : ServerUsage{};
   Result<Tally> tally =
-      carry(load, *members, plan.seed + 1, [&tell](uint64_t answers) { tell("answers", answers); });
+      carry(load, *members, plan.seed + 1, [&tell](uint64_t answers) { tell("replies", answers); });
   if (!tally.ok()) return tally.status();
   BenchResult result{.tally = std::move(*tally)};
   result.took = result.tally.last_answer - load.begin;

@@ -20,7 +20,7 @@ constexpr std::array<Column, 5> kColumns = {{{"p50", "p50_us", 0.5},
                                              {"p90", "p90_us", 0.9},
                                              {"p99", "p99_us", 0.99},
                                              {"p99.9", "p99_9_us", 0.999},
-                                             {"highest", "highest_us", 1}}};
+                                             {"max", "highest_us", 1}}};
 
 std::string fixed(double number, int decimals) {
   std::array<char, 64> text{};
@@ -96,7 +96,7 @@ std::string bench_table(const BenchPlan& plan, const BenchResult& result) {
   }
   if (tally.misses > 0) out += "\n" + grouped(tally.misses) + " reads found no record\n";
   if (result.cpu) {
-    out += "\nservers: " + fixed(cpu_seconds(result), 2) + " s of processor time for a million, " +
+    out += "\nservers: " + fixed(cpu_seconds(result), 2) + " s of CPU time per million requests, " +
            format_size(*result.resident_bytes) + " resident\n";
   }
   return out;

@@ -63,7 +63,8 @@ Result<BenchPlan> plan_of(const BenchFlags& flags) {
                  .requests = flags.requests,
                  .seed = flags.seed};
   if (flags.rate && !(*flags.rate >= 1 && *flags.rate <= kRateMax)) {
-    return Status::invalid("--rate: requests a second are from 1 to 1000000000");
+    return Status::invalid(
+        "--rate: out of range; it must be from 1 to 1000000000 requests a second");
   }
   // What is meant by `ram bench 127.0.0.1:6379 ...`, or with a command alone.
   std::string workload = flags.workload;
@@ -76,7 +77,7 @@ Result<BenchPlan> plan_of(const BenchFlags& flags) {
   }
   if (flags.command) {
     if (!workload.empty()) {
-      return Status::invalid("a workload and --command are two loads; give one of them");
+      return Status::invalid("a workload and --command exclude each other; give one of them");
     }
     Result<std::vector<std::string>> words = words_of(*flags.command);
     if (!words.ok()) return words.status();
@@ -90,7 +91,8 @@ Result<BenchPlan> plan_of(const BenchFlags& flags) {
   plan.value_bytes = flags.value_bytes == 0 ? plan.workload.value_bytes : flags.value_bytes;
   const auto duration = parse_duration(flags.duration);
   if (!duration || *duration <= 0s) {
-    return Status::invalid("--duration: '" + flags.duration + "' is no time; write 10s or 5m");
+    return Status::invalid("--duration: '" + flags.duration +
+                           "' is not a duration; write for example 10s or 5m");
   }
   plan.duration = flags.requests == 0 ? *duration : std::chrono::nanoseconds(24h * 365);
   Result<Credentials> credentials = flags.credentials.read();
@@ -105,9 +107,9 @@ int run_bench_verb(const BenchFlags& flags) {
   const size_t files = flags.connections + plan->threads * kFilesPerThread + kOtherFiles;
   if (const uint64_t most = raise_descriptors(files); most < files) {
     return fail(kFailed, "bench",
-                std::to_string(flags.connections) + " connections take " + std::to_string(files) +
-                    " open files, and this process may have " + std::to_string(most) +
-                    "; raise that (ulimit -Hn), or ask for fewer --connections");
+                std::to_string(flags.connections) + " connections need " + std::to_string(files) +
+                    " open files, and this process is limited to " + std::to_string(most) +
+                    "; raise ulimit -Hn, or lower --connections");
   }
   catch_interrupts();
   Progress progress("bench");
@@ -118,9 +120,9 @@ int run_bench_verb(const BenchFlags& flags) {
   progress.clear();
   if (!result.ok()) return fail("bench", result.status());
   const Tally& tally = result->tally;
-  if (tally.answers() == 0) return fail(kFailed, "bench", "stopped before there was an answer");
+  if (tally.answers() == 0) return fail(kFailed, "bench", "stopped before the first reply");
   if (tally.errors == tally.answers()) {
-    return fail(kFailed, "bench", "all answers were errors: " + printable(tally.first_error));
+    return fail(kFailed, "bench", "all replies were errors: " + printable(tally.first_error));
   }
   return finish("bench", flags.json ? bench_json(*plan, *result) : bench_table(*plan, *result));
 }
@@ -137,61 +139,62 @@ std::string names_of_workloads() {
 }  // namespace
 
 Verb add_bench(CLI::App& ram) {
-  CLI::App* app = ram.add_subcommand("bench", "How fast servers of the Redis protocol are");
+  CLI::App* app = ram.add_subcommand("bench", "Measure the throughput and latency of ram or Redis");
   auto flags = std::make_shared<BenchFlags>();  // shared: with the function that reads it later
-  app->add_option("workload", flags->workload, "What is asked, as listed below; mixed, if none is");
-  app->add_option("addresses", flags->addresses,
-                  "Servers of one cluster, or one; 127.0.0.1:6379, if none is named")
+  app->add_option("workload", flags->workload, "One of the workloads below. Default: mixed");
+  app->add_option("addresses", flags->addresses, "Servers of one cluster. Default: 127.0.0.1:6379")
       ->type_name("HOST:PORT ...");
   app->add_option("--command", flags->command,
-                  "In the place of a workload: a command, where {key} is a\n"
-                  "record's key and {value} a value: 'APPEND {key} {value}'");
-  app->add_option("--duration", flags->duration, "For how long")
-      ->type_name("TIME")
+                  "Send this command instead of a workload. {key} stands for\n"
+                  "a key and {value} for a value: 'APPEND {key} {value}'");
+  app->add_option("--duration", flags->duration, "How long to run")
+      ->type_name("DURATION")
       ->capture_default_str();
-  app->add_option("--requests", flags->requests, "Instead: how many")
+  app->add_option("--requests", flags->requests, "Send this many requests, however long it takes")
       ->check(CLI::Range(uint64_t{1}, kRequestsMax))
       ->type_name("N");
-  app->add_option("--connections", flags->connections, "Dealt out to the servers in turn")
+  app->add_option("--connections", flags->connections,
+                  "Connections, spread evenly over the servers")
       ->check(CLI::Range(size_t{1}, kConnectionsMax))
       ->type_name("N")
       ->capture_default_str();
-  app->add_option("--pipeline", flags->pipeline, "Requests on their way on each connection")
+  app->add_option("--pipeline", flags->pipeline, "Requests in flight on each connection")
       ->check(CLI::Range(size_t{1}, kPipelineMax))
       ->type_name("N")
       ->capture_default_str();
   app->add_option("--wait", flags->wait,
-                  "Of a Redis with replicas: a write counts as answered when\n"
-                  "N of them have it (WAIT, once for what is sent at once)")
+                  "For Redis with replicas: a write is complete when N\n"
+                  "replicas have it (one WAIT for each pipelined batch)")
       ->check(CLI::Range(size_t{1}, size_t{64}))
       ->type_name("N");
-  app->add_option("--threads", flags->threads, "That ask")
+  app->add_option("--threads", flags->threads, "Client threads")
       ->check(CLI::Range(size_t{1}, size_t{256}))
       ->type_name("N")
       ->capture_default_str();
   app->add_option("--rate", flags->rate,
-                  "Requests a second, due whether the servers keep up or\n"
-                  "not; their latency counts from then. Without it, each\n"
-                  "connection asks again when it was answered")
+                  "Send N requests a second (open loop), and measure latency\n"
+                  "from when each was due. Default: each connection sends\n"
+                  "its next request after a reply (closed loop)")
       ->type_name("N");
-  app->add_option("--records", flags->records, "Keys that are asked for")
+  app->add_option("--records", flags->records, "The number of keys")
       ->check(CLI::Range(uint64_t{1}, kRecordsMax))
       ->type_name("N")
       ->capture_default_str();
-  app->add_option("--value-bytes", flags->value_bytes, "Of each; 100, or 1000 with YCSB")
+  app->add_option("--value-bytes", flags->value_bytes,
+                  "The size of a value. Default: 100, or 1000 for YCSB")
       ->check(CLI::Range(size_t{1}, kValueBytesMax))
       ->type_name("N");
   app->add_flag("--no-fill", flags->no_fill,
-                "The records are there, from a run before. A --command\n"
-                "finds what there is, too");
-  app->add_option("--seed", flags->seed, "The same seed asks for the same")->capture_default_str();
-  app->add_flag("--json", flags->json, "For programs: one object on a line");
+                "Do not write the keys first; use those of an earlier run.\n"
+                "--command implies this");
+  app->add_option("--seed", flags->seed, "The seed of the random requests")->capture_default_str();
+  app->add_flag("--json", flags->json, "Print the result as one line of JSON");
   add_credentials(*app, flags->credentials);
   app->footer(
       names_of_workloads() +
-      "\nKeys have 16 bytes and begin with bench: ; they stay. Servers of this machine are\n"
-      "also asked what processor time they spent. Answers are waited for 30 s, also after\n"
-      "Ctrl-C; a second one ends it at once.\n\n"
+      "\nKeys are 16 bytes long, begin with 'bench:', and are not deleted afterwards. For servers\n"
+      "on this machine the report includes CPU time. After Ctrl-C, outstanding replies are\n"
+      "awaited for up to 30 s; a second Ctrl-C exits at once.\n\n"
       "Examples:\n"
       "  ram bench get\n"
       "  ram bench ycsb-a 127.0.0.1:6371 127.0.0.1:6372 127.0.0.1:6373 --rate 20000\n"

@@ -88,13 +88,13 @@ Status Crew::run() {
     if (!goes_on && in_flight_ == 0) return {};
     if (in_flight_ > 0 && now - tally_.last_answer > kReplyTimeout) {
       return Status::unavailable(
-          std::string("there was no answer for 30 s") +
-          (load_.wait.empty() ? "" : "; are there as many replicas as --wait says?"));
+          std::string("no reply for 30 s") +
+          (load_.wait.empty() ? "" : "; check that there are as many replicas as --wait says"));
     }
     // What is due while all connections are busy waits for an answer.
     const int timeout_ms = goes_on && !free_.empty() ? timeout_ms_until(due, now) : kGlanceMs;
     const int ready = epoll_wait(poll_, events.data(), events.size(), timeout_ms);
-    if (ready < 0 && errno != EINTR) return Status::unavailable("cannot wait for answers");
+    if (ready < 0 && errno != EINTR) return Status::unavailable("cannot wait for replies");
     for (int i = 0; i < ready; ++i) {
       if (events[static_cast<size_t>(i)].data.ptr == nullptr) continue;  // the timer
       Client& client = *static_cast<Client*>(events[static_cast<size_t>(i)].data.ptr);
@@ -196,7 +196,7 @@ Status Crew::read(Client& client) {
       case ReplyReader::Next::kMore:
         break;
       case ReplyReader::Next::kMalformed:
-        return Status::unavailable(client.member->address + " does not answer as Redis does");
+        return Status::unavailable(client.member->address + " does not speak the Redis protocol");
       case ReplyReader::Next::kReply:
         if (client.flights.empty()) {
           return Status::unavailable(client.member->address + " answers what nobody asked");

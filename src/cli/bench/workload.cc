@@ -42,25 +42,21 @@ const std::vector<Workload>& workloads() {
   static const std::vector<Workload> kAll = {
       {"get", "reads", {100}},
       {"set", "writes", {0, 100}},
-      {"mixed", "four reads for each write", {80, 20}},
-      {"ycsb-a", "half updates: a session store", {50, 50}, Popularity::kZipfian, kYcsbRecordBytes},
-      {"ycsb-b", "5 % updates: tags of photos", {95, 5}, Popularity::kZipfian, kYcsbRecordBytes},
-      {"ycsb-c", "reads: a cache of profiles", {100}, Popularity::kZipfian, kYcsbRecordBytes},
+      {"mixed", "80 % reads, 20 % writes", {80, 20}},
+      {"ycsb-a", "50 % updates: a session store", {50, 50}, Popularity::kZipfian, kYcsbRecordBytes},
+      {"ycsb-b", "5 % updates: photo tags", {95, 5}, Popularity::kZipfian, kYcsbRecordBytes},
+      {"ycsb-c", "reads only: a profile cache", {100}, Popularity::kZipfian, kYcsbRecordBytes},
       {"ycsb-d",
-       "5 % new ones, the latest read most",
+       "5 % inserts, and reads of the latest records",
        {95, 0, 5},
        Popularity::kLatest,
        kYcsbRecordBytes},
       {"ycsb-e",
-       "short ranges, by MGET, 5 % new ones: conversations",
+       "5 % inserts, and short ranges read with MGET",
        {0, 0, 5, 0, 0, 95},
        Popularity::kZipfian,
        kYcsbRecordBytes},
-      {"ycsb-f",
-       "half of them read, change, write",
-       {50, 0, 0, 50},
-       Popularity::kZipfian,
-       kYcsbRecordBytes},
+      {"ycsb-f", "50 % read-modify-write", {50, 0, 0, 50}, Popularity::kZipfian, kYcsbRecordBytes},
   };
   return kAll;
 }
@@ -129,7 +125,7 @@ Result<std::vector<std::string>> words_of(std::string_view line) {
   resp::Parser parser;
   if (parser.next(input) != resp::Parser::Progress::kRequest || parser.words().empty()) {
     return Status::invalid("'" + std::string(line) +
-                           "' is no command; write one as in redis-cli: 'INCRBY {key} 5'");
+                           "' is not a command; write one as in redis-cli: 'INCRBY {key} 5'");
   }
   std::vector<std::string> words;
   for (const resp::Span& word : parser.words())

@@ -55,9 +55,9 @@ Status Connection::shake_hands(const std::string& address, Until until) {
   const std::string why = !session_->failure().empty()  ? session_->failure()
                           : progress == Progress::kLate ? "no answer in time"
                                                         : "it closed the connection";
-  return Status::unavailable("no TLS with " + address + ": " + why +
-                             "; is it a node's --tls-listen, and --tls-ca the one of its "
-                             "certificate?");
+  return Status::unavailable(
+      "the TLS handshake with " + address + " failed: " + why +
+      "; check that this is a node's --tls-listen, and that --tls-ca is the CA of its certificate");
 }
 
 Connection::Progress Connection::send(std::string_view bytes, Until until) {

@@ -26,19 +26,19 @@ Result<Credentials> CredentialFlags::read() const {
 }
 
 void add_credentials(CLI::App& app, CredentialFlags& flags) {
-  app.add_option("--user", flags.user, "As whom to ask, where that is not `default`")
+  app.add_option("--user", flags.user, "The user to log in as. Default: `default`")
       ->check(check_not_empty)
       ->envname("RAM_USER")
       ->type_name("NAME");
   app.add_option("--password-file", flags.password_file,
-                 "Has the password; of several lines the first that the node\n"
-                 "knows. Without it REDISCLI_AUTH may be the password, as for\nredis-cli")
+                 "A file with the password; several lines are tried in turn.\n"
+                 "Default: the password in REDISCLI_AUTH")
       ->check(check_not_empty)
       ->envname("RAM_PASSWORD_FILE")
       ->type_name("FILE");
   app.add_option("--tls-ca", flags.authorities,
-                 "Speak TLS (the address is a --tls-listen): who issues the\n"
-                 "nodes' certificates, a PEM file")
+                 "Connect with TLS (to a --tls-listen address), and trust\n"
+                 "this CA")
       ->check(check_not_empty)
       ->type_name("FILE");
 }

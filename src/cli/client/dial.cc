@@ -51,8 +51,7 @@ Result<AddressList> resolve(const std::string& address, steady_clock::time_point
   std::thread(std::move(question)).detach();
   if (answer.wait_until(until) != std::future_status::ready) {
     return Status::unavailable("cannot resolve " + address +
-                               ": no name server has answered in time; check the name, and the "
-                               "network");
+                               ": the DNS lookup timed out; check the name and the network");
   }
   auto [error, found] = answer.get();
   if (error == 0) return std::move(found);
@@ -93,8 +92,8 @@ int connect_any(const addrinfo* candidates, steady_clock::time_point until) {
 Result<int> dial(const std::string& address, steady_clock::time_point until) {
   if (Status status = check_client_address(address); !status.ok()) return status;
   if (split_host_port(address)->port.find_first_not_of('0') == std::string_view::npos) {
-    return Status::invalid("'" + address +
-                           "' has port 0, where nobody can be reached; write the port of --listen");
+    return Status::invalid(
+        "'" + address + "' has port 0, which cannot be connected to; write the port of --listen");
   }
   const Result<AddressList> candidates = resolve(address, until);
   if (!candidates.ok()) return candidates.status();
@@ -103,7 +102,7 @@ Result<int> dial(const std::string& address, steady_clock::time_point until) {
   if (errno == ECONNREFUSED) {
     return Status::unavailable("nobody listens at " + address +
                                "; start a node there (ram serve --listen " + address +
-                               "), or name the client address of one that runs");
+                               "), or give the client address of a running node");
   }
   return Status::unavailable("cannot reach " + address + ": " + std::strerror(errno) +
                              "; check the address and the network");

@@ -84,8 +84,7 @@ Result<RespValue> RespClient::call(const std::vector<std::string_view>& words) {
   }
   if (value.kind == RespValue::Kind::kError && value.text.starts_with("NOAUTH")) {
     return Status::unavailable(address_ +
-                               " asks for a password (NOAUTH): --password-file FILE names where it "
-                               "is");
+                               " requires a password (NOAUTH); pass it with --password-file FILE");
   }
   if (value.kind == RespValue::Kind::kError) {
     return Status::unavailable(address_ + " answers: " + value.text);
@@ -96,10 +95,10 @@ Result<RespValue> RespClient::call(const std::vector<std::string_view>& words) {
 
 Status RespClient::no_answer(const Reply& reply) const {
   if (reply.timed_out()) {
-    return Status::unavailable("no answer from " + address_ + " within " +
-                               std::to_string(timeout_.count()) +
-                               " ms; it may be stopped or overloaded" +
-                               (answered_ ? "" : ", or no ram node's client address (--listen)"));
+    return Status::unavailable(
+        "no answer from " + address_ + " within " + std::to_string(timeout_.count()) +
+        " ms; it may be stopped or overloaded" +
+        (answered_ ? "" : ", or not a ram node's client address (--listen)"));
   }
   if (reply.ended()) return closed();
   return Status::unavailable("what listens at " + address_ +
@@ -109,10 +108,10 @@ Status RespClient::no_answer(const Reply& reply) const {
 
 Status RespClient::closed() const {
   return Status::unavailable(
-      address_ + (answered_ ? " closed the connection and did not answer; its log may say why"
-                            : " closed the connection; perhaps it has as many clients as it takes "
-                              "(its log says so), or is stopping, or is no ram node's client "
-                              "address (--listen)"));
+      address_ + (answered_
+                      ? " closed the connection and did not answer; its log may say why"
+                      : " closed the connection; it may have reached its client limit (see its "
+                        "log), be stopping, or not be a ram node's client address (--listen)"));
 }
 
 bool RespClient::wait_until_closed() {

@@ -87,7 +87,7 @@ TEST(RespClient, ANodeThatTakesNoMoreClientsIsNamedAsSuch) {
   EXPECT_THAT(told.status().message(), HasSubstr("ask another node"));
   const Result<RespValue> closed = ask("+");
   ASSERT_FALSE(closed.ok());
-  EXPECT_THAT(closed.status().message(), HasSubstr("perhaps it has as many clients as it takes"));
+  EXPECT_THAT(closed.status().message(), HasSubstr("may have reached its client limit"));
 }
 
 TEST(RespClient, WhatIsNoRespIsSaidToBeSo) {

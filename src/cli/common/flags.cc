@@ -4,7 +4,7 @@ namespace ram::cli {
 
 std::string check_is_no_flag(const std::string& word) {
   // As where a shell's variable before it was not set.
-  return word.starts_with("--") ? "its value is missing, as '" + word + "' is a flag" : "";
+  return word.starts_with("--") ? "its value is missing, because '" + word + "' is a flag" : "";
 }
 
 std::string check_not_empty(const std::string& word) {

@@ -56,7 +56,7 @@ int finish(std::string_view verb, std::string_view text) {
   if (error == 0 || error == EPIPE) return kDone;
   return fail(kFailed, verb,
               std::string("standard output cannot be written: ") + std::strerror(error) +
-                  "; it would have said: " + std::string(text.substr(0, text.find('\n'))));
+                  "; the output was: " + std::string(text.substr(0, text.find('\n'))));
 }
 
 void keep_standard_descriptors() {

@@ -74,15 +74,14 @@ std::string explain_usage_error(const CLI::App& ram, const CLI::Error& error) {
   } else if (is(error, CLI::ExitCodes::ArgumentMismatch)) {
     const bool missing = what.ends_with("missing");
     what = what.substr(0, what.find(": ")) +
-           (missing ? ": its value is missing" : ": it is there more than once; write it once");
+           (missing ? ": its value is missing" : ": it is given more than once; write it once");
   } else if (is(error, CLI::ExitCodes::RequiredError) && chosen.empty()) {
-    what = "a verb is missing";
+    what = "a subcommand is missing";
   }
   std::ranges::replace(what, '\n', ' ');
   // Where a line says what to do it needs no more.
   if (what.find("; ") != std::string::npos) return what;
-  return what + "; ram " + (chosen.empty() ? "" : app.get_name() + " ") +
-         "--help lists what there is";
+  return what + "; ram " + (chosen.empty() ? "" : app.get_name() + " ") + "--help shows the usage";
 }
 
 }  // namespace ram::cli

@@ -82,8 +82,8 @@ std::string repaired(std::string_view typed_line) {
 
 std::string explain(const toml::parse_error& error, std::string_view text, size_t line) {
   if (const size_t before = line_before(text, line); before != 0) {
-    return std::string(name_in(line_of(text, line))) + " is in line " + std::to_string(before) +
-           ", too; leave one of them out";
+    return std::string(name_in(line_of(text, line))) + " is also set in line " +
+           std::to_string(before) + "; remove one of them";
   }
   const std::string better = repaired(line_of(text, line));
   if (!better.empty()) return "it cannot be understood; write " + better;
@@ -141,7 +141,7 @@ Status set_option(const OptionRow& row, const toml::node& node, const std::strin
   if (is_list && node.is_array()) value = typed(*node.as_array());
   // 1.10 and 1.1 are the same number, and two names.
   if (!value || (is_text && !node.is_string())) {
-    return Status::invalid(by + ": it must be " + (is_list ? "a list of texts" : "a text") +
+    return Status::invalid(by + ": it must be " + (is_list ? "a list of strings" : "a string") +
                            "; write " + std::string(row.name) +
                            (is_list ? " = [\"...\", \"...\"]" : " = \"...\""));
   }
@@ -160,7 +160,7 @@ Status set_all(const toml::table& table, const std::string& path, OptionSources&
     const OptionRow* row = find_option(name);
     if (row == nullptr) return Status::invalid(at + explain_unknown(name, *node));
     if (name == "config") {
-      return Status::invalid(at + "config: a file names no other; leave it out");
+      return Status::invalid(at + "config: one file cannot include another; remove this line");
     }
     if (Status wrong = set_option(*row, *node, at + name, sources); !wrong.ok()) return wrong;
   }
@@ -177,13 +177,14 @@ Status read_config(std::string_view saved, const std::string& path, OptionSource
   if (const size_t good = utf8_prefix(bytes); good < bytes.size()) {
     const auto lines = std::ranges::count(bytes.substr(0, good), '\n');
     return Status::invalid(at_line(static_cast<size_t>(lines) + 1) +
-                           ": a letter in it is not UTF-8; save the file as UTF-8");
+                           ": it is not valid UTF-8; save the file as UTF-8");
   }
   size_t number = 1;
   for (size_t begin = 0; begin < bytes.size(); ++number) {
     const size_t end = std::min(bytes.find('\n', begin), bytes.size());
     if (end - begin > kLineBytesMax) {
-      return Status::invalid(at_line(number) + ": it has more than 4 KiB; write a list in several");
+      return Status::invalid(at_line(number) +
+                             ": it is longer than 4 KiB; split a list over several lines");
     }
     begin = end + 1;
   }

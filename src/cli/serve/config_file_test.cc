@@ -68,18 +68,18 @@ TEST(ConfigFile, AWrongNameIsToldWithItsLineAndTheRightOne) {
             "without their dashes");
   EXPECT_EQ(wrong_in("zz = 1\naa = 1").substr(0, 20), "ram.toml, line 1: zz");
   EXPECT_NE(wrong_in("[limits]\nmax-memory = '4GiB'").find("no sections"), std::string::npos);
-  EXPECT_NE(wrong_in("config = 'other.toml'").find("names no other"), std::string::npos);
+  EXPECT_NE(wrong_in("config = 'other.toml'").find("cannot include another"), std::string::npos);
 }
 
 TEST(ConfigFile, AWrongValueIsToldWithItsLineAndARightOne) {
   EXPECT_EQ(wrong_in("# mine\nmax-memory = '4g'"),
-            "ram.toml, line 2: max-memory: '4g' is no size; write for example 512MiB or 4GiB");
+            "ram.toml, line 2: max-memory: '4g' is not a size; write for example 512MiB or 4GiB");
   EXPECT_EQ(wrong_in("name = 1.10"),
-            "ram.toml, line 1: name: it must be a text; write name = \"...\"");
-  EXPECT_NE(wrong_in("max-memory = ['4GiB']").find("it must be a text"), std::string::npos);
+            "ram.toml, line 1: name: it must be a string; write name = \"...\"");
+  EXPECT_NE(wrong_in("max-memory = ['4GiB']").find("it must be a string"), std::string::npos);
   EXPECT_NE(wrong_in("join = [['a:1']]").find("it must be a list"), std::string::npos);
   EXPECT_NE(wrong_in("join = []").find("is empty"), std::string::npos);
-  EXPECT_NE(wrong_in("name = 2026-12-21").find("it must be a text"), std::string::npos);
+  EXPECT_NE(wrong_in("name = 2026-12-21").find("it must be a string"), std::string::npos);
 }
 
 TEST(ConfigFile, WhatIsNoTomlIsWrittenAsItWouldBe) {
@@ -99,7 +99,7 @@ TEST(ConfigFile, WhatIsNoTomlIsWrittenAsItWouldBe) {
   }
   EXPECT_NE(wrong_in("<xml>").find("line 1: it cannot be understood: "), std::string::npos);
   EXPECT_EQ(wrong_in("\nname = 'a'\nexpect = 3\nname = 'b'\n"),
-            "ram.toml, line 4: name is in line 2, too; leave one of them out");
+            "ram.toml, line 4: name is also set in line 2; remove one of them");
 }
 
 TEST(ConfigFile, IsTakenAsEditorsSaveIt) {
@@ -114,13 +114,13 @@ TEST(ConfigFile, IsTakenAsEditorsSaveIt) {
   }
   EXPECT_EQ(wrong_in("a = 1\0"s), "ram.toml is no text file: it has bytes that are zero");
   EXPECT_EQ(wrong_in("name = 'a'\n# K\xf6ln"),
-            "ram.toml, line 2: a letter in it is not UTF-8; save the file as UTF-8");
+            "ram.toml, line 2: it is not valid UTF-8; save the file as UTF-8");
   // As deep as it gets.
   std::string deep = "a";
   while (deep.size() < 4'000) deep += ".a";
   EXPECT_NE(wrong_in(deep + " = 1").find("no such option"), std::string::npos);
   EXPECT_EQ(wrong_in("\n" + deep + deep + " = 1"),
-            "ram.toml, line 2: it has more than 4 KiB; write a list in several");
+            "ram.toml, line 2: it is longer than 4 KiB; split a list over several lines");
 }
 
 TEST(ConfigFile, WhatIsNoFileIsSaid) {

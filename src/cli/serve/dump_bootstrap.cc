@@ -37,7 +37,7 @@ std::string_view take_word(std::string_view& text) {
 std::string_view add_user(resp::Words words, Batch& edits) {
   access::Rules rules;
   if (words.size() < 4 || !rules.change(words.subspan(3), resp::catalogue()).ok()) {
-    return "has rules that are unknown";
+    return "has an unknown ACL rule";
   }
   const access::Account account{access::random_digits(16), std::move(rules)};
   edits.put(access::kUsersTable, words[2], account.text());
@@ -48,15 +48,15 @@ std::string_view add_user(resp::Words words, Batch& edits) {
 std::string_view add(std::string_view table, resp::Words words, Batch& edits) {
   if (is_user(words)) return add_user(words, edits);
   const bool ends = words.size() == 5 && is_word(words[3], "PXAT");
-  if (!is_word(words[0], "SET") || (words.size() != 3 && !ends)) return "is none of a dump";
-  if (!resp::is_clients_table(table)) return "has no table's name";
+  if (!is_word(words[0], "SET") || (words.size() != 3 && !ends)) return "does not belong in a dump";
+  if (!resp::is_clients_table(table)) return "has an invalid table name";
   if (words[1].size() > kKeyBytesMax) return "has a key that is too long";
   if (!ends) {
     edits.put(table, words[1], words[2]);
     return "";
   }
   const std::optional<uint64_t> at = resp::parse_u64(words[4]);
-  if (!at || *at == 0 || *at > INT64_MAX) return "has no time behind PXAT";
+  if (!at || *at == 0 || *at > INT64_MAX) return "has an invalid time after PXAT";
   const std::chrono::milliseconds since_1970(static_cast<int64_t>(*at));
   edits.put(table, words[1], words[2],
             std::chrono::sys_time<std::chrono::milliseconds>(since_1970));
@@ -92,16 +92,18 @@ std::optional<BootstrapState> decode_bootstrap_state(std::string_view text) {
 }
 
 Result<std::string> check_bootstrap_dump(const std::string& path) {
-  if (path == "-") return Status::invalid("it is to be a file, which is read twice");
+  if (path == "-") return Status::invalid("it must be a file, because it is read twice");
   Result<CommandReader> commands = open_commands(path);
   if (!commands.ok()) return commands.status();
   const Result<Survey> found = survey(*commands);
   if (!found.ok()) return found.status();
   if (found->time.empty()) {
     return Status::invalid(
-        "this is no dump of ram; load it with ram load once the cluster is there");
+        "this is not a dump of ram; start the cluster without it, then use ram load");
   }
-  if (!found->whole) return Status::invalid("this dump is cut, and nothing is founded from it");
+  if (!found->whole)
+    return Status::invalid(
+        "this dump is truncated; start the cluster without it, then use ram load --partial");
 
   Result<CommandReader> again = open_commands(path);
   if (!again.ok()) return again.status();
@@ -166,22 +168,24 @@ DumpBootstrap::Step DumpBootstrap::step() {
       revision = found->revision;
     } else if (now.revision() != 0) {
       say(Severity::kInfo,
-          takes_part_
-              ? "the cluster is founded; the log of the node that did so says from which dump"
-              : "the cluster was there before: " + options_.path + " is not taken");
+          takes_part_ ? "the cluster was bootstrapped from a dump; the log of the node that loaded "
+                        "it says which"
+                      : "the cluster already exists, so " + options_.path + " is not loaded");
       return Step::kOver;
     }
   }
   takes_part_ = true;
   if (status->level == 0) {
     options_.give_up(
-        "nothing is founded from a dump with --hold-level: start all nodes without it");
+        "a cluster cannot bootstrap from a dump with --hold-level; start all nodes without that "
+        "flag");
     return Step::kOver;
   }
   if (text.empty()) return say_dump({}, 0);
   std::optional<BootstrapState> state = decode_bootstrap_state(text);
   if (!state) {
-    say(Severity::kError, "another version of ram founds the cluster from a dump: waiting for it");
+    say(Severity::kError,
+        "waiting for another version of ram, which is bootstrapping the cluster from a dump");
     return Step::kAgain;
   }
   if (state->loader != 0) return take_over(std::move(*state), revision, *members);
@@ -192,8 +196,8 @@ DumpBootstrap::Step DumpBootstrap::step() {
 DumpBootstrap::Step DumpBootstrap::say_dump(BootstrapState state, uint64_t revision) {
   if (options_.time.empty()) {
     say(Severity::kError, options_.path +
-                              " cannot be founded from, and there is no cluster yet: "
-                              "see above, and start this node again");
+                              " cannot be loaded, and the cluster does not exist yet; fix the "
+                              "error above and restart this node");
     return Step::kAgain;
   }
   state.dumps[self_] = options_.time;
@@ -218,8 +222,8 @@ DumpBootstrap::Step DumpBootstrap::choose(BootstrapState state, uint64_t revisio
     if (waits_since_ == decltype(waits_since_)()) waits_since_ = now;
     if (now - waits_since_ >= kNoHurry) {
       say(Severity::kWarning,
-          "founding from " + options_.path + " waits for nodes that have " + "named no dump: " +
-              missing + "; start each with --found-from, too, and see that its file is there");
+          "bootstrapping from " + options_.path + " is waiting for nodes that have no dump: " +
+              missing + "; start each of them with --found-from, and check that the file exists");
     }
     return Step::kAgain;
   }
@@ -238,8 +242,9 @@ DumpBootstrap::Step DumpBootstrap::take_over(BootstrapState state, uint64_t revi
   // It was not known yet that nobody else had written: then nothing is to be cleared.
   if (state.writes != 0 && revision != state.writes) return after(leave_as_it_is(revision));
   if (options_.time < state.time) {
-    say(Severity::kWarning, "who founded the cluster from the dump of " + state.time +
-                                " is away, and ours is older: waiting for one that has it");
+    say(Severity::kWarning, "the node that was loading the dump of " + state.time +
+                                " is unreachable, and this node's dump is older; restart that "
+                                "node, or start one with the same dump");
     return Step::kAgain;
   }
   state.loader = self_;
@@ -268,8 +273,8 @@ DumpBootstrap::Committed DumpBootstrap::write(BootstrapState state, uint64_t rev
 
 DumpBootstrap::Committed DumpBootstrap::leave_as_it_is(uint64_t revision) {
   say(Severity::kWarning,
-      "somebody wrote to this cluster before it was founded from " + options_.path +
-          ", which is not taken: load it with ram load, or start all nodes anew");
+      "a client wrote to this cluster before it was bootstrapped from " + options_.path +
+          ", so the dump is not loaded; use ram load, or stop all nodes and start them again");
   Batch away;
   away.erase(kFoundingTable, kFoundingKey);
   return commit(away, revision) == Committed::kFailed ? Committed::kFailed : Committed::kChanged;
@@ -278,14 +283,14 @@ DumpBootstrap::Committed DumpBootstrap::leave_as_it_is(uint64_t revision) {
 // ---- loading ----
 
 DumpBootstrap::Step DumpBootstrap::load(uint64_t revision) {
-  say(Severity::kInfo, "founding from " + options_.path + ", the dump of " + options_.time);
+  say(Severity::kInfo, "bootstrapping from " + options_.path + ", the dump of " + options_.time);
   Result<CommandReader> commands = open_commands(options_.path);
   if (!commands.ok()) {
     options_.give_up(commands.status().message());
     return Step::kOver;
   }
   const auto changed = [this] {  // it was whole when this node started
-    options_.give_up("it was changed meanwhile, or cannot be read to its end");
+    options_.give_up("the file changed since this node started, or cannot be read to its end");
     return Step::kOver;
   };
   CommandPlace place;
@@ -320,7 +325,7 @@ DumpBootstrap::Step DumpBootstrap::load(uint64_t revision) {
     bytes = 0;
   }
   options_.log(Severity::kInfo,
-               "founded from " + options_.path + ": " + std::to_string(keys) + " keys");
+               "bootstrapped from " + options_.path + ": " + std::to_string(keys) + " keys");
   return Step::kOver;
 }
 
@@ -341,7 +346,7 @@ DumpBootstrap::Committed DumpBootstrap::commit(const Batch& edits, uint64_t revi
       return Committed::kFailed;
     }
     // Unknown: once more does no harm, as all of it says what is to be, not what is to be added.
-    say(Severity::kWarning, "founding from a dump: " + done.status().message());
+    say(Severity::kWarning, "bootstrapping from a dump: " + done.status().message());
   } while (pause(kLookEvery));
   return Committed::kFailed;
 }

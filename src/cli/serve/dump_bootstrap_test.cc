@@ -30,17 +30,17 @@ TEST(DumpBootstrap, OnlyAWholeDumpWillDo) {
   };
   const std::string head = "ECHO 'ram dump 1 of 2026'\n";
   EXPECT_EQ(check(head + "SET a 1 PXAT 5\nECHO 'ram dump whole, keys: 1'\n"), "2026");
-  EXPECT_NE(check(head + "SET a 1\n").find("is cut"), std::string::npos);
-  EXPECT_NE(check("SET a 1\n").find("no dump of ram"), std::string::npos);
+  EXPECT_NE(check(head + "SET a 1\n").find("is truncated"), std::string::npos);
+  EXPECT_NE(check("SET a 1\n").find("not a dump of ram"), std::string::npos);
   EXPECT_EQ(check(head + "INCR a\nECHO 'ram dump whole, keys: 0'\n"),
-            "command 2 is none of a dump");
+            "command 2 does not belong in a dump");
   EXPECT_EQ(check(head + "SET a 1 PXAT x\nECHO 'ram dump whole, keys: 1'\n"),
-            "command 2 has no time behind PXAT");
+            "command 2 has an invalid time after PXAT");
   EXPECT_EQ(
       check(head + "ACL SETUSER bob reset on nopass ~* +@all\nECHO 'ram dump whole, keys: 0'\n"),
       "2026");
   EXPECT_EQ(check(head + "ACL SETUSER bob reset what\nECHO 'ram dump whole, keys: 0'\n"),
-            "command 2 has rules that are unknown");
+            "command 2 has an unknown ACL rule");
   std::filesystem::remove(path);
 }
 

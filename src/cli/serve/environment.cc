@@ -50,8 +50,8 @@ Status read_environment(const char* const* variables, OptionSources& sources,
     if (is_of_kubernetes(name, value) || name == kOfVerbs || is_build_setting(name)) continue;
     if (const auto secret = meant_by(name.substr(kPrefix.size()), value);
         secret && secret->value == "FILE") {
-      return Status::invalid(name + ": a secret stands in a file; write " +
-                             variable_of(*find_option(secret->option)) + ", which names it");
+      return Status::invalid(name + ": secrets are read from files; set " +
+                             variable_of(*find_option(secret->option)) + " to the file's path");
     }
     const std::string meant = nearest(name.substr(kPrefix.size()), option_names());
     if (!meant.empty()) {

@@ -27,17 +27,18 @@ TEST(Environment, HasEveryOptionUnderTheNameOfItsFlag) {
 }
 
 TEST(Environment, AWrongValueIsToldWithItsVariable) {
-  EXPECT_TRUE(Read({"RAM_MAX_MEMORY=4g"}).wrong.starts_with("RAM_MAX_MEMORY: '4g' is no size; "));
+  EXPECT_TRUE(
+      Read({"RAM_MAX_MEMORY=4g"}).wrong.starts_with("RAM_MAX_MEMORY: '4g' is not a size; "));
   // Else a node whose list was not set would be a cluster of one.
   EXPECT_TRUE(Read({"RAM_JOIN="}).wrong.starts_with("RAM_JOIN: '' is empty; "));
 }
 
 TEST(Environment, ASlipOfTheFingerIsNoSilentDefault) {
   EXPECT_EQ(Read({"RAM_PASSWORD=geheim"}).wrong,
-            "RAM_PASSWORD: a secret stands in a file; write RAM_PASSWORD_FILE, which names it");
+            "RAM_PASSWORD: secrets are read from files; set RAM_PASSWORD_FILE to the file's path");
   EXPECT_EQ(Read({"RAM_CLUSTER_SECRET=geheim"}).wrong,
-            "RAM_CLUSTER_SECRET: a secret stands in a file; write RAM_CLUSTER_SECRET_FILE, which "
-            "names it");
+            "RAM_CLUSTER_SECRET: secrets are read from files; set RAM_CLUSTER_SECRET_FILE to the "
+            "file's path");
   EXPECT_EQ(Read({"RAM_JION=a:1"}).wrong, "RAM_JION: there is no such variable; write RAM_JOIN");
   EXPECT_EQ(Read({"RAM_MAXMEMORY=1GiB"}).wrong,
             "RAM_MAXMEMORY: there is no such variable; write RAM_MAX_MEMORY");

@@ -44,14 +44,14 @@ Status LiveOptions::change(const std::map<std::string, std::string>& values,
     const bool live = std::ranges::find(kLive, name, &Live::option) != std::end(kLive);
     const std::string wrong =
         live ? read_option(*find_option(name), value, changed)
-             : "it is fixed while the node runs; start it again with --" + name;
+             : "it cannot be changed at run time; restart the node with --" + name;
     if (!wrong.empty()) return Status::invalid(std::string(name).append(": ").append(wrong));
   }
   if (Status bad = check_ranges(changed); !bad.ok()) return bad;
   if (values.contains("max-clients") && changed.clients_max > clients_room_) {
-    return Status::invalid("max-clients: this process may open files for " +
+    return Status::invalid("max-clients: the limit on open files allows only " +
                            std::to_string(clients_room_) +
-                           "; start it again with a higher limit (ulimit -Hn)");
+                           " clients; restart the node with a higher limit (ulimit -Hn)");
   }
   for (const Live& live : kLive) {
     if (values.contains(std::string(live.option))) live.tell(changed, front);

@@ -33,11 +33,11 @@ TEST_F(LiveOptionsTest, ChangeWhatTheFrontDoes) {
 
 TEST_F(LiveOptionsTest, ChangeAllOrNothing) {
   EXPECT_EQ(change({{"max-clients", "50"}, {"request-timeout", "5"}}),
-            "request-timeout: '5' is no duration; write for example 500ms, 5s or 2m");
+            "request-timeout: '5' is not a duration; write for example 500ms, 5s or 2m");
   EXPECT_TRUE(change({{"request-timeout", "25h"}}).starts_with("request-timeout: out of range; "));
-  EXPECT_TRUE(change({{"max-clients", "101"}}).starts_with("max-clients: this process may open "));
+  EXPECT_TRUE(change({{"max-clients", "101"}}).starts_with("max-clients: the limit on open "));
   EXPECT_EQ(change({{"join", "a:1"}}),
-            "join: it is fixed while the node runs; start it again with --join");
+            "join: it cannot be changed at run time; restart the node with --join");
   EXPECT_EQ(front_.clients_max, resp::FrontOptions().clients_max);
   EXPECT_EQ(get("max-clients"), "10000");
 }

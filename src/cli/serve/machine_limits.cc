@@ -16,7 +16,7 @@ constexpr size_t kAddressSpaceMin = size_t{68} << 20;
 
 Status check_address_space(const MemoryRoom& room) {
   if (room.whose != "ulimit -v" || room.bytes >= kAddressSpaceMin) return {};
-  return Status::unavailable("this process may have " + format_size(room.bytes) +
+  return Status::unavailable("this process is limited to " + format_size(room.bytes) +
                              " of address space, and needs " + format_size(kAddressSpaceMin) +
                              " to start; raise ulimit -v");
 }
@@ -26,10 +26,10 @@ ClientShare fit_client_limit(size_t wanted,
   const uint64_t have = raise_descriptors(kDescriptorsWanted);
   const ClientShare share = client_share(have);
   if (share.taken < wanted) {
-    log(Severity::kWarning, "this process may open " + std::to_string(have) + " files, not the " +
-                                std::to_string(kDescriptorsWanted) + " that " +
-                                std::to_string(kClientsMax) + " clients need beside the peers; " +
-                                "it takes " + std::to_string(share.taken) +
+    log(Severity::kWarning, "this process may open " + std::to_string(have) + " files, but needs " +
+                                std::to_string(kDescriptorsWanted) + " for " +
+                                std::to_string(kClientsMax) + " clients and the peers; " +
+                                "it accepts only " + std::to_string(share.taken) +
                                 " clients; raise the hard limit (ulimit -Hn)");
   }
   return share;
@@ -39,13 +39,14 @@ size_t fit_memory_limit(size_t wanted, bool chosen, const MemoryRoom& room,
                         const std::function<void(Severity, std::string_view)>& log) {
   const size_t fits = std::max<size_t>(data_room(room.bytes), kMemoryBytesMin);
   if (wanted <= fits) return wanted;
-  log(Severity::kWarning,
-      (chosen ? "--max-memory is " + format_size(wanted) + ", but no more than " +
-                    format_size(fits) + " of data fit"
-              : "data may take " + format_size(fits) + ", not the usual " + format_size(wanted)) +
-          ": there are " + format_size(room.bytes) + " (" + room.whose +
-          "), which the log and a state on its way share; " +
-          (chosen ? "beyond, the system may end this process" : "--max-memory sets another limit"));
+  log(Severity::kWarning, (chosen ? "--max-memory is " + format_size(wanted) + ", but only " +
+                                        format_size(fits) + " of data fit"
+                                  : "the memory limit is " + format_size(fits) +
+                                        " instead of the default " + format_size(wanted)) +
+                              ": the process has " + format_size(room.bytes) + " (" + room.whose +
+                              "), and the Raft log and snapshot transfers need some of it; " +
+                              (chosen ? "lower it, or the kernel may kill this process"
+                                      : "--max-memory sets another limit"));
   return chosen ? wanted : fits;
 }
 

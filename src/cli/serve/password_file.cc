@@ -38,11 +38,11 @@ void PasswordFile::tell(std::shared_ptr<access::Users> users) {
 void PasswordFile::read() const {
   Result<std::vector<std::string>> now = hashes();
   if (!now.ok()) {
-    return log_(Severity::kError, now.status().message() + "; the passwords stay as they were");
+    return log_(Severity::kError, now.status().message() + "; the previous passwords stay valid");
   }
   const size_t count = now->size();
   users_->set_passwords(std::move(*now));
-  log_(Severity::kInfo, "read again --password-file passwords=" + std::to_string(count));
+  log_(Severity::kInfo, "reloaded --password-file passwords=" + std::to_string(count));
 }
 
 void PasswordFile::look() {

@@ -56,7 +56,7 @@ Status check_ports_differ(const std::vector<Listening>& parts) {
       if (!is_one_port(part->address, first->address)) continue;
       return Status::invalid("--" + std::string(part->option) + ": " + part->address +
                              " is taken by --" + std::string(first->option) + " (" +
-                             first->address + "); give each a port of its own");
+                             first->address + "); give each its own port");
     }
   }
   return {};

@@ -166,7 +166,7 @@ Result<std::string> read_dump_time(const ServeOptions& options) {
   if (options.join.empty()) return Status::invalid(why);
   // Found out later, it would keep all founders waiting.
   if (::access(options.found_from.c_str(), F_OK) == 0) {
-    return Status::invalid(why + "; to join a cluster that is there, leave the flag out");
+    return Status::invalid(why + "; to join an existing cluster, leave the flag out");
   }
   // Where the cluster is there, the file is not needed any more.
   options.log(Severity::kError, why);
@@ -230,7 +230,7 @@ std::unique_ptr<DumpBootstrap> found_from_dump(Node& node, const Plan& plan,
   const std::string& path = plan.options.found_from;
   if (path.empty()) return nullptr;
   const auto tell = [path, give_up, log = plan.options.log](std::string_view why) {
-    log(Severity::kError, "founding from " + path + " failed: " + std::string(why));
+    log(Severity::kError, "bootstrapping from " + path + " failed: " + std::string(why));
     give_up();
   };
   return std::make_unique<DumpBootstrap>(
@@ -254,8 +254,8 @@ void announce(const Node& node, const resp::Server& front, const ServeOptions& o
 Status outcome_of_leaving(const Status& left, const ServeOptions& options) {
   if (options.leave_timeout > std::chrono::nanoseconds(0)) return left;
   return Status::unavailable(
-      "stopped at once, as --leave-timeout 0 says, without having left; the others notice by its "
-      "silence");
+      "stopped without leaving the cluster, because --leave-timeout is 0; the other nodes will "
+      "find it unreachable");
 }
 
 // Returns only if something cannot start.
@@ -286,8 +286,8 @@ int run(Plan plan, const OptionSources& sources, const std::vector<std::string>&
   announce(**node, **front, options);
   if (!unknown.empty()) {
     options.log(Severity::kWarning,
-                "the environment has " + CLI::detail::join(unknown, ", ") +
-                    ", which is no option; RAM_MAX_MEMORY is --max-memory, and so on");
+                "ignored unknown environment variables: " + CLI::detail::join(unknown, ", ") +
+                    "; they are named after the flags, as RAM_MAX_MEMORY is after --max-memory");
   }
 
   options.log(Severity::kInfo, "stopping " + signals.wait());

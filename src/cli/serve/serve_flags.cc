@@ -9,18 +9,18 @@ namespace ram::cli {
 namespace {
 
 constexpr const char* kExamples =
-    "Three nodes that form a cluster, each in a terminal of its own:\n"
+    "A cluster of three nodes, each in its own terminal:\n"
     "  ram serve --name n1 --listen 127.0.0.1:6371 --cluster-listen 127.0.0.1:7371 \\\n"
     "            --join 127.0.0.1:7371,127.0.0.1:7372,127.0.0.1:7373\n"
     "  ram serve --name n2 --listen 127.0.0.1:6372 --cluster-listen 127.0.0.1:7372 \\\n"
     "            --join 127.0.0.1:7371,127.0.0.1:7372,127.0.0.1:7373\n"
     "  ram serve --name n3 --listen 127.0.0.1:6373 --cluster-listen 127.0.0.1:7373 \\\n"
     "            --join 127.0.0.1:7371,127.0.0.1:7372,127.0.0.1:7373\n"
-    "Any of them, killed, comes back with the same command. Then:\n"
+    "The same command restarts a node. To try the cluster:\n"
     "  redis-cli -p 6371 set color green\n"
     "  redis-cli -p 6373 get color\n"
     "  ram status 127.0.0.1:6371\n\n"
-    "A fourth joins through any that runs:\n"
+    "A fourth node joins through any running node:\n"
     "  ram serve --name n4 --listen 127.0.0.1:6374 --cluster-listen 127.0.0.1:7374 \\\n"
     "            --join 127.0.0.1:7371";
 

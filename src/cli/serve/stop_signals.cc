@@ -95,13 +95,13 @@ void StopSignals::on_read_again(std::function<void()> read) {
 void StopSignals::read_again() {
   const std::lock_guard lock(mutex_);
   if (readers_.empty()) {
-    log_(Severity::kInfo, "goes on signal=SIGHUP: there is no file to read again");
+    log_(Severity::kInfo, "ignored signal=SIGHUP: there is no file to reload");
   }
   for (const std::function<void()>& read : readers_) read();
 }
 
 void StopSignals::end_at_once(int number) const {
-  log_(Severity::kWarning, "ends at once, asked again signal=" + name_of(number));
+  log_(Severity::kWarning, "asked again, so exiting at once signal=" + name_of(number));
   flush_stderr();
   // By the signal, so that whoever waits for this process sees why it ended.
   (void)signal(number, SIG_DFL);
