@@ -71,6 +71,10 @@ bool Users::lets_anybody_in() const {
   return anybody->rules.is_on && anybody->rules.needs_no_password;
 }
 
+bool Users::has_room() const {
+  return node_.attempt().size(kUsersTable) < kUsersMax;
+}
+
 bool Users::has_passwords() const {
   const std::lock_guard lock(mutex_);
   return !passwords_.empty();

@@ -78,6 +78,9 @@ class Users {
   // Whether who says nothing is `default`.
   bool lets_anybody_in() const;
 
+  // Whether there are fewer than kUsersMax. Cost: O(1) on the node's thread.
+  bool has_room() const;
+
   // From now on these are passwords of `default` at this node, whatever the cluster knows of it;
   // while there are any, one is asked for. Hashes (access/password.h).
   void set_passwords(std::vector<std::string> hashes);

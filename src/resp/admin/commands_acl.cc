@@ -117,17 +117,11 @@ bool others_may_change_users(const Change& change, const Moment& moment, Batch& 
   return found_one;
 }
 
-bool has_room(const Moment& moment) {
-  size_t count = 0;
-  for_each_user(moment, [&count](string_view, const Found&) { return ++count < kUsersMax; });
-  return count < kUsersMax;
-}
-
 Status prepare_user(const Change& change, const Moment& moment, Batch& batch) {
   const std::string& name = change.names[0];
   const access::Users& users = *change.users;
   const std::optional<Found> found = moment.get(kUsersTable, name);
-  if (!found && !has_room(moment)) {
+  if (!found && !users.has_room()) {
     return Status::invalid("there are " + std::to_string(kUsersMax) + " users, which is the limit");
   }
   Account account;
