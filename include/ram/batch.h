@@ -97,6 +97,14 @@ class RAM_EXPORT Batch {
   Batch& publish(std::string_view channel, std::string_view text);
   Batch& publish_sharded(std::string_view channel, std::string_view text);
 
+  // Has the batch applied even if it takes the data over the memory limit, like a script with the
+  // flag allow-oom. Nothing else bounds such writes. A batch that does not grow the data needs no
+  // flag.
+  Batch& allow_oom() {
+    allows_oom_ = true;
+    return *this;
+  }
+
   bool empty() const { return conditions_ == 0 && edits_ == 0; }
   size_t edits() const { return edits_; }
   size_t steps() const { return steps_.size(); }
@@ -124,6 +132,7 @@ class RAM_EXPORT Batch {
   uint8_t level_ = 0;       // that all members need, to understand it
   bool too_large_ = false;  // a key, value or table name was beyond its limit
   bool misplaced_ = false;  // a condition of the whole batch stands in a step
+  bool allows_oom_ = false;
 };
 
 enum class Outcome : uint8_t {

@@ -38,6 +38,7 @@ class BatchAccess {
   static Batch& edit(Batch& batch, const value::Operation& part);
   // Something in it is beyond a limit.
   static void refuse(Batch& batch) { batch.too_large_ = true; }
+  static bool allows_oom(const Batch& batch) { return batch.allows_oom_; }
 
   // What is known of the answers to a batch before it is committed.
   struct Expected {

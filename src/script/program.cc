@@ -11,7 +11,8 @@ namespace {
 
 // What others have reasons for, and means nothing here, is understood.
 constexpr std::string_view kNoWrites = "no-writes";
-constexpr std::string_view kFlags[] = {kNoWrites, "allow-oom", "allow-stale", "no-cluster",
+constexpr std::string_view kAllowOom = "allow-oom";
+constexpr std::string_view kFlags[] = {kNoWrites, kAllowOom, "allow-stale", "no-cluster",
                                        "allow-cross-slot-keys"};
 
 // Cuts the first piece off `text`.
@@ -29,6 +30,7 @@ Status read_flags(std::string_view names, Program& program) {
       return Status::invalid("Unexpected flag in script shebang: " + std::string(name));
     }
     program.no_writes |= name == kNoWrites;
+    program.allows_oom |= name == kAllowOom;
   }
   return {};
 }

@@ -22,6 +22,7 @@ struct Program {
   // "#!lua flags=..." begins it. Such a one writes unless it says that it does not.
   bool has_flags = false;
   bool no_writes = false;
+  bool allows_oom = false;
   size_t code_begins = 0;  // behind that line, whose end is kept: so lines have their numbers
 };
 

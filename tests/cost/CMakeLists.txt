@@ -13,5 +13,11 @@ add_executable(ram-connection-costs connection_costs.cc)
 ram_target_basics(ram-connection-costs)
 add_dependencies(unit_tests ram-connection-costs)
 ram_link(ram-connection-costs PRIVATE "resp;resp_fake" GTest::gtest_main)
+add_executable(ram-scaling-costs scaling_costs.cc)
+ram_target_basics(ram-scaling-costs)
+add_dependencies(unit_tests ram-scaling-costs)
+ram_link(ram-scaling-costs PRIVATE "resp;resp_fake" GTest::gtest_main)
+ram_script_test(NAME scaling_costs COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_scaling.py
+                LABELS quick TIMEOUT 120)
 ram_script_test(NAME costs COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_costs.py
                 LABELS quick TIMEOUT 120)

@@ -1,5 +1,6 @@
 ram_folder(
   SOURCES commands_once.cc connection_attempt.cc connection_exec.cc connection_scripts.cc
           on_attempt.cc other_forms.cc script_commands.cc script_group.cc script_host.cc
-          script_runner.cc script_sources.cc script_turns.cc script_worker.cc transaction.cc
-  TESTS script_runner_test.cc script_worker_test.cc transactions_test.cc)
+          script_runner.cc script_sources.cc script_store.cc
+          script_turns.cc script_worker.cc transaction.cc
+  TESTS script_runner_test.cc script_store_test.cc script_worker_test.cc transactions_test.cc)

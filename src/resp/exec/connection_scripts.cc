@@ -36,6 +36,7 @@ void run_scripts(Front& front, const Client& client, std::shared_ptr<const Trans
                        .reads = client.reads,
                        .names_events = front.key_events().any(),
                        .asks_for_looks = how.is_tracked || front.key_events().have_misses(),
+                       .memory_limit = front.options().memory_bytes_max,
                        .user = client.identity.visitor->user,
                        .user_name = client.identity.visitor->name,
                        .owner = how.owner,

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "resp/admin/server_info.h"
 #include "resp/exec/on_attempt.h"
+#include "resp/exec/script_store.h"
 #include "resp/protocol/numbers.h"
 #include "resp/protocol/words.h"
 
@@ -27,6 +28,10 @@ constexpr size_t kQuickSourceBytesMax = size_t{256} << 10;
 
 bool is_named(const Command& command) {
   return std::get<Scripted>(command.handler) == Scripted::kName;
+}
+
+bool is_eval(std::string_view name) {
+  return is_word(name, "EVAL") || is_word(name, "EVALSHA");
 }
 
 ScriptCommands::End refuse(ScriptJob& job, std::string why) {
@@ -68,6 +73,7 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
   job.replies = {};
   job.unsaid.clear();
   job.strays = false;
+  job.allows_oom = true;
   began_ = clock_.now();
   slice_end_ = tries_->slice < job.deadline - began_ ? began_ + tries_->slice : job.deadline;
   host_.begin(*attempt_, job, /*may_look_at_all=*/!has_slice(job), shares_revision());
@@ -108,6 +114,9 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job, const Deferred& command,
     if (has_slice(job) && looks_at_all) return End::kSlow;
     has_begun_ = true;
     job.writes |= !command.command().has(kReadonly);
+    // The script that RAM.ONCE runs has a flag of its own.
+    const bool wraps_script = command.command().name == "ram.once" && is_eval(words[2]);
+    if (!command.command().has(kReadonly) && !wraps_script) job.allows_oom = false;
     End end = End::kDone;
     const AttemptCall::RunScript run_script = [&](const Command& script, Words its_words) {
       std::string said;
@@ -215,6 +224,7 @@ ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
   // Also if it was done by then: somebody was told that nothing of it is applied.
   if (stop_.exchange(true)) ending = script::Ending::kStopped;
   if (job.writes) known->writes = true;
+  if (job.writes && !run.program.allows_oom) job.allows_oom = false;
   job.writes |= wrote_before;
   if (ending == script::Ending::kTime && has_slice(job)) {
     // It, and not what came before it.
@@ -280,10 +290,9 @@ ScriptSources::Known ScriptCommands::find(std::string_view sha) {
 }
 
 void ScriptCommands::keep(const script::Program& program, ScriptJob& job) {
-  if (attempt_->get(kScriptsTable, program.sha)) return sources_.on_loaded(program.sha);
-  if (!has_room_for_script(*attempt_, program.source.size())) return;
+  if (stored_script(*attempt_, program.sha)) return sources_.on_loaded(program.sha);
+  if (!cache_script(*attempt_, program.sha, program.source, job.memory_limit)) return;
   job.writes = true;
-  attempt_->put(kScriptsTable, program.sha, program.source);
   tries_->has_added = true;
 }
 
@@ -300,14 +309,11 @@ ScriptCommands::End ScriptCommands::load(ScriptJob& job, std::string_view source
   if (ending == script::Ending::kTime && has_slice(job)) return End::kLate;
   if (ending != script::Ending::kDone) return refuse(job, why_ended(ending, job, program->sha));
   has_begun_ = job.writes = true;
-  if (!attempt_->get(kScriptsTable, program->sha)) {
-    if (!has_room_for_script(*attempt_, source.size())) {
-      to.error("ERR " + std::to_string(kScriptsMax) + " scripts, or " +
-               std::to_string(kScriptsBytesMax >> 20U) +
-               " MiB of them, are the most that can be loaded; SCRIPT FLUSH makes room");
-      return End::kDone;
-    }
-    attempt_->put(kScriptsTable, program->sha, source);
+  if (!load_script(*attempt_, program->sha, source)) {
+    to.error("ERR " + std::to_string(kScriptsMax) + " scripts, or " +
+             std::to_string(kScriptsBytesMax >> 20U) +
+             " MiB of them, are the most that can be loaded; SCRIPT FLUSH makes room");
+    return End::kDone;
   }
   to.bulk(program->sha);
   return End::kDone;
@@ -317,8 +323,7 @@ void ScriptCommands::flush(Words how, Reply& reply) {
   if (!how.empty() && !is_word(how[0], "SYNC") && !is_word(how[0], "ASYNC")) {
     return reply.error("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
   }
-  (void)attempt_->apply(Batch().clear(kScriptsTable));
-  attempt_->put(kScriptsTable, kScriptsFlushedKey, "");
+  flush_scripts(*attempt_);
   has_flushed_ = true;
   reply.ok();
 }

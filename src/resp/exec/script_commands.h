@@ -88,7 +88,7 @@ class ScriptCommands {
   void flush(Words how, Reply& reply);
   // Null: there is no such one.
   ScriptSources::Known find(std::string_view sha);
-  // For all nodes, where there is room for it.
+  // Caches it for all nodes, unless it is too large.
   void keep(const script::Program& program, ScriptJob& job);
   std::string why_ended(script::Ending ending, const ScriptJob& job, const std::string& sha) const;
 

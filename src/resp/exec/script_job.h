@@ -81,6 +81,7 @@ struct ScriptJob {
   Reads reads;
   bool names_events = false;  // as AttemptCall
   bool asks_for_looks = false;
+  size_t memory_limit = 0;  // of this node, which sizes the script cache; 0: none
   std::shared_ptr<const access::User> user;
   // Also known where `user` is null: an EXEC runs again after a conflict, and it may be off by
   // then.
@@ -94,6 +95,7 @@ struct ScriptJob {
   Replies replies;                    // so far
   Duration ran{};                     // so long
   bool writes = false;                // it was about to, at least once
+  bool allows_oom = false;            // all its writes come from scripts with that flag
   bool strays = false;                // it read what it had not named
   bool is_outrun = false;             // at least once
   // Replies that wait for the revision, by the number of their command.

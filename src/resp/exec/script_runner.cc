@@ -212,6 +212,7 @@ void ScriptRunner::run_one_by_one(const std::shared_ptr<ScriptJob>& row) {
        .reads = row->reads,
        .names_events = row->names_events,
        .asks_for_looks = row->asks_for_looks,
+       .memory_limit = row->memory_limit,
        .user = row->user,
        .user_name = row->user_name,
        .client = row->client,

@@ -3,30 +3,19 @@
 #include <optional>
 #include <utility>
 
+#include "resp/exec/script_store.h"
+#include "value/memory_tables.h"
+
 namespace ram::resp {
 namespace {
 
 constexpr size_t kRememberedMax = 500;  // and as many older ones
 constexpr size_t kRememberedBytesMax = size_t{16} << 20;
 constexpr size_t kWantedMax = 1'000;
-constexpr size_t kShaDigits = 40;
 // Longer ones are not looked for where others wait.
 constexpr size_t kLookedUpBytesMax = 16'384;
 
 }  // namespace
-
-bool has_room_for_script(const Moment& moment, size_t bytes) {
-  constexpr size_t kAtOnce = 1'024;
-  size_t count = 0;
-  uint64_t cursor = 0;
-  do {
-    cursor = moment.scan(kScriptsTable, cursor, kAtOnce, [&](std::string_view, const Found& found) {
-      ++count;
-      bytes += found.value.size();
-    });
-  } while (cursor != 0);
-  return count < kScriptsMax && bytes <= kScriptsBytesMax;
-}
 
 Result<ScriptSources::Known> ScriptSources::remember(std::string_view source) {
   {
@@ -50,10 +39,9 @@ ScriptSources::Known ScriptSources::find(std::string_view sha, const Moment& mom
 }
 
 ScriptSources::Known ScriptSources::find_loaded(std::string_view sha, const Moment& moment) {
-  if (sha.size() != kShaDigits) return nullptr;
-  const std::optional<Found> loaded = moment.get(kScriptsTable, sha);
-  if (!loaded) return nullptr;
-  Result<script::Program> program = script::Program::read(std::string(loaded->value));
+  const std::optional<std::string_view> source = stored_script(moment, sha);
+  if (!source) return nullptr;
+  Result<script::Program> program = script::Program::read(std::string(*source));
   if (!program.ok()) return nullptr;  // it would not have been loaded
   Known known = std::make_shared<KnownScript>(*std::move(program));
   const std::lock_guard lock(mutex_);
@@ -62,7 +50,7 @@ ScriptSources::Known ScriptSources::find_loaded(std::string_view sha, const Mome
 }
 
 void ScriptSources::follow(const Moment& moment) {
-  const std::optional<Found> found = moment.get(kScriptsTable, kScriptsFlushedKey);
+  const std::optional<Found> found = moment.get(value::kScriptsTable, value::kScriptsFlushedKey);
   const uint64_t revision = found ? found->revision : 0;
   const std::lock_guard lock(mutex_);
   if (revision <= flushed_) return;  // other threads may have later moments

@@ -1,9 +1,9 @@
 // The scripts that this node knows by name: by the SHA-1 of their source.
 //
-// Those that were loaded (SCRIPT LOAD) are known to every node: they stand in a table of the
-// system's own. Those that came with EVAL are remembered here, the last thousand or so, and fewer
-// if they are long; but one that somebody had asked for by its name is loaded, as it comes: so
-// client libraries do it, and ask the next time perhaps another node.
+// Scripts from SCRIPT LOAD are known to every node (script_store.h). Scripts from EVAL are
+// remembered here: the last thousand or so, and fewer if they are long. If a client had asked for
+// one by its name, it is also cached for all nodes, because client libraries send EVAL after
+// NOSCRIPT and may ask another node the next time.
 //
 // Thread-safe.
 #pragma once
@@ -20,24 +20,11 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "base/table_name.h"
 #include "ram/moment.h"
 #include "ram/status.h"
 #include "script/program.h"
 
 namespace ram::resp {
-
-inline constexpr auto kScriptsTableBytes = system_table_name("scripts");
-inline constexpr std::string_view kScriptsTable{kScriptsTableBytes.data(),
-                                                kScriptsTableBytes.size()};
-// Beside them, for it is no such name: written when all are forgotten.
-inline constexpr std::string_view kScriptsFlushedKey = "flushed";
-// Beyond, SCRIPT LOAD loads no more: `--max-memory` does not hold for them.
-inline constexpr size_t kScriptsMax = 10'000;
-inline constexpr size_t kScriptsBytesMax = size_t{32} << 20;
-
-// Whether one of so many bytes may yet be loaded, as `moment` shows it.
-bool has_room_for_script(const Moment& moment, size_t bytes);
 
 // A script, and what it was like so far: hints, on which nothing rests.
 struct KnownScript {
@@ -55,7 +42,7 @@ class ScriptSources {
 
   // Remembers it. Errors: kInvalid, its first line makes no sense.
   Result<Known> remember(std::string_view source);
-  // Null: neither remembered nor loaded, as far as `moment` shows.
+  // Null: neither remembered nor stored, as far as `moment` shows.
   Known find(std::string_view sha, const Moment& moment);
   // The same, whatever is remembered.
   Known find_loaded(std::string_view sha, const Moment& moment);

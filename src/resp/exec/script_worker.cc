@@ -14,6 +14,7 @@
 #include "resp/exec/await.h"
 #include "resp/protocol/numbers.h"
 #include "resp/session/options.h"
+#include "value/memory_tables.h"
 
 namespace ram::resp {
 namespace {
@@ -42,6 +43,13 @@ std::optional<Words> named_keys(const ScriptJob& job) {
   const auto most = static_cast<int64_t>(std::min(words.size() - 3, kNamedKeysMax));
   if (!count || *count < 0 || *count > most) return std::nullopt;
   return words.subspan(3, static_cast<size_t>(*count));
+}
+
+// If only some of the jobs allow OOM and the batch is refused, each is tried again alone.
+Batch batch_of(const Attempt& attempt, const ScriptWorker::Jobs& jobs) {
+  Batch batch = attempt.batch();
+  if (std::ranges::all_of(jobs, &ScriptJob::allows_oom)) batch.allow_oom();
+  return batch;
 }
 
 // What all of them ask for.
@@ -91,7 +99,7 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
       group_.run(jobs, attempt, tries, later);
       if (attempt.changes()) {
         if (tries.may_add) tries.has_added |= turns_.take(attempt);
-        batch = attempt.batch();
+        batch = batch_of(attempt, jobs);
       }
     }
     if (batch) {
@@ -128,9 +136,9 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
       continue;
     }
     const auto promise = std::make_shared<std::promise<Result<BatchResult>>>();
-    sent.emplace_back(std::move(alone), promise->get_future());
-    calls.push_back({attempt.batch(),
+    calls.push_back({batch_of(attempt, alone),
                      [promise](Result<BatchResult> done) { promise->set_value(std::move(done)); }});
+    sent.emplace_back(std::move(alone), promise->get_future());
   }
   if (calls.empty()) return;
   node_.commit(std::move(calls), {.timeout = patience});
@@ -240,9 +248,11 @@ void ScriptWorker::look_up(const Jobs& jobs) {
   }
   if (!names.empty()) {
     std::vector<std::string_view> keys(names.begin(), names.end());
-    keys.push_back(kScriptsFlushedKey);
+    keys.push_back(value::kScriptsFlushedKey);
     std::erase_if(keys, [](std::string_view key) { return key.size() > kKeyBytesMax; });
-    if (!node_.may_read(kScriptsTable, keys, {.reads = Reads::kLocal, .timeout = std::nullopt})) {
+    // Writes are tracked by key, whatever their table, so this covers cached scripts too.
+    if (!node_.may_read(value::kScriptsTable, keys,
+                        {.reads = Reads::kLocal, .timeout = std::nullopt})) {
       // If it fails, so will what follows.
       (void)fenced(node_, {.reads = Reads::kLocal, .timeout = kClientPatience});
     }

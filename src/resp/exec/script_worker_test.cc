@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "resp/exec/script_store.h"
 #include "resp/registry/command_table.h"
 #include "resp/testing/fake_cluster.h"
 #include "resp/testing/fake_node.h"
@@ -288,7 +289,7 @@ TEST_F(ScriptWorking, WhatSomebodyAskedForByNameIsLoaded) {
   const std::string sha = script::sha1_of(kAdd);
   const auto is_loaded = [&] {
     const Moment moment = node_->moment();
-    return moment.get(kScriptsTable, sha).has_value();
+    return stored_script(moment, sha).has_value();
   };
   add_script(kAdd);
   work();

@@ -1,0 +1,88 @@
+#include "resp/exec/script_store.h"
+
+#include <gtest/gtest.h>
+
+#include <functional>
+#include <memory>
+#include <string>
+#include <utility>
+
+#include "resp/testing/fake_cluster.h"
+#include "resp/testing/fake_node.h"
+#include "script/program.h"
+#include "value/memory_tables.h"
+
+namespace ram::resp {
+namespace {
+namespace script_store_test {
+
+std::string sha_of(size_t number) {
+  return script::sha1_of(std::to_string(number));
+}
+
+class ScriptStore : public testing::Test {
+ protected:
+  bool change(const std::function<bool(Attempt&)>& edit) {
+    Attempt attempt = node_->attempt();
+    const bool is_done = edit(attempt);
+    commit(attempt.batch());
+    return is_done;
+  }
+  static void commit(Batch batch) {
+    const Result<BatchResult> done = fake_node().cluster().commit(std::move(batch));
+    EXPECT_TRUE(done.ok() && done->outcome == ram::Outcome::kApplied);
+  }
+  bool load(size_t number, size_t bytes = 1) {
+    return change([&](Attempt& attempt) {
+      return load_script(attempt, sha_of(number), std::string(bytes, ' '));
+    });
+  }
+  bool cache(size_t number, size_t bytes = 1, size_t memory_limit = 0) {
+    return change([&](Attempt& attempt) {
+      return cache_script(attempt, sha_of(number), std::string(bytes, ' '), memory_limit);
+    });
+  }
+  bool has(size_t number) { return stored_script(node_->moment(), sha_of(number)).has_value(); }
+
+  std::unique_ptr<Node> node_ = std::move(*Node::start({.name = "n1"}));
+};
+
+TEST_F(ScriptStore, TheOldestCachedScriptsAreEvictedAndLoadedOnesStay) {
+  ASSERT_TRUE(load(0));
+  for (size_t i = 1; i <= kCachedScriptsMax + 2; ++i) ASSERT_TRUE(cache(i));
+  EXPECT_TRUE(has(0));
+  EXPECT_FALSE(has(2));
+  EXPECT_TRUE(has(3));
+}
+
+TEST_F(ScriptStore, TheCacheTakesASixteenthOfTheMemoryLimit) {
+  for (size_t i = 0; i < 10; ++i) ASSERT_TRUE(cache(i, 100, 16 * 350));
+  EXPECT_FALSE(cache(10, 351, 16 * 350));
+  EXPECT_FALSE(has(6));
+  EXPECT_TRUE(has(7));
+}
+
+TEST_F(ScriptStore, LoadsThatAnOlderNodeMadeAreCounted) {
+  ASSERT_TRUE(load(0, kScriptsBytesMax / 2));
+  commit(std::move(
+      Batch().put(value::kScriptsTable, sha_of(1), std::string(kScriptsBytesMax / 2 - 1, ' '))));
+  EXPECT_TRUE(load(2));
+  EXPECT_FALSE(load(3));
+  EXPECT_TRUE(load(2));
+  EXPECT_TRUE(cache(3));
+}
+
+TEST_F(ScriptStore, AFlushThatAnOlderNodeMadeEmptiesTheCache) {
+  ASSERT_TRUE(cache(0));
+  commit(std::move(Batch()
+                       .clear(value::kScriptsTable)
+                       .put(value::kScriptsTable, value::kScriptsFlushedKey, "")));
+  EXPECT_FALSE(has(0));
+  ASSERT_TRUE(cache(1));
+  EXPECT_FALSE(has(0));
+  EXPECT_TRUE(has(1));
+}
+
+}  // namespace script_store_test
+}  // namespace
+}  // namespace ram::resp
