@@ -1,5 +1,5 @@
-# Included after project() when released.py builds a released version. That version's sources stay
-# as they are; a precompiled header and no debug information shorten its build.
+# Included after project() when released.py builds version 0.1.0. That version's sources stay as
+# they are; a precompiled header and no debug information shorten its build.
 
 add_compile_options(-g0 -w)
 

@@ -7,7 +7,10 @@ import subprocess
 import sys
 import tempfile
 
-COMMIT = "aa66af5"  # 0.1.0
+COMMITS = {"0.1.0": "aa66af5", "0.2.0": "bba5895"}
+# CI builds the last release; `./test long` sets this for the older one.
+VERSION = os.environ.get("RAM_RELEASED", "0.2.0")
+COMMIT = COMMITS[VERSION]
 SOURCE = pathlib.Path(os.environ.get("RAM_SOURCE_DIR", "."))
 BUILD = pathlib.Path(os.environ.get("RAM_BUILD_DIR", "build/release"))
 
@@ -67,8 +70,10 @@ def binary():
     environment = {**os.environ, "CCACHE_BASEDIR": str(source), "CCACHE_NOHASHDIR": "1",
                    "CCACHE_SLOPPINESS": "pch_defines,time_macros", "CCACHE_DEPEND": "1"}
     settings = pathlib.Path(__file__).resolve().with_suffix(".cmake")
-    flags = ["-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DRAM_TESTS=OFF",
-             f"-DCMAKE_PROJECT_ram_INCLUDE={settings}"]
+    # Not optimised: these tests move little data, and the build is shorter.
+    flags = ["-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -w", "-DRAM_TESTS=OFF",
+             f"-DCMAKE_PROJECT_ram_INCLUDE={settings}" if VERSION == "0.1.0"
+             else "-DRAM_PRECOMPILE=ON"]
     if (BUILD / "third_party" / "libraft").is_dir():
         flags.append(f"-DRAM_LIBRAFT_ROOT={(BUILD / 'third_party' / 'libraft').resolve()}")
     _run("cmake", "-S", source, "-B", home / "build", "-G", "Ninja", *flags, env=environment)

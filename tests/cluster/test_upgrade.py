@@ -1,103 +1,18 @@
-"""Three nodes of the released version, under load, are replaced one after the other by this one:
+"""Three nodes of version 0.1.0, under load, are replaced one after the other by this one:
 nothing acknowledged is lost, nobody waits for long, and then what is new can be used."""
 
 import os
-import pathlib
 import random
 import sys
-import tempfile
-import threading
-import time
 import unittest
-from unittest import mock
 
 import clients
 import nodes
 import released
-import resp
-
-FAILOVER_SECONDS = 2
-FLAGS = ("--failover-after", f"{FAILOVER_SECONDS}s", "--request-timeout", "20s")
-
-
-class Waiting(threading.Thread):
-    """A client that wants its writes done, by whichever node; remembers its longest wait."""
-
-    def __init__(self, cluster):
-        super().__init__(daemon=True)
-        self._cluster = cluster
-        self._stopping = threading.Event()
-        self.longest = 0.0
-        self.written = 0
-
-    def run(self):
-        at = 0
-        client = None
-        while not self._stopping.is_set():
-            begun = time.monotonic()
-            done = False
-            while not done and not self._stopping.is_set():
-                try:
-                    client = client or self._cluster[at % len(self._cluster)].connect()
-                    client.call("SET", "waiting", self.written)
-                    done = True
-                except (resp.NotApplied, resp.Unknown):
-                    if client is not None:
-                        client.close()
-                    client = None
-                    at += 1
-            if done:
-                self.written += 1
-                self.longest = max(self.longest, time.monotonic() - begun)
-        if client is not None:
-            client.close()
-
-    def stop(self):
-        self._stopping.set()
-        self.join(timeout=nodes.PATIENCE)
-
-
-def refusal(node, *words):
-    """What the node says against it; empty: nothing."""
-    try:
-        node.ask(*words)
-    except (resp.CommandError, resp.NotApplied) as error:
-        return str(error)
-    return ""
-
-
-class Released(unittest.TestCase):
-    """Only the lack of the commit is a reason to skip."""
-
-    def setUp(self):
-        directory = tempfile.TemporaryDirectory()
-        self.addCleanup(directory.cleanup)
-        self.home = pathlib.Path(directory.name)
-        elsewhere = mock.patch.multiple(released, SOURCE=self.home / "no repository",
-                                        BUILD=self.home / "release")
-        elsewhere.start()
-        self.addCleanup(elsewhere.stop)
-
-    def test_without_the_commit_it_is_missing(self):
-        self.assertRaises(released.Missing, released.binary)
-
-    def test_what_does_not_build_is_a_failure(self):
-        source = self.home / f"released-{released.COMMIT}" / "source"
-        source.mkdir(parents=True)
-        (source / "CMakeLists.txt").write_text('project(x NONE)\nmessage(FATAL_ERROR "on purpose")')
-        self.assertRaisesRegex(released.Broken, "on purpose", released.binary)
+from rolling import FAILOVER_SECONDS, FLAGS, Waiting, refusal, replace
 
 
 class Upgrade(clients.Checks, unittest.TestCase):
-    def replace(self, node, cluster, program=nodes.BINARY):
-        """As operators do: stop it, start the new one, wait until it counts again."""
-        self.assertEqual(node.kill(nodes.signal.SIGTERM), 0)
-        node.become(program)
-        node.start().wait_ok()
-        nodes.wait_until(lambda: len(nodes.leader_of(cluster).members()) == len(cluster) and
-                         nodes.leader_of(cluster).status().get("voters") == len(cluster),
-                         f"{node.name} has its vote again")
-
     def check_held_back(self, node, by):
         """`node` is new: it says who is not, and goes on with what all understand."""
         named = sorted(f"{one.name} runs 0.1.0" for one in by)
@@ -126,15 +41,15 @@ class Upgrade(clients.Checks, unittest.TestCase):
             load.wait_for_more()
 
             # One is tried out, and taken back: the way back is open.
-            self.replace(cluster[0], cluster)
+            replace(cluster[0], cluster)
             self.check_held_back(cluster[0], by=cluster[1:])
             load.wait_for_more()
-            self.replace(cluster[0], cluster, old)
+            replace(cluster[0], cluster, old)
 
             order = random.Random(seed).sample(cluster, 3)
             for place, node in enumerate(order):
                 load.wait_for_more()
-                self.replace(node, cluster)
+                replace(node, cluster)
                 if place < 2:
                     self.check_held_back(node, by=order[place + 1:])
             load.wait_for_more()
@@ -153,7 +68,7 @@ class Upgrade(clients.Checks, unittest.TestCase):
     def check_features_follow(self, cluster, all_nodes, old):
         self.assertEqual({node.status()["level"] for node in cluster}, {0})
         self.assertEqual(cluster[0].ask("RAM.RAISE"), b"OK")
-        nodes.wait_until(lambda: all(node.status().get("level") == 1 for node in cluster),
+        nodes.wait_until(lambda: all(node.status().get("level") == 2 for node in cluster),
                          "all nodes use what is new")
         self.assertEqual(cluster[0].ask("SET", "new", "1", "PX", 60_000), b"OK")
         self.assertIn(cluster[1].ask("PTTL", "new"), range(1, 60_001))
@@ -162,7 +77,7 @@ class Upgrade(clients.Checks, unittest.TestCase):
         late = all_nodes.add("late", client, peer, [node.peer for node in cluster], FLAGS)
         late.become(old)
         late.start()
-        nodes.wait_until(lambda: "needs ram 0.2 on all nodes; late runs 0.1.0" in
+        nodes.wait_until(lambda: "needs ram 0.3 on all nodes; late runs 0.1.0" in
                          late.status().get("waiting_for", ""), "the old one knows why it waits")
         self.assertTrue(late.runs())
         late.kill()

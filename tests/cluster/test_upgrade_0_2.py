@@ -1,0 +1,202 @@
+"""Three nodes of version 0.2.0 with TTLs, users, loaded scripts, ephemeral keys and watches are
+replaced one by one under load. Nothing is lost."""
+
+import os
+import pathlib
+import random
+import sys
+import tempfile
+import threading
+import unittest
+from unittest import mock
+
+import clients
+import nodes
+import released
+import resp
+from rolling import FAILOVER_SECONDS, FLAGS, Waiting, refusal, replace
+
+SCRIPT = "return redis.call('INCRBY', KEYS[1], ARGV[1])"
+
+
+class Released(unittest.TestCase):
+    """Only the lack of the commit is a reason to skip."""
+
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.home = pathlib.Path(directory.name)
+        elsewhere = mock.patch.multiple(released, SOURCE=self.home / "no repository",
+                                        BUILD=self.home / "release")
+        elsewhere.start()
+        self.addCleanup(elsewhere.stop)
+
+    def test_without_the_commit_it_is_missing(self):
+        self.assertRaises(released.Missing, released.binary)
+
+    def test_what_does_not_build_is_a_failure(self):
+        source = self.home / f"released-{released.COMMIT}" / "source"
+        source.mkdir(parents=True)
+        (source / "CMakeLists.txt").write_text('project(x NONE)\nmessage(FATAL_ERROR "on purpose")')
+        self.assertRaisesRegex(released.Broken, "on purpose", released.binary)
+
+
+class Watcher(threading.Thread):
+    """Collects the values of one key, and resumes at another node when its own stops."""
+
+    def __init__(self, cluster, key):
+        super().__init__(daemon=True)
+        self._cluster = cluster
+        self._key = key
+        self._client = cluster[0].connect()
+        self._position = self._client.call("RAM.WATCH", key)
+        self.values = []
+        self.resumed = 0
+        self.failure = None
+
+    def run(self):
+        try:
+            while self.values[-1:] != [b"last"]:
+                self._read_event()
+        except Exception as error:
+            self.failure = error
+        self._client.close()
+
+    def _read_event(self):
+        try:
+            event = self._client.reply()
+        except resp.Unknown:
+            event = [b"closed"]
+        if event[0] == b"ram.change":
+            self._position = event[2][0]
+            self.values.append(event[2][4])
+            return
+        self._client.close()
+        nodes.wait_until(lambda: any(map(self._resume_at, self._cluster)), "the watch is resumed")
+        self.resumed += 1
+
+    def _resume_at(self, node):
+        try:
+            self._client = node.connect()
+            self._client.call("RAM.WATCH", self._key, "AFTER", self._position)
+        except (resp.NotApplied, resp.Unknown, resp.CommandError):
+            self._client.close()
+            return False
+        return True
+
+
+class Upgrade(clients.Checks, unittest.TestCase):
+    def setUp(self):
+        self.owners = {}
+        self.script_calls = 0
+
+    def fill(self, node):
+        node.ask("SET", "ttl:long", "v", "EX", 3600)
+        node.ask("SET", "ttl:absolute", "v", "EXAT", 4_102_444_800)
+        with node.connect() as client:
+            client.call("SELECT", "colors")
+            client.call("SET", "sky", "blue", "EX", 3600)
+        node.ask("ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "+@all")
+        node.ask("SET", "shop:a", "1")
+        self.sha = node.ask("SCRIPT", "LOAD", SCRIPT)
+        self.assertEqual(node.ask("RAM.ONCE", "token", "INCR", "once"), 1)
+        self.deadline = node.ask("PEXPIRETIME", "ttl:long")
+
+    def own_at(self, node):
+        self.owners[node.name] = client = self.enterContext(node.connect())
+        self.assertIsInstance(client.call("RAM.OWN", f"owned:{node.name}", "me", "NX"), int)
+
+    def check_features(self, cluster):
+        for node in cluster:
+            self.assertEqual(node.ask("PEXPIRETIME", "ttl:long"), self.deadline)
+            self.assertIn(node.ask("TTL", "ttl:long"), range(3000, 3601))
+            self.assertEqual(node.ask("EXPIRETIME", "ttl:absolute"), 4_102_444_800)
+            self.script_calls += 1
+            self.assertEqual(node.ask("EVALSHA", self.sha, 1, "calls", 1), self.script_calls)
+            self.assertEqual(node.ask("RAM.ONCE", "token", "INCR", "once"), 1)
+            with node.connect() as client:
+                client.call("SELECT", "colors")
+                self.assertIn(client.call("TTL", "sky"), range(3000, 3601))
+            with node.connect() as client:
+                client.call("AUTH", "shop", "secret")
+                self.assertEqual(client.call("GET", "shop:a"), b"1")
+                self.assertRaisesRegex(resp.CommandError, "NOPERM", client.call, "GET", "calls")
+            self.assertEqual(self.owners[node.name].call("GET", f"owned:{node.name}"), b"me")
+            node.ask("SET", f"ttl:short:{node.name}", "v", "PX", 50)
+        short = [f"ttl:short:{node.name}" for node in cluster]
+        nodes.wait_until(lambda: all(node.ask("EXISTS", *short) == 0 for node in cluster),
+                         "keys expire")
+        self.check_scripted_ttl(cluster)
+
+    def check_scripted_ttl(self, cluster):
+        """Features whose records differ between the levels work at each node of a mixed cluster."""
+        for node in cluster:
+            node.ask("SET", "window", 0, "EX", 600)
+            node.ask("EVAL", "redis.call('SET', KEYS[1], 1, 'PX', redis.call('PTTL', KEYS[1]))",
+                     1, "window")
+            node.ask("RENAME", "window", "renamed")
+            self.assertIn(node.ask("TTL", "renamed"), range(500, 602))
+
+    def replace(self, node, cluster, load, program=nodes.BINARY):
+        load.wait_for_more()
+        replace(node, cluster, program)
+        # Its ephemeral key went with it; check_features finds those of the others.
+        nodes.wait_until(lambda: node.ask("GET", f"owned:{node.name}") is None, "the key is gone")
+        self.own_at(node)
+        self.check_features(cluster)
+
+    def test_node_by_node_under_load(self):
+        try:
+            old = released.binary()
+        except released.Missing as why:
+            print(f"SKIPPED: the released version cannot be had here: {why}")
+            return
+        seed = int(os.environ.get("RAM_SEED", random.randrange(1 << 30)))
+        print(f"replay: RAM_SEED={seed}", file=sys.stderr)
+        all_nodes = self.enterContext(nodes.Nodes())
+        cluster = all_nodes.cluster(3, FLAGS, program=old)
+        self.assertEqual({node.status()["version"] for node in cluster}, {"0.2.0"})
+        self.fill(cluster[0])
+        for node in cluster:
+            self.own_at(node)
+        self.check_features(cluster)
+        load, waiting = clients.Load(cluster, seed), Waiting(cluster)
+        watcher = Watcher(cluster, "waiting")
+        for each in (watcher, load, waiting):
+            each.start()
+
+        # While the level has not risen, a node can go back to the old version.
+        self.replace(cluster[0], cluster, load)
+        self.replace(cluster[0], cluster, load, old)
+        order = random.Random(seed).sample(cluster, 3)
+        for place, node in enumerate(order):
+            self.replace(node, cluster, load)
+            for still_old in order[place + 1:]:
+                self.assertIn(f"{still_old.name} runs 0.2.0", refusal(node, "RAM.RAISE"))
+        self.assertEqual({node.status()["level"] for node in cluster}, {1})
+        self.assertEqual(cluster[0].ask("RAM.RAISE"), b"OK")
+        nodes.wait_until(lambda: all(node.status().get("level") == 2 for node in cluster),
+                         "all nodes are at level 2")
+        self.check_features(cluster)
+        # This node receives what the old version stored in a snapshot of level 2.
+        self.replace(order[0], cluster, load)
+        load.stop()
+        waiting.stop()
+
+        cluster[0].ask("SET", "waiting", "last")
+        watcher.join(nodes.PATIENCE)
+        self.assertIsNone(watcher.failure)
+        self.assertFalse(watcher.is_alive())
+        self.assertGreater(watcher.resumed, 0)
+        missed = set(range(waiting.written)) - {int(value) for value in watcher.values[:-1]}
+        self.assertEqual(missed, set(), "the watcher missed these writes")
+        self.check_copies_equal(cluster)
+        self.check_nothing_lost(cluster, load)
+        self.check_history(load, all_nodes.directory)
+        print(f"{load.summary()}; of {waiting.written} writes of one client the longest took "
+              f"{waiting.longest * 1000:.0f} ms", file=sys.stderr)
+        self.assertLess(waiting.longest, 2 * FAILOVER_SECONDS, "longer than a failover")
+
+
+if __name__ == "__main__":
+    unittest.main()
