@@ -378,6 +378,14 @@ bool Faults::crash_source(Place& place) {
   return true;
 }
 
+bool Faults::restart(Place& place) {
+  if (stopped_ || !may_crash(place, /*strict=*/true)) return false;
+  ++counters_.crashes;
+  end(place);
+  place.start();
+  return true;
+}
+
 bool Faults::may_crash(const Place& victim, bool strict) const {
   if (!history_.anything_known) return swarm_.founding_crashes;
   return (swarm_.founders == 1 || spares_a_founder(victim)) && goes_on_without(victim, strict);

@@ -55,6 +55,8 @@ class Faults {
   bool goes(const Place& place) const;
   // It dies if those that live on have all there is, some perhaps not yet. False: they have not.
   bool crash_source(Place& place);
+  // It crashes and starts again at once, even while faults are held. False: that might lose data.
+  bool restart(Place& place);
   // It goes, and comes back, unless that might take the data with it.
   void leave(Place& place);
   // Somebody at `at` gives `target` up, unless no founder would be left.

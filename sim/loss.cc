@@ -1,8 +1,10 @@
 #include "sim/loss.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
+#include "node/peer/member_description.h"
 #include "sim/receivers.h"
 
 namespace ram::sim {
@@ -26,6 +28,23 @@ size_t voters_among(const std::vector<Place*>& places, const Configuration& memb
   return voters;
 }
 
+bool has_data(const Place& place) {
+  return place.lives() && place.core().replica() != nullptr;
+}
+
+bool is_admitted(const Place& place) {
+  return has_data(place) && place.core().replica()->committed().find(place.id()) != nullptr &&
+         place.core().replica()->latest().find(place.id()) != nullptr;
+}
+
+bool knows_address_of(const Place& place, const Place& other) {
+  const auto& servers = place.core().replica()->latest().servers;
+  return std::any_of(servers.begin(), servers.end(), [&](const consensus::Server& server) {
+    const auto description = node::decode_description(server.description);
+    return description && description->address == other.address();
+  });
+}
+
 }  // namespace
 
 Loss::Loss(World& world, const Swarm& swarm, Faults& faults, Ambush& ambush, Agreement& agreement,
@@ -39,7 +58,8 @@ Loss::Loss(World& world, const Swarm& swarm, Faults& faults, Ambush& ambush, Agr
       history_(history),
       places_(places),
       random_(world.stream("loss")),
-      receivers_(world.stream("loss of sources")) {}
+      receivers_(world.stream("loss of sources")),
+      joiners_(world.stream("loss around joiners")) {}
 
 Duration Loss::draw(Duration low, Duration high) {
   return Duration(static_cast<int64_t>(
@@ -47,7 +67,7 @@ Duration Loss::draw(Duration low, Duration high) {
 }
 
 // One that receives a state has the one before, and no log.
-std::pair<Term, LogIndex> Loss::log_of(const Place& place) const {
+Loss::LogEnd Loss::log_of(const Place& place) const {
   const node::NodeCore& core = place.core();
   const consensus::Replica& replica = *core.replica();
   if (!replica.installing()) return {replica.term_at(replica.last()), replica.last()};
@@ -73,9 +93,10 @@ void Loss::strike() {
     strike_around_a_receiver();
     return;
   }
+  if (joiners_.one_in(2) && strike_around_a_joiner()) return;
   // Apart, they get logs that differ.
   if (random_.one_in(2)) faults_.partition();
-  world_.after(draw(Duration(0), milliseconds(800)), [this] { kill(nullptr); });
+  world_.after(draw(Duration(0), milliseconds(800)), [this] { kill({}); });
 }
 
 void Loss::strike_around_a_receiver() {
@@ -85,8 +106,47 @@ void Loss::strike_around_a_receiver() {
        [this, &one] {
          faults_.calm();
          when([&one] { return receives(one); }, seconds(1),
-              [this, &one] { kill(receives(one) ? &one : nullptr); });
+              [this, &one] {
+                kill(receives(one) ? std::vector<Place*>{&one} : std::vector<Place*>());
+              });
        });
+}
+
+bool Loss::strike_around_a_joiner() {
+  std::vector<Place*> followers;
+  Place* leader = nullptr;
+  for (const auto& place : places_) {
+    if (faults_.goes(*place)) return false;
+    if (!is_admitted(*place)) continue;
+    if (place->core().replica()->is_leader()) {
+      leader = place.get();
+    } else if (place->number() < swarm_.founders) {
+      followers.push_back(place.get());
+    }
+  }
+  if (leader == nullptr || followers.size() < 2) return false;
+  const size_t first = joiners_.below(followers.size());
+  Place* behind = followers[first];
+  Place* joiner = followers[(first + 1) % followers.size()];
+  const NodeId former = joiner->id();
+  const bool needs_behind = leader->core().replica()->latest().voters() <= 3;
+  faults_.calm();
+  if (!faults_.restart(*joiner)) return false;
+  // The leader of three needs `behind` until it has removed the joiner's former incarnation.
+  const auto can_spare_behind = [leader, joiner, former, needs_behind] {
+    return !needs_behind || (has_data(*leader) && has_data(*joiner) &&
+                             leader->core().replica()->committed().find(former) == nullptr);
+  };
+  const auto joiner_is_ahead = [this, behind, joiner] {
+    return has_data(*behind) && has_data(*joiner) && log_of(*joiner) > log_of(*behind);
+  };
+  when(can_spare_behind, seconds(4), [this, behind, joiner, joiner_is_ahead] {
+    faults_.cut_off(*behind);
+    when(joiner_is_ahead, seconds(4), [this, behind, joiner, joiner_is_ahead] {
+      kill(joiner_is_ahead() ? std::vector<Place*>{behind, joiner} : std::vector<Place*>());
+    });
+  });
+  return true;
 }
 
 void Loss::when(std::function<bool()> holds, Duration at_most, std::function<void()> then) {
@@ -100,8 +160,8 @@ void Loss::when(std::function<bool()> holds, Duration at_most, std::function<voi
   });
 }
 
-void Loss::kill(const Place* alone) {
-  const std::vector<Place*> survivors = draw_survivors(alone);
+void Loss::kill(const std::vector<Place*>& chosen) {
+  const std::vector<Place*> survivors = draw_survivors(chosen);
   if (stopped_ || survivors.empty()) {
     end();
     return;
@@ -120,18 +180,38 @@ void Loss::kill(const Place* alone) {
                          : dice == 1 ? std::optional(Duration(0))
                                      : std::optional(draw(Duration(0), seconds(8))));
   }
-  world_.after(draw(Duration(0), seconds(2)), [this] {
+  const bool targeted = chosen.size() == 2;
+  world_.after(draw(Duration(0), seconds(2)), [this, survivors, targeted] {
     faults_.calm();
     // By then all links are made anew, and what was under way has arrived.
-    world_.after(seconds(3), [this] {
-      world_.line("the others are dead");
-      others_are_dead_ = true;
-      give_up_ = world_.now() + kRecoverMax;
-    });
+    world_.after(seconds(3), [this, survivors, targeted] { confirm_deaths(survivors, targeted); });
   });
 }
 
-std::vector<Place*> Loss::draw_survivors(const Place* alone) {
+void Loss::confirm_deaths(const std::vector<Place*>& survivors, bool targeted) {
+  world_.line("the others are dead");
+  others_are_dead_ = true;
+  give_up_ = world_.now() + kRecoverMax;
+  std::vector<const Place*> left;
+  std::copy_if(survivors.begin(), survivors.end(), std::back_inserter(left),
+               [](const Place* place) { return has_data(*place); });
+  if (left.empty()) return;
+  promise_ = {claims_.kept(world_.now(), left), {}};
+  LogEnd best_of_members;
+  for (const Place* place : left) {
+    promise_.best_log = std::max(promise_.best_log, log_of(*place));
+    if (is_admitted(*place)) best_of_members = std::max(best_of_members, log_of(*place));
+  }
+  if (best_of_members < promise_.best_log) {
+    ++counters_.to_joiners;
+    if (targeted) ++counters_.to_joiners_targeted;
+  }
+  // An older version that has the best log must be asked directly.
+  const bool one_is_enough = swarm_.levels.empty() && joiners_.one_in(2);
+  only_at_ = one_is_enough ? left[joiners_.below(left.size())] : nullptr;
+}
+
+std::vector<Place*> Loss::draw_survivors(const std::vector<Place*>& chosen) {
   std::vector<Place*> survivors;
   for (const auto& place : places_) {
     if (faults_.goes(*place)) return {};
@@ -144,11 +224,28 @@ std::vector<Place*> Loss::draw_survivors(const Place* alone) {
     std::swap(survivors[i], survivors[random_.below(i + 1)]);
   }
   survivors.resize(random_.between(1, survivors.size()));
-  if (alone != nullptr) survivors = {places_[alone->number()].get()};
+  if (!chosen.empty()) survivors = chosen;
   while (!is_lost_with(survivors)) survivors.pop_back();
   const bool any = std::any_of(survivors.begin(), survivors.end(),
                                [this](const Place* place) { return may_go_on_for_all(*place); });
-  return any ? survivors : std::vector<Place*>();
+  return any && can_find_each_other(survivors) ? survivors : std::vector<Place*>();
+}
+
+// Two survivors find each other if one has the other's address, or through a third. Older versions
+// pass no addresses on.
+bool Loss::can_find_each_other(const std::vector<Place*>& survivors) const {
+  std::vector<const Place*> found = {survivors.front()};
+  for (size_t i = 0; i < found.size(); ++i) {
+    for (const Place* other : survivors) {
+      if (other == found[i]) continue;
+      if (!knows_address_of(*found[i], *other) && !knows_address_of(*other, *found[i])) {
+        if (!swarm_.levels.empty()) return false;
+      } else if (std::find(found.begin(), found.end(), other) == found.end()) {
+        found.push_back(other);
+      }
+    }
+  }
+  return found.size() == survivors.size();
 }
 
 bool Loss::is_lost_with(const std::vector<Place*>& survivors) const {
@@ -161,10 +258,7 @@ bool Loss::is_lost_with(const std::vector<Place*>& survivors) const {
 }
 
 bool Loss::may_go_on_for_all(const Place& place) const {
-  const consensus::Replica& replica = *place.core().replica();
-  return (swarm_.founders == 1 || place.number() < swarm_.founders) &&
-         replica.committed().find(place.id()) != nullptr &&
-         replica.latest().find(place.id()) != nullptr;
+  return (swarm_.founders == 1 || place.number() < swarm_.founders) && is_admitted(place);
 }
 
 void Loss::ask() {
@@ -182,62 +276,55 @@ void Loss::ask() {
 
 void Loss::ask(Place& place) {
   ++counters_.asked;
-  const bool others_are_dead = others_are_dead_ && !random_.one_in(4);
-  place.deliver([this, &place, others_are_dead](node::NodeCore& core, Instant now) {
-    Question asked;
-    if (core.replica() != nullptr) asked = question(place);
-    asked.others_are_dead = others_are_dead;
-    core.recover(now, others_are_dead, [this, &place, asked](const Result<std::string>& answer) {
-      on_answer(place, asked, answer);
+  const bool confirms =
+      others_are_dead_ && !random_.one_in(4) && (only_at_ == nullptr || only_at_ == &place);
+  confirmed_ |= confirms;
+  place.deliver([this, &place, confirms](node::NodeCore& core, Instant now) {
+    core.recover(now, confirms, [this, &place, confirms](const Result<std::string>& answer) {
+      if (answer.ok() && !confirms) {
+        world_.fail(place.name() + " reports a recovery that it was not asked for");
+      } else if (!answer.ok() && others_are_dead_) {
+        refusals_ += "\n  " + place.name() + ": " + answer.status().message();
+      }
     });
   });
 }
 
-Loss::Question Loss::question(const Place& place) const {
-  Question asked;
-  asked.cluster = place.core().cluster();
-  asked.kept = claims_.kept(world_.now(), place);
-  for (const auto& other : places_) {
-    if (!other->lives() || other.get() == &place || other->core().replica() == nullptr) continue;
-    if (other->core().cluster() != asked.cluster) continue;
-    if (place.core().replica()->latest().find(other->id()) == nullptr) continue;
-    asked.most = std::max(asked.most, log_of(*other));
-  }
-  return asked;
+// Only a recovery changes the cluster of a running incarnation.
+void Loss::look(const Place& place) {
+  if (!swarm_.losses || !has_data(place)) return;
+  const Seen before =
+      std::exchange(seen_[place.number()], {place.id(), place.core().cluster(), log_of(place)});
+  if (before.id == place.id() && before.cluster != place.core().cluster()) recovered(place, before);
 }
 
-void Loss::on_answer(Place& place, const Question& question, const Result<std::string>& answer) {
-  if (answer.ok()) {
-    recovered(place, question);
-  } else if (others_are_dead_) {
-    refusals_ += "\n  " + place.name() + ": " + answer.status().message();
-  }
-}
-
-void Loss::recovered(Place& place, const Question& question) {
+void Loss::recovered(const Place& place, const Seen& before) {
   world_.line("RECOVERED ", place.name());
   const node::NodeCore& core = place.core();
-  if (!question.others_are_dead) world_.fail(place.name() + " recovered, and nobody said it might");
-  if (log_of(place) < question.most) {
+  if (!confirmed_) world_.fail(place.name() + " recovered, and nobody said it might");
+  if (before.log < promise_.best_log) {
     world_.fail(place.name() + " recovered, and another survivor had more of the log");
   }
+  const Claims::Kept& kept = promise_.kept;
   const uint64_t revision = core.digest().revision;
-  if (revision < question.kept.revision + kRevisionsLostMax) {
+  if (revision < kept.revision + kRevisionsLostMax) {
     world_.fail(place.name() + " recovered, to go on with revision " + std::to_string(revision) +
-                ", and " + std::to_string(question.kept.revision) + " was promised");
+                ", and " + std::to_string(kept.revision) + " was promised");
   }
-  agreement_.goes_on(question.cluster, core.cluster());
-  history_.lose(question.kept.revision, question.kept.until, core.inherited().value);
+  agreement_.goes_on(before.cluster, core.cluster());
+  history_.lose(kept.revision, kept.until, core.inherited().value);
+  only_at_ = nullptr;
   lost_ = false;
   refusals_.clear();
   world_.after(draw(Duration(0), seconds(2)), [this] {
     others_are_dead_ = false;
     // Whoever was asked has answered by then.
-    world_.after(4 * swarm_.parameters.failover_after, [this] { end(); });
+    world_.after(8 * swarm_.parameters.failover_after, [this] { end(); });
   });
 }
 
 void Loss::end() {
+  confirmed_ = false;
   faults_.hold(false);
   if (stopped_) return;
   ambush_.start();

@@ -88,6 +88,7 @@ void Place::live() {
                             .owners = process_->owners,
                             .limits = swarm_.limits[setup_.number],
                             .mistakes = mistakes_,
+                            .legacy_recovery = level_ < kLevelTwo,
                             .lease_times = swarm_.lease_times};
   if (!setup_.name_of_all.empty()) options.names = {setup_.name_of_all};
   world_.line(setup_.name, " starts as ", process_->id.value, ", of level ",

@@ -45,7 +45,8 @@ std::string describe(const RunCounters& c) {
        << "; majorities lost " << c.losses << ", asked to recover " << c.recoveries
        << ", writes perhaps lost by it " << c.writes_lost
        << "; a state was needed when its source died " << c.sources_died << ", when all others did "
-       << c.receivers_left << "\n"
+       << c.receivers_left << "; the best survivor was no member " << c.joiners_best << " ("
+       << c.joiners_best_targeted << " targeted)\n"
        << "frames " << c.frames << " (" << c.lost << " lost, " << c.repeated << " repeated, "
        << c.replayed << " came back late, " << c.cut_off << " cut off, streams broken " << c.broken
        << "), states: joined " << c.states_joined << ", installed " << c.states_installed
@@ -94,6 +95,7 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"recover-worse", &mistakes.recovers_worse, true},
       {"recover-less", &mistakes.recovers_less, true},
       {"recover-twice", &mistakes.recovers_twice, true},
+      {"recover-members-only", &mistakes.recovers_members_only, true},
       {"heed-heirs", &mistakes.heeds_heirs, true},
       {"no-f1", &safeguards.f1, false},
       {"no-f2", &safeguards.f2, false},

@@ -174,6 +174,7 @@ class Run {
   // ---- looking at nodes ----
 
   void turned(Place& place) {
+    loss_.look(place);
     agreement_.look(place.id(), place.core());
     claims_.look(world_.now(), world_.tick(), place);
     levels_.look(place);
@@ -239,6 +240,8 @@ class Run {
     counters.leaves = faults.leaves;
     counters.sources_died = ambush_.orphans();
     counters.receivers_left = loss_.counters().to_receivers;
+    counters.joiners_best = loss_.counters().to_joiners;
+    counters.joiners_best_targeted = loss_.counters().to_joiners_targeted;
     counters.losses = loss_.counters().losses;
     counters.recoveries = loss_.counters().asked;
     counters.writes_lost = calls.writes_lost;

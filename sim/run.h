@@ -36,6 +36,7 @@ struct RunCounters {
   uint64_t ambushes = 0, transfers = 0, evictions = 0, leaves = 0, upgrades = 0;
   uint64_t losses = 0, recoveries = 0, writes_lost = 0;
   uint64_t sources_died = 0, receivers_left = 0;
+  uint64_t joiners_best = 0, joiners_best_targeted = 0;
   uint64_t heal_ms = 0, quiet_ms = 0;
   uint64_t guarded[16] = {};
 

@@ -33,6 +33,9 @@ Script::Script(uint64_t seed, const Swarm& swarm, const std::string& mistake)
       stage_(
           world_, swarm_, mistakes_of(mistake),
           [this](Place& place) {
+            const ClusterId cluster = place.core().cluster();
+            const ClusterId before = std::exchange(clusters_[place.id()], cluster);
+            if (recovery_asked_ && before && before != cluster) agreement_.goes_on(before, cluster);
             agreement_.look(place.id(), place.core());
             claims_.look(world_.now(), world_.tick(), place);
           },
@@ -226,12 +229,11 @@ void Script::evict(Place& at, const Place& target) {
 
 std::shared_ptr<std::optional<Status>> Script::recover(Place& place, bool others_are_dead) {
   auto ended = std::make_shared<std::optional<Status>>();
-  place.deliver([this, &place, others_are_dead, ended](node::NodeCore& core, Instant now) {
-    core.recover(now, others_are_dead,
-                 [this, &place, lost = core.cluster(), ended](const Result<std::string>& report) {
-                   if (report.ok()) agreement_.goes_on(lost, place.core().cluster());
-                   *ended = report.ok() ? Status() : report.status();
-                 });
+  recovery_asked_ |= others_are_dead;
+  place.deliver([others_are_dead, ended](node::NodeCore& core, Instant now) {
+    core.recover(now, others_are_dead, [ended](const Result<std::string>& report) {
+      *ended = report.ok() ? Status() : report.status();
+    });
   });
   return ended;
 }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -104,6 +105,8 @@ class Script {
   const Swarm swarm_;
   Stage stage_;
   Agreement agreement_;
+  std::map<NodeId, ClusterId> clusters_;  // of each incarnation; only a recovery changes it
+  bool recovery_asked_ = false;
   Claims claims_;
   Lost lost_, wanted_;
   std::optional<Kept> kept_;

@@ -390,14 +390,15 @@ class RAM_EXPORT Node {
   Status raise(WriteOptions options = {});
   void raise(WriteOptions options, Callback<Status> callback);
 
-  // Goes on from what this node has when the majority of the voters is lost for good: it founds a
-  // cluster of one, of a new id, which the other survivors and new nodes join. Refused while a
-  // leader or a majority is there, if another survivor has more, and unless `others_are_dead`: then
-  // the refusal says who is missing, and until when this node has every acknowledged write. What
-  // only the others had is lost.
+  // Recovers from a permanent loss of quorum. Call it on any survivor: the one with the most data
+  // continues as a cluster of one, with a new id, which the other survivors and new nodes join.
+  // Refused while a leader or a majority is there, and unless `others_are_dead`: then the refusal
+  // says which nodes are missing, and until when the data is complete. Writes that only the missing
+  // nodes had are lost.
   //
-  // Blocks, for about two election timeouts; not to be called from a callback. Returns a report for
-  // people. Errors: kInvalid, refused, with the reason.
+  // Blocks, for two to four election timeouts; not to be called from a callback. Returns a report
+  // for people. Errors: kInvalid, refused, with the reason; kUnknownOutcome, the best survivor
+  // stopped answering and may have recovered (kUnavailable without `others_are_dead`).
   Result<std::string> recover(bool others_are_dead);
   void recover(bool others_are_dead, Callback<Result<std::string>> callback);
 

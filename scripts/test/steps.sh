@@ -56,7 +56,7 @@ catch_injected_bugs() {
   for bug in message-early change-early; do
     expect_caught "$bug" 100 --seconds 10
   done
-  for bug in recover-worse recover-less; do
+  for bug in recover-worse recover-less recover-members-only; do
     expect_caught "$bug" 2500 --seconds 10
   done
   [[ $mode != quick ]] || return 0

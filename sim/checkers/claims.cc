@@ -70,19 +70,15 @@ void Claims::check_memory(WorldTime now, const Place& place) {
         ", and its log ends with " + index_text(core.replica()->last()));
 }
 
-Claims::Kept Claims::kept(WorldTime now, const Place& place) const {
+Claims::Kept Claims::kept(WorldTime now, const std::vector<const Place*>& survivors) const {
   Kept kept;
-  const node::NodeCore& asked = place.core();
-  for (const auto& other : places_) {
-    if (!other->lives() || asked.replica()->latest().find(other->id()) == nullptr) continue;
-    const node::NodeCore& core = other->core();
-    if (core.replica() == nullptr || core.cluster() != asked.cluster()) continue;
-    kept.index = std::max(kept.index, core.applied());
-    if (const Visible* claimed = claimed_by(now, *other)) {
+  for (const Place* survivor : survivors) {
+    kept.index = std::max(kept.index, survivor->core().applied());
+    if (const Visible* claimed = claimed_by(now, *survivor)) {
       kept.index = std::max(kept.index, claimed->index);
     }
   }
-  for (const Visible& visible : visible_.at(asked.cluster())) {
+  for (const Visible& visible : visible_.at(survivors.front()->core().cluster())) {
     if (visible.index > kept.index) break;
     kept.revision = visible.revision;
     kept.until = visible.tick;

@@ -31,14 +31,14 @@ class Claims {
   // The process at `place`, whose pass ended.
   void look(WorldTime now, Tick tick, const Place& place);
 
-  // What has to last if of its cluster the members that live go on, one of them at `place`: all
-  // that is visible at one of them, or was when it says that it had everything.
+  // What a recovery from `survivors` must keep: all that is visible at one of them, or was when it
+  // says that it had everything. Requires: there is one, and all have a replica of one cluster.
   struct Kept {
     LogIndex index;
     uint64_t revision = 0;
     Tick until = 0;  // what ended by then saw nothing that was later
   };
-  Kept kept(WorldTime now, const Place& place) const;
+  Kept kept(WorldTime now, const std::vector<const Place*>& survivors) const;
 
  private:
   struct Visible {

@@ -52,13 +52,14 @@ bool worse_survivor(Script& s) {
     return false;
   }
   if (worse.core().replica()->last() >= better.core().replica()->last()) return false;
+  const ClusterId lost = better.core().cluster();
   const auto first = s.recover(worse, true);
   if (!s.pass_until([&] { return first->has_value(); })) return false;
-  s.expect(!(*first)->ok(), "the worse of two survivors goes on");
-  const auto second = s.recover(better, true);
-  if (!s.pass_until([&] { return second->has_value(); }) || !(*second)->ok()) return false;
+  s.expect((*first)->ok(), "one request at the worse survivor was not enough");
+  s.expect(better.core().cluster() != lost, "the worse of two survivors goes on");
   return s.pass_until([&] {
-    return state(worse) == NodeState::kOk && worse.core().cluster() == better.core().cluster();
+    return worse.lives() && state(worse) == NodeState::kOk &&
+           worse.core().cluster() == better.core().cluster();
   });
 }
 TEST(Recovery, TheBetterSurvivorGoesOnAndTheOtherJoinsIt) {

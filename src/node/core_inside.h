@@ -200,7 +200,13 @@ class NodeCore::Inside final : public consensus::Transport,
   };
   // A state that was received may be ahead of the log; one that was not received wholly is none.
   Known what_is_known() const;
-  std::map<Term, LogIndex> terms_since_change() const;
+  Recovery::Self as_survivor(Instant now) const;
+  std::vector<std::string> known_addresses() const;
+  void begin_recovery(Instant now, Recovery::Request request);
+  void end_recovery(Result<std::string> result);
+  void beat_recovery(Instant now);
+  void hear_survivor(const Peer& from, Recovery::Survivor survivor);
+  void continue_alone(Instant now, const Recovery::Self& self);
   void ask_survivors();
   void turn_recovery(Instant now);
   void found_anew(Instant now);
@@ -227,7 +233,10 @@ class NodeCore::Inside final : public consensus::Transport,
   void on_message(Instant now, const Peer& from, const Heading& heading, Relay&& relay);
   void on_message(Instant now, const Peer& from, const Heading& heading, const RecoveryQuestion& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const RecoveryAnswer& m);
-  void on_message(Instant now, const Peer& from, const Heading& heading, const Deferral& deferral);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const SurvivorReport& m);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const RecoveryRequest& m);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const RecoveryResult& m);
+  void on_message(Instant, const Peer&, const Heading&, const Deferral&) {}
   void on_message(Instant now, const Peer& from, const Heading& heading, const Refounded& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const ClusterTime& told);
   void on_message(Instant now, const Peer& from, const Heading& heading, const OwnOrder& told);
@@ -362,7 +371,8 @@ class NodeCore::Inside final : public consensus::Transport,
   Departure departure_;
 
   std::optional<Recovery> recovery_;  // under way
-  Recovery::Deferrals deferrals_;     // come before the recovery that they allow
+  RecoveryResult last_result_;        // of a delegated request, in case that is repeated
+  Instant next_greeting_{};
   OtherClusters others_;
 
   // This pass.

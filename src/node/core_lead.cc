@@ -31,9 +31,7 @@ void NodeCore::Inside::heartbeat(Instant now) {
     own_.doubt();
   }
   copies_.ask(context(now));
-  if (recovery_) ask_survivors();
-  others_.beat(replica_->latest(), peers_,
-               [&](const Peer& node, ClusterId ancestor) { tell_refounded(now, node, ancestor); });
+  beat_recovery(now);
   ask_errands(now);
   peers_.beat(now, leads() && leader_watch_.led());
   own_orders_.beat(context(now), has_own_order(options_.id));

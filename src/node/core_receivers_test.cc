@@ -167,9 +167,8 @@ TEST(ReceiverOfFive, DoesNotStandInTheWayOfWhoHasMore) {
   }
   hamlet.passes = [](size_t, size_t, PeerMessage&) { return true; };
   ASSERT_TRUE(hamlet.until([&] { return hamlet.lost(receiver) && hamlet.lost(better); }));
-  const std::string refused = hamlet.recover(receiver);
-  EXPECT_NE(refused.find("has more of the log"), std::string::npos) << refused;
-  const std::string report = hamlet.recover(better);
+  const std::string report = hamlet.recover(receiver);
+  EXPECT_NE(report.find("has more of the log"), std::string::npos) << report;
   EXPECT_EQ(report.substr(0, 9), "recovered") << report;
   ASSERT_TRUE(hamlet.until([&] { return hamlet.all_ok(); }));
   EXPECT_EQ(hamlet.value(receiver, "late"), "v");

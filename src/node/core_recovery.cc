@@ -14,57 +14,32 @@ namespace ram::node {
 using consensus::Server;
 
 void NodeCore::Inside::recover(Instant now, bool others_are_dead, Recovery::Done done) {
-  if (!replica_ || (!is_member() && replica_->latest().find(options_.id) == nullptr)) {
-    done(Status::invalid(
-        replica_ ? "this node has a copy of the state, but was no member yet when the majority "
-                   "went: recover on one that was, and stop this node first if that one names it; "
-                   "if none is left, the data is lost: stop all nodes, and start them anew"
-                 : "this node is not part of a cluster; there is nothing to recover"));
-    return;
-  }
-  if (replica_->latest().find(options_.id) == nullptr) {
-    done(Status::invalid(
-        "this node was about to be removed when the majority went: recover on one "
-        "that was not, and stop this node first if that one names it; if none is left, "
-        "the data is lost: stop all nodes, and start them anew"));
-    return;
-  }
-  if (!no_quorum(now)) {
+  if (!replica_) {
+    done(
+        Status::invalid("this node is not part of a cluster; there is nothing to recover. Run "
+                        "`ram recover` on a node that survived"));
+  } else if (!no_quorum(now)) {
     done(
         Status::invalid("this node is not in state no-quorum: its cluster is not lost, or not for "
                         "long enough (four election timeouts) to know it"));
-    return;
-  }
-  if (recovery_) {
+  } else if (recovery_) {
     done(Status::overloaded("a recovery is under way at this node; wait for it"));
-    return;
+  } else {
+    begin_recovery(now, {others_are_dead, NodeId(), Nonce(), std::move(done)});
   }
-  const Known known = what_is_known();
-  Recovery::Self self{.id = options_.id,
-                      .last_term = known.last_term,
-                      .last = known.last,
-                      .members = replica_->latest(),
-                      .complete_until = {},
-                      .since = is_member() ? std::map<Term, LogIndex>() : terms_since_change(),
-                      .was_receiving = replica_->installing()};
-  if (const WallMs complete = complete_until(now); complete != WallMs(0)) {
-    self.complete_until = text_of(complete);
-  }
-  recovery_.emplace(Nonce(random_.next() >> 1), std::move(self), others_are_dead,
-                    now + 2 * failover_after_, std::move(done));
+}
+
+void NodeCore::Inside::begin_recovery(Instant now, Recovery::Request request) {
+  const uint64_t wants_report = options_.legacy_recovery ? 0 : RecoveryQuestion::kWantsReport;
+  recovery_.emplace(Nonce(random_.next() >> 1 | wants_report), std::move(request), now,
+                    failover_after_);
+  recovery_->add_addresses(options_.join);
   again_ = true;
   ask_survivors();
 }
 
-// Where each term begins, from the last change of the members on.
-std::map<Term, LogIndex> NodeCore::Inside::terms_since_change() const {
-  const consensus::EntryLog& log = replica_->log();
-  std::map<Term, LogIndex> begin{{what_is_known().last_term, log.last()}};
-  for (LogIndex index = log.last(); log.has(index); index = index.previous()) {
-    begin[log.at(index).term] = index;
-    if (log.at(index).kind == consensus::EntryKind::kChange) break;
-  }
-  return begin;
+void NodeCore::Inside::end_recovery(Result<std::string> result) {
+  std::exchange(recovery_, std::nullopt)->request().done(std::move(result));
 }
 
 NodeCore::Inside::Known NodeCore::Inside::what_is_known() const {
@@ -73,11 +48,59 @@ NodeCore::Inside::Known NodeCore::Inside::what_is_known() const {
           std::max(replica_->last(), applied_)};
 }
 
+Recovery::Self NodeCore::Inside::as_survivor(Instant now) const {
+  const Known known = what_is_known();
+  const WallMs complete = complete_until(now);
+  return {.id = options_.id,
+          .name = options_.name,
+          .last_term = known.last_term,
+          .last = known.last,
+          .members = replica_->latest(),
+          .complete_until = complete == WallMs(0) ? "" : text_of(complete),
+          .was_receiving = replica_->installing(),
+          .leaving = departure_.begun()};
+}
+
+// The members, and the other nodes that this one has heard: they may have joined without its
+// knowledge, or be about to.
+std::vector<std::string> NodeCore::Inside::known_addresses() const {
+  std::vector<std::string> addresses;
+  for (const Server& server : replica_->latest().servers) {
+    addresses.push_back(peers_.address_of(server.id));
+  }
+  for (std::string& address : peers_.addresses_of_strangers()) {
+    const bool is_new = std::find(addresses.begin(), addresses.end(), address) == addresses.end();
+    if (is_new && addresses.size() < kSurvivorsMax) addresses.push_back(std::move(address));
+  }
+  return addresses;
+}
+
+void NodeCore::Inside::beat_recovery(Instant now) {
+  if (recovery_) {
+    ask_survivors();
+  } else if (no_quorum(now) && now >= next_greeting_) {
+    // A question that belongs to no survey. A member that does not know this node will now ask it.
+    next_greeting_ = now + failover_after_ / 2;
+    for (const Server& server : replica_->latest().servers) {
+      if (server.id == options_.id) continue;
+      peers_.post(peers_.address_of(server.id), NodeId(), RecoveryQuestion{});
+    }
+  }
+  others_.beat(replica_->latest(), peers_,
+               [&](const Peer& node, ClusterId ancestor) { tell_refounded(now, node, ancestor); });
+}
+
 void NodeCore::Inside::ask_survivors() {
-  for (const Server& server : recovery_->self().members.servers) {
+  if (const NodeId delegate = recovery_->delegate()) {
+    peers_.post(recovery_->survivors().at(delegate).address, delegate,
+                RecoveryRequest{recovery_->nonce(), recovery_->request().others_are_dead});
+    return;
+  }
+  recovery_->add_addresses(known_addresses());
+  for (const std::string& address : recovery_->addresses()) {
     // Whoever lives there now: also one that has come back, and knows more of the cluster than we.
-    if (server.id != options_.id) {
-      peers_.post(peers_.address_of(server.id), NodeId(), RecoveryQuestion{recovery_->nonce()});
+    if (address != options_.address) {
+      peers_.post(address, NodeId(), RecoveryQuestion{recovery_->nonce()});
     }
   }
 }
@@ -85,32 +108,54 @@ void NodeCore::Inside::ask_survivors() {
 void NodeCore::Inside::turn_recovery(Instant now) {
   if (!recovery_) return;
   if (!no_quorum(now)) {
-    // Somebody came back in time.
-    std::exchange(recovery_, std::nullopt)
-        ->done()(Status::invalid("a leader is there again; nothing needs recovering"));
+    end_recovery(Status::invalid("a leader is there again; nothing needs recovering"));
     return;
   }
-  if (now < recovery_->until()) return;
-  const Recovery recovery = *std::exchange(recovery_, std::nullopt);
-  if (const Status verdict = recovery.verdict(deferrals_); !verdict.ok()) {
-    if (const NodeId better = recovery.better()) {
-      peers_.post(recovery.address_of(better), better,
-                  Deferral{recovery.self().last_term, recovery.self().last});
-    }
-    recovery.done()(verdict);
+  if (recovery_->delegate()) {
+    if (const Status status = recovery_->check_delegate(now); !status.ok()) end_recovery(status);
     return;
   }
+  if (recovery_->surveying(now)) return;
+  using Kind = Recovery::Verdict::Kind;
+  const Recovery::Self self = as_survivor(now);
+  const Recovery::Verdict verdict = recovery_->decide(now, self);
+  switch (verdict.kind) {
+    case Kind::kWait:
+      return;
+    case Kind::kRefuse:
+      if (verdict.best) {
+        peers_.post(recovery_->survivors().at(verdict.best).address, verdict.best,
+                    Deferral{self.last_term, self.last});
+      }
+      return end_recovery(verdict.refusal);
+    case Kind::kDelegate:
+      recovery_->delegate(verdict.best, self);
+      return ask_survivors();
+    case Kind::kContinue:
+      if (options_.mistakes.recovers_members_only && !is_member()) {
+        return end_recovery(Status::invalid("recover on a member"));
+      }
+      return continue_alone(now, self);
+  }
+}
+
+void NodeCore::Inside::continue_alone(Instant now, const Recovery::Self& self) {
+  std::vector<Peer> survivors;
+  for (const auto& [id, survivor] : recovery_->survivors()) {
+    survivors.push_back({id, survivor.address});
+  }
+  // What is visible was committed. Of the rest the dead may have had others.
+  others_.leave_behind(cluster_, machine_->revision(), options_.id, self.members, peers_,
+                       survivors);
   found_anew(now);
   const std::string report =
       "recovered: cluster " + text_of(cluster_) + " of one node goes on from " +
       text_of(machine_->parameters().ancestors.front()) + ", from revision " +
-      std::to_string(machine_->revision().value) + " on; without " + recovery.missing() +
-      (recovery.self().was_receiving ? ", nor the newer state that this node was receiving" : "") +
-      (recovery.self().complete_until.empty()
-           ? ""
-           : "; complete until " + recovery.self().complete_until);
+      std::to_string(machine_->revision().value) + " on; without " + recovery_->missing(self) +
+      (self.was_receiving ? ", nor the newer state that " + self.name + " was receiving" : "") +
+      (self.complete_until.empty() ? "" : "; complete until " + self.complete_until);
   log_.warning(report);
-  recovery.done()(report);
+  end_recovery(report);
 }
 
 // The whole log counts: what nobody acknowledged may take effect, what anyone did must. Where a
@@ -119,8 +164,6 @@ void NodeCore::Inside::found_anew(Instant now) {
   give_up_fetching();
   (void)fetching_.take_wanted();
   source_.drop_all("this node goes on alone", to_receivers());
-  // What is visible was committed. Of the rest the dead may have had others.
-  others_.leave_behind(cluster_, machine_->revision(), options_.id, replica_->latest(), peers_);
   const bool less = options_.mistakes.recovers_less || replica_->installing();
   machine_->found_anew(ClusterId{random_.next(), random_.next() | 1});
   if (!less) apply_up_to(replica_->last());
@@ -151,11 +194,12 @@ void NodeCore::Inside::found_anew(Instant now) {
 
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
                                   const RecoveryQuestion& question) {
-  if (!replica_ || from.id == options_.id) return;
+  if (!replica_ || from.id == options_.id || !question.nonce) return;
   RecoveryAnswer answer{question.nonce};
   if (heading.cluster == cluster_) {
     answer.quorum = !no_quorum(now);
-    answer.recovering = recovery_ && recovery_->others_are_dead();
+    answer.recovering = recovery_ && recovery_->request().others_are_dead &&
+                        !recovery_->delegate() && !departure_.begun();
     const Known known = what_is_known();
     answer.last_term = known.last_term;
     answer.last = known.last;
@@ -165,23 +209,57 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
     return;
   }
   // As one of its cluster: who asks knows no other.
-  peers_.post_as(heading.cluster, from.address, from.id, answer);
+  if ((question.nonce.value & RecoveryQuestion::kWantsReport) == 0 || options_.legacy_recovery) {
+    peers_.post_as(heading.cluster, from.address, from.id, answer);
+    return;
+  }
+  const Nonce delegation = recovery_ && recovery_->delegate() ? recovery_->nonce() : Nonce();
+  peers_.post_as(
+      heading.cluster, from.address, from.id,
+      SurvivorReport{answer, options_.name, departure_.begun(), delegation, known_addresses()});
+}
+
+void NodeCore::Inside::hear_survivor(const Peer& from, Recovery::Survivor survivor) {
+  if (!recovery_ || from.id == options_.id) return;
+  RecoveryAnswer& answer = survivor.report.answer;
+  if (options_.mistakes.recovers_worse) answer.last_term = Term();
+  if (options_.mistakes.recovers_twice) answer.recovered = answer.recovering = false;
+  recovery_->on_answer(from.id, std::move(survivor));
 }
 
 void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& heading,
                                   const RecoveryAnswer& answer) {
-  if (!recovery_ || !among_members(from, heading)) return;
-  RecoveryAnswer heard = answer;
-  if (options_.mistakes.recovers_worse) heard.last_term = Term();
-  if (options_.mistakes.recovers_twice) heard.recovered = heard.recovering = false;
-  recovery_->on_answer(from.id, heard, from.address);
+  if (!among_members(from, heading)) return;
+  hear_survivor(from, {from.address, {answer, "", false, Nonce(), {}}, /*legacy=*/true});
 }
 
 void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& heading,
-                                  const Deferral& deferral) {
-  if (!among_members(from, heading)) return;
-  if (deferrals_.size() >= kMembersMax) deferrals_.clear();  // they say it again when asked again
-  deferrals_[from.id] = deferral;
+                                  const SurvivorReport& report) {
+  if (among_members(from, heading)) hear_survivor(from, {from.address, report});
+}
+
+void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const RecoveryRequest& request) {
+  if (!request.nonce) return;
+  const auto reply = [this, from, cluster = heading.cluster] {
+    peers_.post_as(cluster, from.address, from.id, last_result_);
+  };
+  if (request.nonce == last_result_.nonce) return reply();
+  // The sender repeats its request, and learns of a recovery like any other survivor.
+  if (!among_members(from, heading) || recovery_) return;
+  const auto done = [this, reply, nonce = request.nonce](const Result<std::string>& result) {
+    const std::string& text = result.ok() ? *result : result.status().message();
+    last_result_ = {nonce, result.ok(), text.substr(0, RecoveryResult::kTextBytesMax)};
+    reply();
+  };
+  begin_recovery(now, {request.others_are_dead, from.id, request.nonce, done});
+}
+
+void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& heading,
+                                  const RecoveryResult& result) {
+  if (!among_members(from, heading) || !recovery_) return;
+  if (from.id != recovery_->delegate() || result.nonce != recovery_->nonce()) return;
+  end_recovery(recovery_->relay(result.ok, result.text));
 }
 
 // What comes from another cluster is dropped, and people are told; who says Refounded is told of
@@ -231,6 +309,15 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   }
   log_.warning("the cluster was recovered elsewhere, as " + text_of(heading.cluster) +
                "; this node discards its state and joins it");
+  if (recovery_) {
+    const std::string where = "the node at " + from.address;
+    // The delegate's result may have been lost, or it may have delegated in turn.
+    const bool as_asked = recovery_->delegate() && recovery_->request().others_are_dead;
+    end_recovery(
+        as_asked ? recovery_->relay(true, "recovered: cluster " + text_of(heading.cluster) +
+                                              " goes on from " + text_of(cluster_))
+                 : Status::invalid(where + " was recovered already; this node joins it by itself"));
+  }
   joining_.turn_to(from.address);
   departure_.expel();
 }

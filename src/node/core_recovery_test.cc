@@ -136,7 +136,7 @@ TEST_F(NodeCoreRecovery, WhereThereAreTwoClustersBothSaySoOnceAMinute) {
   EXPECT_EQ(status((survivor + 1) % 3).cluster, before);
 }
 
-TEST(NodeCoreRecoveryOfFive, WhoHasLessIsToldWhoHasMore) {
+TEST(NodeCoreRecoveryOfFive, ARequestAtTheWorseSurvivorRecoversTheBetterOne) {
   Village village(5);
   ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
   const size_t leader = village.leader();
@@ -152,19 +152,20 @@ TEST(NodeCoreRecoveryOfFive, WhoHasLessIsToldWhoHasMore) {
     return village.core(at).status(village.now()).state == NodeState::kNoQuorum;
   };
   ASSERT_TRUE(village.until([&] { return no_quorum(less) && no_quorum(more); }));
-  const auto recover = [&](size_t at) {
+  const auto recover = [&](bool others_are_dead) {
     auto ended = std::make_shared<std::optional<Result<std::string>>>();
-    village.core(at).recover(village.now(), true,
-                             [ended](Result<std::string> report) { *ended = std::move(report); });
+    village.core(less).recover(village.now(), others_are_dead,
+                               [ended](Result<std::string> report) { *ended = std::move(report); });
     EXPECT_TRUE(village.until([&] { return ended->has_value(); }));
     return ended->value();
   };
-  const Result<std::string> refused = recover(less);
-  ASSERT_FALSE(refused.ok());
-  EXPECT_NE(refused.status().message().find("n" + std::to_string(more) + " has more of the log"),
-            std::string::npos)
-      << refused.status().message();
-  ASSERT_TRUE(recover(more).ok());
+  const std::string name = "n" + std::to_string(more);
+  const std::string asked = recover(false).status().message();
+  EXPECT_TRUE(asked.starts_with(name + " has more of the log")) << asked;
+  EXPECT_NE(asked.find(name + " has every write that was acknowledged until"), std::string::npos)
+      << asked;
+  EXPECT_TRUE(no_quorum(more)) << "asking changes nothing";
+  ASSERT_TRUE(recover(true).ok());
   // The other joins it by itself.
   ASSERT_TRUE(village.until([&] {
     return village.core(less).cluster() == village.core(more).cluster() &&

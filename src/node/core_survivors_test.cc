@@ -139,7 +139,7 @@ TEST_P(TwoSurvivors, TheOneWhoseStateIsNewerGoesOn) {
 INSTANTIATE_TEST_SUITE_P(CoreSurvivors, TwoSurvivors, ::testing::Bool(),
                          [](const auto& suite) { return suite.param ? "TermsDiffer" : "OneTerm"; });
 
-TEST(CoreSurvivors, WhoIsToBeRemovedIsNotTheOneToGoOn) {
+TEST(CoreSurvivors, ASurvivorThatWasAboutToBeRemovedRecovers) {
   Hamlet hamlet(3);
   ASSERT_TRUE(hamlet.until([&] { return hamlet.all_ok(); }));
   const size_t leader = hamlet.leader(), survivor = hamlet.followers()[0];
@@ -161,8 +161,9 @@ TEST(CoreSurvivors, WhoIsToBeRemovedIsNotTheOneToGoOn) {
   }
   ASSERT_EQ(hamlet.replica(survivor).latest(), rest);
   ASSERT_TRUE(hamlet.until([&] { return hamlet.lost(survivor); }));
-  const std::string refused = hamlet.recover(survivor);
-  EXPECT_NE(refused.find("was about to be removed"), std::string::npos) << refused;
+  EXPECT_EQ(hamlet.recover(survivor).substr(0, 9), "recovered");
+  EXPECT_TRUE(hamlet.until([&] { return hamlet.all_ok(); }));
+  EXPECT_TRUE(hamlet.write_and_wait(survivor, "k", "v"));
 }
 
 // Who has more may not be a member; who has less knows only the one that lived there before.
@@ -186,11 +187,7 @@ TEST(CoreSurvivors, OfTwoThatNameEachOtherTheOneWithMoreGoesOn) {
   }
   hamlet.passes = [&](size_t from, size_t, PeerMessage&) { return hamlet.lives(from); };
   hamlet.run(5s);
-  EXPECT_EQ(hamlet.recover(again),
-            "n" + std::to_string(behind) + " was a member before this node was; recover there");
-  EXPECT_TRUE(
-      hamlet.recover(behind).starts_with("the node at " + Hamlet::address(again) + " has more"));
-  EXPECT_EQ(hamlet.recover(again).substr(0, 9), "recovered");
+  EXPECT_EQ(hamlet.recover(behind).substr(0, 9), "recovered");
   EXPECT_TRUE(hamlet.until([&] { return hamlet.all_ok() && hamlet.value(behind, "last") == "v"; }));
 }
 
@@ -309,7 +306,7 @@ TEST_F(LeftBehind, WhatWasRecoveredTwiceIsNotRecoveredElsewhere) {
   // It is asked before it says so by itself.
   hamlet.passes = [&](size_t, size_t, PeerMessage& message) {
     return std::holds_alternative<RecoveryQuestion>(message) ||
-           std::holds_alternative<RecoveryAnswer>(message);
+           std::holds_alternative<SurvivorReport>(message);
   };
   const std::string refused = hamlet.recover(left);
   EXPECT_NE(refused.find("was recovered already"), std::string::npos) << refused;

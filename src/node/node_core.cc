@@ -52,7 +52,7 @@ NodeCore::Inside::~Inside() {
   own_.fail_all(Status::unavailable("the node stopped; not applied"));
   reads_.fail_all(Status::unavailable("the node stopped"));
   errands_.stop();
-  if (recovery_) recovery_->done()(Status::unavailable("the node stopped"));
+  if (recovery_) end_recovery(Status::unavailable("the node stopped"));
   copies_.stop();
 }
 

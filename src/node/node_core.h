@@ -84,10 +84,11 @@ struct Mistakes {
   bool owners_never_know = false;  // that others may have their keys
   bool ends_owners_early = false;  // a silent node's, after an election timeout
   // Of a recovery:
-  bool recovers_worse = false;  // goes on although another survivor has more
-  bool recovers_less = false;   // and with what is visible alone, not with the whole log
-  bool recovers_twice = false;  // and although another has, or is about to
-  bool heeds_heirs = false;     // with a quorum, too, a word that others went on moves a node
+  bool recovers_worse = false;         // goes on although another survivor has more
+  bool recovers_less = false;          // and with what is visible alone, not with the whole log
+  bool recovers_twice = false;         // and although another has, or is about to
+  bool recovers_members_only = false;  // the best survivor refuses unless it is a member
+  bool heeds_heirs = false;  // with a quorum, too, a word that others went on moves a node
   machine::Faults machine;
   machine::AttemptFaults attempt;
   consensus::SafeguardSet safeguards;
@@ -122,6 +123,8 @@ struct CoreOptions {
   std::shared_ptr<owners::Owners> owners;  // of keys, at this node; null: there never are any
   CoreLimits limits;
   Mistakes mistakes;
+  // For the simulator: like a version before 0.3.0, neither delegate a recovery nor accept one.
+  bool legacy_recovery = false;
   // For tests, the same on all nodes: leases as no parameter of a cluster makes them.
   std::optional<lease::Times> lease_times;
 };
@@ -194,9 +197,8 @@ class NodeCore {
   // OK: the cluster uses what all its members understand.
   void raise(Instant now, Instant deadline, FenceDone done);
 
-  // Goes on from what this node has, as a cluster of one, when the majority is lost for good.
-  // Refused while it may not be; `others_are_dead`: the operator says so. `done` has a report for
-  // people.
+  // After a permanent loss of quorum, has the survivor with the best log continue as a cluster of
+  // one. `others_are_dead`: the operator confirms it. `done` receives a report or the refusal.
   void recover(Instant now, bool others_are_dead, std::function<void(Result<std::string>)> done);
 
   // Time passed. Call when next_deadline() is reached; harmless when early. `now` may be what had

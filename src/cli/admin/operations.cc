@@ -169,8 +169,8 @@ Verb add_raise(CLI::App& ram) {
 Verb add_recover(CLI::App& ram) {
   auto flags = std::make_shared<OperationFlags>();
   auto dead = std::make_shared<bool>(false);
-  CLI::App* app = ram.add_subcommand("recover", "Go on from a survivor when the majority is lost");
-  app->add_option("address", flags->address, "Client address (--listen) of the survivor")
+  CLI::App* app = ram.add_subcommand("recover", "Recover from a loss of quorum");
+  app->add_option("address", flags->address, "Client address (--listen) of any survivor")
       ->type_name("HOST:PORT")
       ->capture_default_str();
   app->add_flag("--others-are-dead", *dead,
@@ -178,10 +178,9 @@ Verb add_recover(CLI::App& ram) {
                 "and are not merely out of reach");
   add_credentials(*app, flags->credentials);
   app->footer(
-      "Without the flag it says who is missing and what the survivor has, and changes nothing. "
-      "With\n"
-      "it the survivor goes on alone, with all that it has; the others join it when they come "
-      "back.");
+      "Without the flag, it lists the missing nodes and the survivors, and changes nothing.\n"
+      "With it, the survivor with the most data continues as a cluster of one, whichever\n"
+      "survivor you ask. The other nodes join it.");
   return {app, [flags, dead] {
             std::vector<std::string_view> words = {"RAM.RECOVER"};
             if (*dead) words.push_back("OTHERS-ARE-DEAD");

@@ -14,26 +14,37 @@ namespace {
 constexpr Duration kMetEvery = std::chrono::minutes(1);
 // In heartbeats: an election timeout, and later on some hundred.
 constexpr uint64_t kCallsOften = 10, kCallsSeldom = 5'000, kOftenUntil = 2'000;
+// As long as a survey lasts: a survivor learns of the recovery before it could make its own.
+constexpr uint64_t kTellSurvivorsUntil = 20;
 
 }  // namespace
 
 void OtherClusters::leave_behind(ClusterId cluster, Revision revision, NodeId self,
-                                 const consensus::Configuration& members, const Peers& peers) {
+                                 const consensus::Configuration& members, const Peers& peers,
+                                 const std::vector<Peer>& survivors) {
   inherited_ = revision;
   beats_ = 0;
   for (const Server& server : members.servers) {
-    if (server.id == self) continue;
-    const std::string address = peers.address_of(server.id);
-    std::erase_if(left_behind_,
-                  [&](const LeftBehind& left) { return left.node.address == address; });
-    if (left_behind_.size() >= kMembersMax) left_behind_.erase(left_behind_.begin());
-    left_behind_.push_back({cluster, {server.id, address}});
+    if (server.id != self) add(cluster, {server.id, peers.address_of(server.id)});
   }
+  survivors_.clear();
+  for (const Peer& survivor : survivors) {
+    add(cluster, survivor);
+    survivors_.push_back({cluster, survivor});
+  }
+}
+
+void OtherClusters::add(ClusterId cluster, const Peer& node) {
+  std::erase_if(left_behind_,
+                [&](const LeftBehind& left) { return left.node.address == node.address; });
+  if (left_behind_.size() >= kSurvivorsMax) left_behind_.erase(left_behind_.begin());
+  left_behind_.push_back({cluster, node});
 }
 
 void OtherClusters::beat(const consensus::Configuration& members, const Peers& peers, Tell tell) {
   if (left_behind_.empty()) return;
-  ++beats_;
+  if (++beats_ > kTellSurvivorsUntil) survivors_.clear();
+  for (const LeftBehind& survivor : survivors_) tell(survivor.node, survivor.cluster);
   if (beats_ % (beats_ < kOftenUntil ? kCallsOften : kCallsSeldom) != 0) return;
   std::rotate(left_behind_.begin(), left_behind_.begin() + 1, left_behind_.end());
   const LeftBehind called = left_behind_.back();

@@ -25,9 +25,11 @@ class OtherClusters {
   // Says to `node` that its cluster, `ancestor`, was recovered here.
   using Tell = FunctionRef<void(const Peer& node, ClusterId ancestor)>;
 
-  // This node, `self`, goes on from `revision` without the other `members` of `cluster`.
+  // This node, `self`, goes on from `revision` without the other `members` of `cluster`. The
+  // `survivors` answered its survey, and need not be members.
   void leave_behind(ClusterId cluster, Revision revision, NodeId self,
-                    const consensus::Configuration& members, const Peers& peers);
+                    const consensus::Configuration& members, const Peers& peers,
+                    const std::vector<Peer>& survivors);
   // The last revision that names the same write as it did in that cluster.
   Revision inherited() const { return inherited_; }
   // With each heartbeat. What is said is lost if the link is not up, and said when it is.
@@ -43,8 +45,11 @@ class OtherClusters {
     Peer node;
   };
 
+  void add(ClusterId cluster, const Peer& node);
+
   Revision inherited_;
   std::vector<LeftBehind> left_behind_;
+  std::vector<LeftBehind> survivors_;   // told with each heartbeat at first
   uint64_t beats_ = 0;                  // since then
   std::map<std::string, Instant> met_;  // by address: when people were told
 };

@@ -11,109 +11,196 @@ namespace ram::node {
 using consensus::Role;
 using consensus::Server;
 
-Recovery::Recovery(Nonce nonce, Self self, bool others_are_dead, Instant until, Done done)
+namespace {
+
+// In election timeouts. The deadline leaves time for the surveys of two delegates.
+constexpr int kSurveyTimeouts = 2;
+constexpr int kAttemptTimeouts = 8;
+
+Recovery::Verdict refuse_recovery(std::string why, NodeId best = {}) {
+  return {Recovery::Verdict::Kind::kRefuse, Status::invalid(std::move(why)), best};
+}
+
+Recovery::Verdict already_recovering(const std::string& name) {
+  return refuse_recovery(name + " is being recovered; this node joins it then");
+}
+
+}  // namespace
+
+Recovery::Recovery(Nonce nonce, Request request, Instant now, Duration failover_after)
     : nonce_(nonce),
-      self_(std::move(self)),
-      others_are_dead_(others_are_dead),
-      until_(until),
-      done_(std::move(done)) {}
+      request_(std::move(request)),
+      survey_end_(now + kSurveyTimeouts * failover_after),
+      deadline_(now + kAttemptTimeouts * failover_after) {}
 
-void Recovery::on_answer(NodeId from, const RecoveryAnswer& answer, const std::string& address) {
-  if (answer.nonce != nonce_ || from == self_.id) return;
-  if (answers_.size() >= 2 * kMembersMax && !answers_.contains(from)) return;
-  answers_[from] = answer;
-  addresses_[from] = address;
+// ---- the survey ----
+
+void Recovery::add_addresses(const std::vector<std::string>& addresses) {
+  for (const std::string& address : addresses) {
+    if (!address.empty() && addresses_.size() < 2 * kSurvivorsMax) addresses_.insert(address);
+  }
 }
 
-std::string Recovery::name_of(NodeId id) const {
-  const Server* server = self_.members.find(id);
-  const auto description =
-      server == nullptr ? std::nullopt : decode_description(server->description);
-  if (description) return description->name;
-  const auto known = addresses_.find(id);
-  return known == addresses_.end() || known->second.empty() ? "a member"
-                                                            : "the node at " + known->second;
+void Recovery::on_answer(NodeId from, Survivor survivor) {
+  if (survivor.report.answer.nonce != nonce_) return;
+  const auto known = survivors_.find(from);
+  if (known == survivors_.end() && survivors_.size() >= kSurvivorsMax) return;
+  // A recovery is final, so any other answer is an older one that arrived late.
+  if (known != survivors_.end() && known->second.report.answer.recovered) return;
+  add_addresses(survivor.report.addresses);
+  survivors_[from] = std::move(survivor);
 }
 
-std::string Recovery::missing() const {
+std::string Recovery::name_of(NodeId id, const Self& self) const {
+  if (const Server* server = self.members.find(id)) {
+    if (const auto description = decode_description(server->description)) return description->name;
+  }
+  const auto known = survivors_.find(id);
+  if (known == survivors_.end()) return "a member";
+  const Survivor& survivor = known->second;
+  return survivor.legacy ? "the node at " + survivor.address : survivor.report.name;
+}
+
+std::string Recovery::missing(const Self& self) const {
   std::string names;
-  for (const Server& server : self_.members.servers) {
-    if (server.id == self_.id || answers_.contains(server.id)) continue;
-    names += (names.empty() ? "" : ", ") + name_of(server.id);
+  for (const Server& server : self.members.servers) {
+    if (server.id == self.id || survivors_.contains(server.id)) continue;
+    names += (names.empty() ? "" : ", ") + name_of(server.id, self);
   }
   return names;
 }
 
-NodeId Recovery::better() const {
-  NodeId best;
-  auto most = std::pair(self_.last_term, self_.last);
-  for (const auto& [id, answer] : answers_) {
-    if (answer.recovered || answer.quorum) return {};
-    if (std::pair(answer.last_term, answer.last) <= most) continue;
-    most = {answer.last_term, answer.last};
+// ---- the decision ----
+
+// Logs compare as in a Raft election. Among equal logs, a node that is not about to exit wins, then
+// this node, then one that takes a delegation, then the lowest id.
+NodeId Recovery::best(const Self& self) const {
+  NodeId best = self.id;
+  auto best_rank = std::tuple(self.last_term, self.last, !self.leaving, true);
+  for (const auto& [id, survivor] : survivors_) {
+    const SurvivorReport& report = survivor.report;
+    const auto rank =
+        std::tuple(report.answer.last_term, report.answer.last, !report.leaving, !survivor.legacy);
+    if (rank <= best_rank) continue;
+    best_rank = rank;
     best = id;
   }
   return best;
 }
 
-Status Recovery::verdict(const Deferrals& deferrals) const {
+std::string Recovery::has_more(NodeId id, const Self& self) const {
+  const RecoveryAnswer& theirs = survivors_.at(id).report.answer;
+  if (theirs.last_term == self.last_term && theirs.last == self.last) {
+    return name_of(id, self) + " has the same log as " + self.name + ", which is leaving";
+  }
+  return name_of(id, self) + " has more of the log (" + std::to_string(theirs.last.value) +
+         " entries up to term " + std::to_string(theirs.last_term.value) + "; " + self.name +
+         " has " + std::to_string(self.last.value) + " up to term " +
+         std::to_string(self.last_term.value) + ")";
+}
+
+std::optional<std::string> Recovery::why_not_lost(const Self& self) const {
+  for (const auto& [id, survivor] : survivors_) {
+    if (survivor.report.answer.recovered) {
+      return name_of(id, self) + " was recovered already; this node joins it by itself";
+    }
+    if (survivor.report.answer.quorum) {
+      return name_of(id, self) + " has a leader: the cluster is not lost";
+    }
+  }
+  return std::nullopt;
+}
+
+Recovery::Verdict Recovery::decide(Instant now, const Self& self) const {
+  if (surveying(now)) return {};
+  if (auto why = why_not_lost(self)) return refuse_recovery(std::move(*why));
+  if (request_.delegated_by) {
+    // A request that was delayed in the network may be about an earlier outage.
+    const auto asker = survivors_.find(request_.delegated_by);
+    if (asker == survivors_.end() || asker->second.report.delegation != request_.delegation) {
+      return refuse_recovery(self.name + " got no confirmation from the asked node; try again");
+    }
+  }
+  const NodeId id = best(self);
+  // The other survivors would discard their data, and then the only copy would exit.
+  if (id == self.id ? self.leaving : survivors_.at(id).report.leaving) {
+    return refuse_recovery((id == self.id ? self.name : name_of(id, self)) +
+                           " has the most data, but it is leaving and about to exit; save its data "
+                           "with `ram dump --stale`, and recover after it has exited");
+  }
+  return id == self.id ? decide_as_best(now, self) : defer_to(id, self);
+}
+
+Recovery::Verdict Recovery::defer_to(NodeId id, const Self& self) const {
+  const Survivor& best = survivors_.at(id);
+  if (best.legacy) {
+    return refuse_recovery(
+        has_more(id, self) +
+            ", and runs a version before 0.3.0; recover there. If it answers that it was no member "
+            "or was about to be removed, save its data with `ram dump --stale`, stop it, and "
+            "recover here again",
+        id);
+  }
+  if (best.report.answer.recovering) return already_recovering(name_of(id, self));
+  return {Verdict::Kind::kDelegate, Status(), id};
+}
+
+Recovery::Verdict Recovery::decide_as_best(Instant now, const Self& self) const {
+  NodeId undecided;
+  for (const auto& [id, survivor] : survivors_) {
+    const RecoveryAnswer& answer = survivor.report.answer;
+    if (!answer.recovering) continue;
+    if (answer.last_term == self.last_term && answer.last == self.last && id < self.id) {
+      return already_recovering(name_of(id, self));
+    }
+    // An older version asks only the members that it knows, so it may continue without seeing us.
+    if (survivor.legacy) undecided = id;
+  }
   size_t voters = 0;
-  for (const Server& server : self_.members.servers) {
-    const bool there = server.id == self_.id || answers_.contains(server.id);
-    voters += there && server.role == Role::kVoter;
+  for (const Server& server : self.members.servers) {
+    const bool answered = server.id == self.id || survivors_.contains(server.id);
+    if (answered && server.role == Role::kVoter) ++voters;
   }
-  for (const auto& [id, answer] : answers_) {
-    const std::string name = name_of(id);
-    if (answer.recovered) {
-      return Status::invalid(name + " was recovered already; this node joins it by itself");
-    }
-    if (answer.quorum) return Status::invalid(name + " has a leader: the cluster is not lost");
-  }
-  if (const NodeId best = better()) {
-    return Status::invalid(name_of(best) + " has more of the log (" +
-                           std::to_string(answers_.at(best).last.value) + " entries, this node " +
-                           std::to_string(self_.last.value) + "); recover there");
-  }
-  for (const auto& [id, answer] : answers_) {
-    const std::string name = name_of(id);
-    const auto theirs = std::tie(answer.last_term, answer.last);
-    const auto ours = std::tie(self_.last_term, self_.last);
-    if (theirs == ours && answer.recovering && id < self_.id) {
-      return Status::invalid(name +
-                             " has as much, and is being recovered; this node joins it then");
-    }
-    // Who does not know this node might go on as well, or leave it to another: unless it has said
-    // otherwise, and has the same log still.
-    const auto said = deferrals.find(id);
-    if (said != deferrals.end() && said->second == Deferral{answer.last_term, answer.last})
-      continue;
-    // Who has an entry of the same index and term has all before it, too.
-    const auto shared = self_.since.find(answer.last_term);
-    if (!self_.since.empty() && (shared == self_.since.end() || answer.last < shared->second)) {
-      return Status::invalid(name + " was a member before this node was; recover there");
-    }
-  }
-  if (voters >= self_.members.majority()) {
-    return Status::invalid(std::to_string(voters) + " of " +
-                           std::to_string(self_.members.voters()) +
+  if (voters >= self.members.majority()) {
+    return refuse_recovery(std::to_string(voters) + " of " + std::to_string(self.members.voters()) +
                            " voters are there, which is a majority: they elect a leader by "
                            "themselves");
   }
-  if (!others_are_dead_) {
-    const std::string complete = self_.complete_until.empty()
-                                     ? "when this node last had all of them is not known"
-                                     : "this node has every write that was acknowledged until " +
-                                           self_.complete_until + ", and perhaps later ones";
-    const std::string newer =
-        self_.was_receiving
-            ? "; it was receiving a newer state when the majority went, and has but the one before"
-            : "";
-    return Status::invalid(
-        "missing: " + missing() + "; " + complete + newer +
-        ". If they are dead, and not merely out of reach, say so: ram recover --others-are-dead "
-        "(RAM.RECOVER OTHERS-ARE-DEAD); what only they had is lost then");
-  }
-  return Status();
+  if (!request_.others_are_dead) return refuse_recovery(what_is_at_stake(self));
+  if (undecided) return now < deadline_ ? Verdict() : already_recovering(name_of(undecided, self));
+  return {Verdict::Kind::kContinue, Status(), NodeId()};
+}
+
+std::string Recovery::what_is_at_stake(const Self& self) const {
+  std::string text = "missing: " + missing(self) + "; survivors: " + self.name;
+  for (const auto& [id, survivor] : survivors_) text += ", " + name_of(id, self);
+  const std::string subject = request_.delegated_by ? self.name : "this node";
+  text += self.complete_until.empty()
+              ? "; when " + subject + " last had every acknowledged write is not known"
+              : "; " + subject + " has every write that was acknowledged until " +
+                    self.complete_until + ", and perhaps later ones";
+  if (self.was_receiving) text += "; it was receiving a snapshot, and has only its earlier data";
+  return text +
+         ". If the missing nodes are dead, and not just unreachable, run ram recover "
+         "--others-are-dead (RAM.RECOVER OTHERS-ARE-DEAD); writes that only they had are lost";
+}
+
+// ---- delegation ----
+
+void Recovery::delegate(NodeId to, const Self& self) {
+  delegate_ = to;
+  why_delegated_ = has_more(to, self);
+}
+
+Result<std::string> Recovery::relay(bool ok, const std::string& text) const {
+  if (!ok) return Status::invalid(why_delegated_ + ", and answers: " + text);
+  return text + "; " + why_delegated_ + ", so the cluster continues there and this node joins it";
+}
+
+Status Recovery::check_delegate(Instant now) const {
+  if (now < deadline_) return {};
+  const std::string why = why_delegated_ + ", but did not answer; run `ram recover` again";
+  return request_.others_are_dead ? Status::unknown_outcome(why) : Status::unavailable(why);
 }
 
 }  // namespace ram::node

@@ -1,15 +1,19 @@
-// Whether a survivor of a cluster that lost its majority may go on from what it has, alone
-// (docs/internals/read-leases.md R11).
+// One attempt to recover from a loss of quorum: a survey of the survivors, and the decision that
+// follows from it (docs/internals/membership.md section 6).
 //
-// Whoever lives where a member did is asked, again and again for a while, what it knows; from the
-// latest answers, and from the silence, follows a reason not to, or none. It cannot tell the dead
-// from those that are only cut off: that is for the operator to say.
+// The survey asks every known address repeatedly, and also the addresses that the survivors report.
+// The survivor with the best log continues the cluster. If that is another node, this one delegates
+// the request to it, and that node makes its own survey. Silence may be a partition, so the
+// operator must confirm that the missing members are dead.
 //
 // One thread.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -23,54 +27,89 @@ namespace ram::node {
 
 class Recovery {
  public:
-  // The report of what was done, or why it was not.
+  // Receives the report of what was done, or the reason for a refusal.
   using Done = std::function<void(Result<std::string>)>;
+
+  struct Request {
+    bool others_are_dead = false;
+    NodeId delegated_by;  // none: the operator asked this node
+    Nonce delegation;     // the nonce of that node's attempt
+    Done done;
+  };
+
+  // This node, at the time of the decision.
   struct Self {
     NodeId id;
+    std::string name;
     Term last_term;
     LogIndex last;
     consensus::Configuration members;
-    std::string complete_until;  // for people; empty: not known
-    // Of its log from the entry on by which it is a member, if that may not be committed: where
-    // each term begins.
-    std::map<Term, LogIndex> since{};
-    bool was_receiving = false;  // a newer state, which did not come
+    std::string complete_until;  // as text; empty: not known
+    bool was_receiving = false;  // a snapshot, which did not arrive
+    bool leaving = false;
   };
 
-  // Who has left it to this node to go on, and what it had then.
-  using Deferrals = std::map<NodeId, Deferral>;
+  struct Survivor {
+    std::string address;
+    SurvivorReport report;
+    // It runs a version before 0.3.0: only `report.answer` is known, and it takes no delegation.
+    bool legacy = false;
+  };
 
-  // Asks until `until`; then verdict() has what follows.
-  Recovery(Nonce nonce, Self self, bool others_are_dead, Instant until, Done done);
+  struct Verdict {
+    enum class Kind : uint8_t { kWait, kRefuse, kDelegate, kContinue };
+    Kind kind = Kind::kWait;
+    Status refusal;  // of kRefuse
+    NodeId best;     // the survivor that has more than this node, if that decided the verdict
+  };
+
+  Recovery(Nonce nonce, Request request, Instant now, Duration failover_after);
 
   Nonce nonce() const { return nonce_; }
-  bool others_are_dead() const { return others_are_dead_; }
-  Instant until() const { return until_; }
-  // `address`: where it lives; empty: not known.
-  void on_answer(NodeId from, const RecoveryAnswer& answer, const std::string& address = {});
+  const Request& request() const { return request_; }
 
-  // OK: go on alone. Else why not, in one line.
-  Status verdict(const Deferrals& deferrals = {}) const;
-  // Whom the verdict names as the one to go on: who has the most, and more than this node. None:
-  // nobody has, or the cluster has a leader or an heir.
-  NodeId better() const;
-  // Requires: it has answered.
-  const std::string& address_of(NodeId id) const { return addresses_.at(id); }
-  // Who did not answer, "n2, n3".
-  std::string missing() const;
-  const Self& self() const { return self_; }
-  const Done& done() const { return done_; }
+  // ---- the survey ----
+
+  void add_addresses(const std::vector<std::string>& addresses);
+  const std::set<std::string>& addresses() const { return addresses_; }
+  void on_answer(NodeId from, Survivor survivor);
+  const std::map<NodeId, Survivor>& survivors() const { return survivors_; }
+
+  // True until the survey has lasted long enough for a decision.
+  bool surveying(Instant now) const { return now < survey_end_; }
+  // Requires: the request has not been delegated.
+  Verdict decide(Instant now, const Self& self) const;
+  // The members that did not answer: "n2, n3".
+  std::string missing(const Self& self) const;
+
+  // ---- delegation ----
+
+  // Requires: `to` is the best survivor of a kDelegate verdict.
+  void delegate(NodeId to, const Self& self);
+  // None: the request has not been delegated.
+  NodeId delegate() const { return delegate_; }
+  // The delegate's result, as it is told to the operator.
+  Result<std::string> relay(bool ok, const std::string& text) const;
+  // Not OK once the delegate is overdue.
+  Status check_delegate(Instant now) const;
 
  private:
-  std::string name_of(NodeId id) const;
+  std::string name_of(NodeId id, const Self& self) const;
+  std::string has_more(NodeId id, const Self& self) const;
+  NodeId best(const Self& self) const;
+  std::optional<std::string> why_not_lost(const Self& self) const;
+  Verdict defer_to(NodeId id, const Self& self) const;
+  Verdict decide_as_best(Instant now, const Self& self) const;
+  std::string what_is_at_stake(const Self& self) const;
 
   const Nonce nonce_;
-  const Self self_;
-  const bool others_are_dead_;
-  const Instant until_;
-  const Done done_;
-  std::map<NodeId, RecoveryAnswer> answers_;
-  std::map<NodeId, std::string> addresses_;  // of those
+  const Request request_;
+  const Instant survey_end_;
+  const Instant deadline_;
+  std::set<std::string> addresses_;
+  std::map<NodeId, Survivor> survivors_;
+  NodeId delegate_;
+  std::string why_delegated_;
 };
 
 }  // namespace ram::node

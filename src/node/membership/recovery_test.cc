@@ -8,133 +8,174 @@
 namespace ram::node {
 namespace {
 
-using consensus::Role;
 using testing::HasSubstr;
+using Decision = Recovery::Verdict::Kind;
 
-// Of five voters and a standby, ids 1 to 6; the first asks, with 10 entries of term 3.
-Recovery recovery(bool others_are_dead, std::string complete_until = "noon",
-                  std::map<Term, LogIndex> since = {}) {
-  Recovery::Self self{NodeId(1),       Term(3), LogIndex(10), {}, std::move(complete_until),
-                      std::move(since)};
-  for (uint64_t id = 1; id <= 6; ++id) {
-    self.members.servers.push_back({NodeId(id),
-                                    encode_description({"n" + std::to_string(id), "h:1", "", "1"}),
-                                    id == 6 ? Role::kStandby : Role::kVoter});
+// Five voters and a standby, with the ids 1 to 6. Node 2 is asked, and has 10 entries of term 3.
+class RecoverySurvey : public testing::Test {
+ protected:
+  static constexpr Duration kTimeout = std::chrono::seconds(1);
+
+  RecoverySurvey() {
+    self.id = NodeId(2);
+    self.name = "n2";
+    self.last_term = Term(3);
+    self.last = LogIndex(10);
+    self.complete_until = "noon";
+    for (uint64_t id = 1; id <= 6; ++id) {
+      self.members.servers.push_back(
+          {NodeId(id), encode_description({"n" + std::to_string(id), "h:1", "", "1"}),
+           id == 6 ? consensus::Role::kStandby : consensus::Role::kVoter});
+    }
+    begin(true);
   }
-  return Recovery(Nonce(7), std::move(self), others_are_dead, Instant(), {});
-}
-
-RecoveryAnswer has(Term term, LogIndex last) {
-  return {.nonce = Nonce(7), .last_term = term, .last = last};
-}
-
-TEST(Recovery, GoesOnWhenTheOthersAreDead) {
-  Recovery alone = recovery(true);
-  EXPECT_TRUE(alone.verdict().ok());
-  EXPECT_EQ(alone.missing(), "n2, n3, n4, n5, n6");
-  alone.on_answer(NodeId(6), has(Term(3), LogIndex(10)));
-  alone.on_answer(NodeId(2), has(Term(2), LogIndex(99)));
-  EXPECT_TRUE(alone.verdict().ok()) << alone.verdict().message();
-  EXPECT_EQ(alone.missing(), "n3, n4, n5");
-}
-
-TEST(Recovery, WithoutTheOperatorsWordItSaysWhatIsAtStake) {
-  Recovery asked = recovery(false);
-  asked.on_answer(NodeId(2), has(Term(3), LogIndex(10)));
-  const Status verdict = asked.verdict();
-  EXPECT_EQ(verdict.code(), Code::kInvalid);
-  EXPECT_THAT(verdict.message(), HasSubstr("missing: n3, n4, n5, n6;"));
-  EXPECT_THAT(verdict.message(), HasSubstr("until noon"));
-  EXPECT_THAT(recovery(false, "").verdict().message(), HasSubstr("is not known"));
-}
-
-TEST(Recovery, ASurvivorWithMoreIsNamed) {
-  for (const RecoveryAnswer& more : {has(Term(3), LogIndex(11)), has(Term(4), LogIndex(1))}) {
-    Recovery asked = recovery(true);
-    asked.on_answer(NodeId(3), more);
-    EXPECT_THAT(asked.verdict().message(), HasSubstr("n3 has more of the log"));
+  void begin(bool others_are_dead, NodeId delegated_by = {}, Nonce delegation = {}) {
+    survey.emplace(Nonce(7), Recovery::Request{others_are_dead, delegated_by, delegation, {}},
+                   Instant(), kTimeout);
   }
-}
-
-TEST(Recovery, IsRefusedWhereTheClusterLives) {
-  Recovery led = recovery(true);
-  led.on_answer(NodeId(3), {.nonce = Nonce(7), .quorum = true, .last_term = Term(1)});
-  EXPECT_THAT(led.verdict().message(), HasSubstr("n3 has a leader"));
-  Recovery majority = recovery(true);
-  majority.on_answer(NodeId(3), has(Term(3), LogIndex(10)));
-  majority.on_answer(NodeId(4), has(Term(3), LogIndex(10)));
-  EXPECT_THAT(majority.verdict().message(), HasSubstr("3 of 5 voters are there"));
-  Recovery again = recovery(true);
-  again.on_answer(NodeId(3), {.nonce = Nonce(7), .recovered = true});
-  EXPECT_THAT(again.verdict().message(), HasSubstr("n3 was recovered already"));
-}
-
-TEST(Recovery, OfTwoThatHaveAsMuchTheLowerIdGoesOn) {
-  RecoveryAnswer other = has(Term(3), LogIndex(10));
-  other.recovering = true;
-  Recovery first = recovery(true);
-  first.on_answer(NodeId(2), other);
-  EXPECT_TRUE(first.verdict().ok());
-  Recovery second({Nonce(7), {NodeId(2), Term(3), LogIndex(10), {}, ""}, true, Instant(), {}});
-  second.on_answer(NodeId(1), other);
-  EXPECT_THAT(second.verdict().message(), HasSubstr("is being recovered"));
-}
-
-// By an entry that another survivor may lack: that one does not ask it, and goes on by itself.
-TEST(Recovery, WhoMayNotBeAMemberYetGoesOnIfTheOthersKnowIt) {
-  const std::map<Term, LogIndex> since = {{Term(2), LogIndex(8)}, {Term(3), LogIndex(10)}};
-  Recovery alone = recovery(true, "", since);
-  EXPECT_TRUE(alone.verdict().ok()) << alone.verdict().message();
-  for (const RecoveryAnswer& aware :
-       {has(Term(2), LogIndex(8)), has(Term(2), LogIndex(12)), has(Term(3), LogIndex(10))}) {
-    Recovery newcomer = recovery(true, "", since);
-    newcomer.on_answer(NodeId(2), aware);
-    EXPECT_TRUE(newcomer.verdict().ok()) << newcomer.verdict().message();
+  static Recovery::Survivor with_log(uint64_t term, uint64_t last) {
+    Recovery::Survivor survivor;
+    survivor.address = "far:1";
+    survivor.report.name = "far";
+    survivor.report.answer = {.nonce = Nonce(7), .last_term = Term(term), .last = LogIndex(last)};
+    return survivor;
   }
-  for (const RecoveryAnswer& unaware : {has(Term(2), LogIndex(7)), has(Term(1), LogIndex(9))}) {
-    Recovery newcomer = recovery(true, "", since);
-    newcomer.on_answer(NodeId(2), unaware);
-    EXPECT_THAT(newcomer.verdict().message(), HasSubstr("n2 was a member before"));
+  void hear(uint64_t id, const Recovery::Survivor& survivor) {
+    survey->on_answer(NodeId(id), survivor);
   }
+  Recovery::Verdict verdict(int timeouts = 2) const {
+    return survey->decide(Instant(timeouts * kTimeout), self);
+  }
+  std::string refusal(int timeouts = 2) const { return verdict(timeouts).refusal.message(); }
+
+  Recovery::Self self;
+  std::optional<Recovery> survey;
+};
+
+TEST_F(RecoverySurvey, TheBestSurvivorContinuesWhenTheSurveyEnds) {
+  EXPECT_EQ(verdict(1).kind, Decision::kWait);
+  EXPECT_EQ(verdict().kind, Decision::kContinue);
+  EXPECT_EQ(survey->missing(self), "n1, n3, n4, n5, n6");
+  hear(6, with_log(3, 10));
+  hear(1, with_log(2, 99));
+  EXPECT_EQ(verdict().kind, Decision::kContinue) << refusal();
+  EXPECT_EQ(survey->missing(self), "n3, n4, n5");
 }
 
-TEST(Recovery, WhoMayNotBeAMemberYetGoesOnIfTheOthersLeaveItToItWithTheLogThatTheyHave) {
-  Recovery newcomer = recovery(true, "", {{Term(3), LogIndex(10)}});
-  newcomer.on_answer(NodeId(2), has(Term(2), LogIndex(7)));
-  const Deferral of_today{Term(2), LogIndex(7)};
-  EXPECT_TRUE(newcomer.verdict({{NodeId(2), of_today}}).ok());
-  EXPECT_FALSE(newcomer.verdict({{NodeId(2), {Term(2), LogIndex(6)}}}).ok());
-  EXPECT_FALSE(newcomer.verdict({{NodeId(3), of_today}}).ok());
-  newcomer.on_answer(NodeId(3), has(Term(4), LogIndex(1)));
-  EXPECT_THAT(newcomer.verdict({{NodeId(2), of_today}}).message(), HasSubstr("n3 has more"));
+TEST_F(RecoverySurvey, WithoutConfirmationItSaysWhatIsAtStake) {
+  begin(false);
+  hear(1, with_log(3, 10));
+  EXPECT_EQ(verdict().refusal.code(), Code::kInvalid);
+  EXPECT_THAT(refusal(), HasSubstr("missing: n3, n4, n5, n6; survivors: n2, n1;"));
+  EXPECT_THAT(refusal(), HasSubstr("until noon"));
+  self.complete_until.clear();
+  EXPECT_THAT(refusal(), HasSubstr("is not known"));
 }
 
-TEST(Recovery, ItIsLeftToTheOneWithTheMostAndToNobodyWhereTheClusterLives) {
-  Recovery asked = recovery(true);
-  EXPECT_FALSE(asked.better());
-  asked.on_answer(NodeId(2), has(Term(3), LogIndex(20)));
-  asked.on_answer(NodeId(98), has(Term(4), LogIndex(12)), "far:1");
-  asked.on_answer(NodeId(99), has(Term(4), LogIndex(11)));
-  EXPECT_EQ(asked.better(), NodeId(98));
-  EXPECT_THAT(asked.verdict().message(), HasSubstr("the node at far:1 has more"));
-  asked.on_answer(NodeId(100), {.nonce = Nonce(7), .recovered = true});
-  EXPECT_FALSE(asked.better());
+TEST_F(RecoverySurvey, DelegatesToTheBestLogEvenOfANonMember) {
+  hear(3, with_log(3, 20));
+  EXPECT_EQ(verdict().best, NodeId(3));
+  hear(97, with_log(4, 1));
+  hear(98, with_log(4, 2));
+  hear(99, with_log(4, 2));
+  EXPECT_EQ(verdict().kind, Decision::kDelegate);
+  EXPECT_EQ(verdict().best, NodeId(98));
+  survey->delegate(NodeId(98), self);
+  EXPECT_THAT(*survey->relay(true, "recovered"), HasSubstr("recovered; far has more of the log"));
+  EXPECT_THAT(survey->relay(false, "no").status().message(), HasSubstr("answers: no"));
+  EXPECT_TRUE(survey->check_delegate(Instant(7 * kTimeout)).ok());
+  EXPECT_EQ(survey->check_delegate(Instant(8 * kTimeout)).code(), Code::kUnknownOutcome);
 }
 
-TEST(Recovery, WhoeverLivesWhereAMemberDidMaySayThatTheClusterLives) {
-  Recovery asked = recovery(true);
-  for (uint64_t id = 96; id < 99; ++id) asked.on_answer(NodeId(id), has(Term(3), LogIndex(10)));
-  EXPECT_TRUE(asked.verdict().ok()) << "they have no vote that we know of";
-  asked.on_answer(NodeId(99), {.nonce = Nonce(7), .quorum = true});
-  EXPECT_THAT(asked.verdict().message(), HasSubstr("has a leader"));
+TEST_F(RecoverySurvey, IsRefusedWhileTheClusterLives) {
+  hear(3, with_log(3, 10));
+  hear(4, with_log(3, 10));
+  EXPECT_THAT(refusal(), HasSubstr("3 of 5 voters are there"));
+  Recovery::Survivor led = with_log(1, 1);
+  led.report.answer.quorum = true;
+  hear(99, led);
+  EXPECT_THAT(refusal(), HasSubstr("far has a leader"));
 }
 
-TEST(Recovery, OnlyAnswersToThisQuestionCount) {
-  Recovery asked = recovery(true);
-  RecoveryAnswer late = has(Term(9), LogIndex(99));
-  late.nonce = Nonce(6);
-  asked.on_answer(NodeId(2), late);
-  EXPECT_TRUE(asked.verdict().ok());
+TEST_F(RecoverySurvey, NonMembersDoNotCountAsVoters) {
+  for (uint64_t id = 96; id < 99; ++id) hear(id, with_log(3, 10));
+  EXPECT_EQ(verdict().kind, Decision::kContinue) << refusal();
+}
+
+TEST_F(RecoverySurvey, ALateAnswerDoesNotHideARecovery) {
+  Recovery::Survivor recovered = with_log(0, 0);
+  recovered.report.answer.recovered = true;
+  hear(3, recovered);
+  hear(3, with_log(3, 9));
+  EXPECT_THAT(refusal(), HasSubstr("n3 was recovered already"));
+}
+
+TEST_F(RecoverySurvey, OfTwoEqualAttemptsTheLowerIdContinues) {
+  Recovery::Survivor rival = with_log(3, 10);
+  rival.report.answer.recovering = true;
+  hear(6, rival);
+  EXPECT_EQ(verdict().kind, Decision::kContinue);
+  hear(1, rival);
+  EXPECT_THAT(refusal(), HasSubstr("n1 is being recovered"));
+}
+
+TEST_F(RecoverySurvey, ADelegatedRequestNeedsConfirmationFromTheAskedNode) {
+  begin(true, NodeId(3), Nonce(5));
+  EXPECT_THAT(refusal(), HasSubstr("no confirmation"));
+  Recovery::Survivor asked = with_log(3, 9);
+  asked.report.delegation = Nonce(4);
+  hear(3, asked);
+  EXPECT_THAT(refusal(), HasSubstr("no confirmation"));
+  asked.report.delegation = Nonce(5);
+  hear(3, asked);
+  EXPECT_EQ(verdict().kind, Decision::kContinue);
+}
+
+TEST_F(RecoverySurvey, ALeavingNodeNeverContinues) {
+  self.leaving = true;
+  EXPECT_THAT(refusal(), HasSubstr("n2 has the most data, but it is leaving"));
+  hear(3, with_log(3, 10));
+  EXPECT_EQ(verdict().kind, Decision::kDelegate);
+  Recovery::Survivor leaving = with_log(3, 11);
+  leaving.report.leaving = true;
+  hear(4, leaving);
+  EXPECT_THAT(refusal(), HasSubstr("n4 has the most data, but it is leaving"));
+}
+
+TEST_F(RecoverySurvey, AnOlderVersionWithMoreIsNamedUnlessANewerOneHasAsMuch) {
+  Recovery::Survivor old = with_log(3, 11);
+  old.legacy = true;
+  hear(98, old);
+  EXPECT_THAT(refusal(), HasSubstr("the node at far:1 has more of the log"));
+  EXPECT_THAT(refusal(), HasSubstr("recover there"));
+  EXPECT_EQ(verdict().best, NodeId(98));
+  hear(99, with_log(3, 11));
+  EXPECT_EQ(verdict().kind, Decision::kDelegate);
+  EXPECT_EQ(verdict().best, NodeId(99));
+}
+
+TEST_F(RecoverySurvey, WaitsWhileAnOlderVersionMayContinueByItself) {
+  Recovery::Survivor old = with_log(3, 9);
+  old.legacy = true;
+  old.report.answer.recovering = true;
+  hear(3, old);
+  EXPECT_EQ(verdict(7).kind, Decision::kWait);
+  EXPECT_THAT(refusal(8), HasSubstr("n3 is being recovered"));
+  old.report.answer.recovering = false;
+  hear(3, old);
+  EXPECT_EQ(verdict(7).kind, Decision::kContinue);
+}
+
+TEST_F(RecoverySurvey, OnlyAnswersToThisSurveyCount) {
+  Recovery::Survivor other = with_log(9, 99);
+  other.report.addresses = {"beyond:1"};
+  other.report.answer.nonce = Nonce(6);
+  hear(3, other);
+  EXPECT_EQ(verdict().kind, Decision::kContinue);
+  EXPECT_TRUE(survey->addresses().empty());
+  other.report.answer.nonce = Nonce(7);
+  hear(3, other);
+  EXPECT_TRUE(survey->addresses().contains("beyond:1"));
 }
 
 }  // namespace

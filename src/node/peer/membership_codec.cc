@@ -79,6 +79,23 @@ ErrandRequest read_errand_request(Reader& in) {
   return m;
 }
 
+RecoveryAnswer read_recovery_answer(Reader& in) {
+  return {Nonce(in.varint()), in.flag(),         in.flag(),
+          in.flag(),          Term(in.varint()), LogIndex(in.varint())};
+}
+
+SurvivorReport read_survivor_report(Reader& in) {
+  SurvivorReport m;
+  m.answer = read_recovery_answer(in);
+  m.name = text(in, kNodeNameBytesMax);
+  m.leaving = in.flag();
+  m.delegation = Nonce(in.varint());
+  for (size_t i = count(in, kSurvivorsMax); i > 0 && in.ok(); --i) {
+    m.addresses.push_back(text(in, kAddressBytesMax));
+  }
+  return m;
+}
+
 }  // namespace
 
 void write(Writer& out, const Standing& m) {
@@ -149,6 +166,26 @@ void write(Writer& out, const Refounded& m) {
   write(out, m.ancestor);
 }
 
+void write(Writer& out, const SurvivorReport& m) {
+  write(out, m.answer);
+  out.bytes(m.name);
+  out.flag(m.leaving);
+  out.varint(m.delegation.value);
+  out.varint(m.addresses.size());
+  for (const std::string& address : m.addresses) out.bytes(address);
+}
+
+void write(Writer& out, const RecoveryRequest& m) {
+  out.varint(m.nonce.value);
+  out.flag(m.others_are_dead);
+}
+
+void write(Writer& out, const RecoveryResult& m) {
+  out.varint(m.nonce.value);
+  out.flag(m.ok);
+  out.bytes(m.text);
+}
+
 std::optional<PeerMessage> read_membership(uint8_t kind, Reader& in) {
   switch (kind) {
     case 7:
@@ -175,10 +212,15 @@ std::optional<PeerMessage> read_membership(uint8_t kind, Reader& in) {
     case 21:
       return RecoveryQuestion{Nonce(in.varint())};
     case 22:
-      return RecoveryAnswer{Nonce(in.varint()), in.flag(),         in.flag(),
-                            in.flag(),          Term(in.varint()), LogIndex(in.varint())};
+      return read_recovery_answer(in);
     case 23:
       return Refounded{read_cluster(in)};
+    case 33:
+      return read_survivor_report(in);
+    case 34:
+      return RecoveryRequest{Nonce(in.varint()), in.flag()};
+    case 35:
+      return RecoveryResult{Nonce(in.varint()), in.flag(), text(in, RecoveryResult::kTextBytesMax)};
     default:
       return std::nullopt;
   }

@@ -21,6 +21,9 @@ void write(Writer& out, const ErrandRefusal& m);
 void write(Writer& out, const RecoveryQuestion& m);
 void write(Writer& out, const RecoveryAnswer& m);
 void write(Writer& out, const Refounded& m);
+void write(Writer& out, const SurvivorReport& m);
+void write(Writer& out, const RecoveryRequest& m);
+void write(Writer& out, const RecoveryResult& m);
 
 // The message of that number; none: it is not about membership.
 std::optional<PeerMessage> read_membership(uint8_t kind, Reader& in);

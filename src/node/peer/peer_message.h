@@ -20,6 +20,7 @@
 #include "base/bytes.h"
 #include "base/cluster_time.h"
 #include "base/ids.h"
+#include "base/limits.h"
 #include "channels/headcount.h"
 #include "consensus/message.h"
 #include "lease/follower_lease.h"
@@ -241,9 +242,12 @@ struct Relay {
   Pieces frame;  // decoded: one
 };
 
-// 21 From a survivor of a cluster without a majority to all members of it: how are you?
-//    body := nonce
+// 21 From a survivor of a cluster without a majority, to every node that it knows: asks what the
+//    receiver has. body := nonce
 struct RecoveryQuestion {
+  // A bit of the nonce: the sender reads kinds 33 to 35. Versions before 0.3.0 never set it, and
+  // echo it like any other bit.
+  static constexpr uint64_t kWantsReport = uint64_t{1} << 63;
   Nonce nonce;
 };
 
@@ -324,11 +328,41 @@ struct SubscribersQuestion {
 };
 
 // 32 Of all whom this survivor asked, the receiver has the most, and more than this: it is for the
-//    receiver to go on alone. body := last_term last
+//    receiver to go on alone. Only versions before 0.3.0 need it. body := last_term last
 struct Deferral {
   Term last_term;
   LogIndex last;
   bool operator==(const Deferral&) const = default;
+};
+
+// The most nodes that a recovery takes into account: the members, and as many others.
+inline constexpr size_t kSurvivorsMax = 2 * kMembersMax;
+
+// 33 Answers a question that has kWantsReport, in place of kind 22. `delegation`: the nonce of the
+//    kind 34 whose result the sender waits for, or 0. `addresses`: the other nodes that it knows.
+//    body := body-of-22 name:text leaving:u8 delegation count address:text*
+struct SurvivorReport {
+  RecoveryAnswer answer;
+  std::string name;
+  bool leaving = false;
+  Nonce delegation;
+  std::vector<std::string> addresses;
+};
+
+// 34 Passes the operator's request on to the best survivor, which has sent kind 33. Repeated until
+//    it is answered. body := nonce others_are_dead:u8
+struct RecoveryRequest {
+  Nonce nonce;
+  bool others_are_dead = false;
+};
+
+// 35 The report, or the reason for a refusal. body := nonce ok:u8 text:text
+struct RecoveryResult {
+  // It may name all members and survivors.
+  static constexpr size_t kTextBytesMax = size_t{64} << 10;
+  Nonce nonce;
+  bool ok = false;
+  std::string text;
 };
 
 using PeerMessage =
@@ -337,7 +371,7 @@ using PeerMessage =
                  CopiesRequest, CopiesAnswer, MembershipQuery, Removed, ErrandRequest,
                  ErrandRefusal, Relay, RecoveryQuestion, RecoveryAnswer, Refounded, TransferReport,
                  Pace, StateComing, ClusterTime, OwnOrder, StableOnceTold, Subscribers,
-                 SubscribersQuestion, Deferral>;
+                 SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

@@ -112,7 +112,15 @@ std::vector<PeerMessage> all_kinds() {
                                     {{{ChannelKind::kPlain, "news"}, 2},
                                      {{ChannelKind::kSharded, "news"}, 3}}}}}},
           SubscribersQuestion{300},
-          Deferral{Term(3), LogIndex(9)}};
+          Deferral{Term(3), LogIndex(9)},
+          SurvivorReport{
+              {Nonce(RecoveryQuestion::kWantsReport | 5), false, false, true, Term(3), LogIndex(9)},
+              "n1",
+              true,
+              Nonce(6),
+              {"a:1", "b:2"}},
+          RecoveryRequest{Nonce(6), true},
+          RecoveryResult{Nonce(6), true, "recovered"}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {
