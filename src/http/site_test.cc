@@ -168,8 +168,10 @@ TEST(Authorization, IsReadOrNot) {
   EXPECT_EQ(read("Basic bjE6YTpi"), "n1|a:b");
   EXPECT_EQ(read("BASIC  bjE6YTpi "), "n1|a:b");
   EXPECT_EQ(read("Basic w7w6w7w="), "\u00fc|\u00fc");
+  EXPECT_EQ(read("Basic YTpiYw"), "a|bc");  // without its padding
   for (const std::string_view header :
-       {"", "Basic", "Basic ", "Basic bjE=", "Basic bj*6", "Bearer bjE6YTpi", "bjE6YTpi"}) {
+       {"", "Basic", "Basic ", "Basic bjE=", "Basic bj*6", "Basic YTpi=WFh", "Basic \t\t\t\tYTpi",
+        "Basic YTpi----", "Bearer bjE6YTpi", "bjE6YTpi"}) {
     EXPECT_EQ(read(header), "none") << header;
   }
 }
