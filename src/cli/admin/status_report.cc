@@ -12,17 +12,6 @@
 namespace ram::cli {
 namespace {
 
-std::string json_value(const RespValue& value) {
-  switch (value.kind) {
-    case RespValue::Kind::kInteger:
-      return std::to_string(value.integer);
-    case RespValue::Kind::kNull:
-      return "null";
-    default:
-      return json_string(value.text);
-  }
-}
-
 // Columns as wide as their widest cell, two spaces between; the first row is the heading. What is
 // in them came from other machines.
 std::string aligned(std::vector<std::vector<std::string>> rows) {
@@ -93,12 +82,20 @@ int64_t StatusReport::Fields::number(std::string_view name) const {
   return value;
 }
 
-std::string StatusReport::Fields::json() const {
-  std::string out;
-  for (const auto& [field, value] : fields_) {
-    out += (out.empty() ? "" : ", ") + json_string(field) + ": " + json_value(value);
-  }
-  return "{" + out + "}";
+void StatusReport::Fields::write(JsonWriter& json) const {
+  const auto fields = [&] {
+    for (const auto& [field, value] : fields_) {
+      json.key(field);
+      if (value.kind == RespValue::Kind::kInteger) {
+        json.value(value.integer);
+      } else if (value.kind == RespValue::Kind::kNull) {
+        json.null();
+      } else {
+        json.value(value.text);
+      }
+    }
+  };
+  json.object(fields, JsonWriter::Layout::kSpaced);
 }
 
 StatusReport::StatusReport(const RespValue& status, const RespValue& members) : status_(status) {
@@ -147,17 +144,19 @@ std::string StatusReport::own_orders() const {
   return names;
 }
 
+// Scripts match this layout with grep, so it stays as it is.
 std::string StatusReport::json() const {
-  std::string members;
-  for (const Fields& member : members_) {
-    members += (members.empty() ? "\n    " : ",\n    ") + member.json();
-  }
-  std::string out =
-      "{\n  \"status\": " + status_.json() + ",\n  \"members\": [" + members + "\n  ]";
-  out += ",\n  \"members_from\": " +
-         json_string(leaders_name_.empty() ? status_.text("name") : leaders_name_);
-  if (!trouble_.empty()) out += ",\n  \"trouble\": " + json_string(trouble_);
-  return out + "\n}\n";
+  JsonWriter json;
+  const auto members = [&] {
+    for (const Fields& member : members_) member.write(json);
+  };
+  const auto report = [&] {
+    status_.write(json.key("status"));
+    json.key("members").array(members, JsonWriter::Layout::kLines);
+    json.key("members_from").value(leaders_name_.empty() ? status_.text("name") : leaders_name_);
+    if (!trouble_.empty()) json.key("trouble").value(trouble_);
+  };
+  return json.object(report, JsonWriter::Layout::kLines).take() + "\n";
 }
 
 std::string StatusReport::summary() const {

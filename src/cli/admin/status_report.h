@@ -13,6 +13,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/json_writer.h"
 #include "cli/client/resp_client.h"
 #include "ram/status.h"
 
@@ -50,7 +51,7 @@ class StatusReport {
     // Empty and 0 if there is no such field.
     std::string text(std::string_view name) const;
     int64_t number(std::string_view name) const;
-    std::string json() const;
+    void write(JsonWriter& json) const;
 
    private:
     std::vector<std::pair<std::string, RespValue>> fields_;

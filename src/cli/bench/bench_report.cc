@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
-#include <utility>
 
+#include "base/json_writer.h"
 #include "base/text.h"
 #include "options/units.h"
 
@@ -104,33 +104,34 @@ std::string bench_table(const BenchPlan& plan, const BenchResult& result) {
 
 std::string bench_json(const BenchPlan& plan, const BenchResult& result) {
   const Tally& tally = result.tally;
-  std::string out = "{\"workload\":" + json_string(plan.workload.name) +
-                    ",\"connections\":" + std::to_string(plan.connections) +
-                    ",\"pipeline\":" + std::to_string(plan.pipeline) +
-                    ",\"seconds\":" + fixed(std::chrono::duration<double>(result.took).count(), 3) +
-                    ",\"answers\":" + std::to_string(tally.answers()) +
-                    ",\"per_second\":" + fixed(rate_of(result), 1) +
-                    ",\"errors\":" + std::to_string(tally.errors) +
-                    ",\"misses\":" + std::to_string(tally.misses);
-  if (plan.rate > 0) out += ",\"asked_per_second\":" + fixed(plan.rate, 1);
-  if (tally.errors > 0) out += ",\"first_error\":" + json_string(tally.first_error);
-  if (result.cpu) {
-    out += ",\"cpu_seconds_per_million\":" + fixed(cpu_seconds(result), 3) +
-           ",\"resident_bytes\":" + std::to_string(*result.resident_bytes);
-  }
-  out += ",\"latencies\":{";
-  const char* between = "";
-  for (size_t act = 0; act < kActs; ++act) {
-    const Histogram& latency = tally.latencies[act];
-    if (latency.count() == 0) continue;
-    out += std::exchange(between, ",") + json_string(name_of(static_cast<Act>(act))) +
-           ":{\"count\":" + std::to_string(latency.count());
-    for (const Column& column : kColumns) {
-      out += ",\"" + std::string(column.name) + "\":" + fixed(us_of(latency.at(column.share)), 1);
+  JsonWriter json;
+  const auto latencies = [&] {
+    for (size_t act = 0; act < kActs; ++act) {
+      const Histogram& latency = tally.latencies[act];
+      if (latency.count() == 0) continue;
+      json.key(name_of(static_cast<Act>(act))).object([&] {
+        json.key("count").value(latency.count());
+        for (const Column& column : kColumns) {
+          json.key(column.name).value(us_of(latency.at(column.share)), 1);
+        }
+      });
     }
-    out += "}";
-  }
-  return out + "}}\n";
+  };
+  json.object([&] {
+    json.key("workload").value(plan.workload.name);
+    json.key("connections").value(plan.connections).key("pipeline").value(plan.pipeline);
+    json.key("seconds").value(std::chrono::duration<double>(result.took).count(), 3);
+    json.key("answers").value(tally.answers()).key("per_second").value(rate_of(result), 1);
+    json.key("errors").value(tally.errors).key("misses").value(tally.misses);
+    if (plan.rate > 0) json.key("asked_per_second").value(plan.rate, 1);
+    if (tally.errors > 0) json.key("first_error").value(tally.first_error);
+    if (result.cpu) {
+      json.key("cpu_seconds_per_million").value(cpu_seconds(result), 3);
+      json.key("resident_bytes").value(*result.resident_bytes);
+    }
+    json.key("latencies").object(latencies);
+  });
+  return json.take() + "\n";
 }
 
 }  // namespace ram::cli
