@@ -1,6 +1,6 @@
 ram_layer(NAME base
   SOURCES check.cc followed_files.cc glob.cc hex.cc home_process.cc host.cc json_writer.cc
-          large_pages.cc line_writer.cc memory_room.cc saved_text.cc sized_thread.cc
+          large_pages.cc line_writer.cc log_format.cc memory_room.cc saved_text.cc sized_thread.cc
           status.cc stderr_log.cc text.cc typed_address.cc
   PRIVATE_THIRD_PARTY spdlog)
 ram_test(NAME base

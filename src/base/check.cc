@@ -8,6 +8,7 @@
 
 #include "base/limits.h"
 #include "base/line_writer.h"
+#include "base/log_format.h"
 
 namespace ram {
 namespace {
@@ -23,9 +24,10 @@ void before_abort(void (*flush)()) {
 void check_failed(const char* condition, const char* file, int line) {
   if (void (*const flush)() = flush_log) flush();
   // Not through a queue: in a fork of the process there is no thread that empties it.
-  write_within(kLogFlushMax, STDERR_FILENO,
-               std::string("ram: internal error: ") + condition + " does not hold at " + file +
-                   ":" + std::to_string(line) + "\n");
+  write_within(
+      kLogFlushMax, STDERR_FILENO,
+      log_line(Severity::kError, std::string("ram: internal error: ") + condition +
+                                     " does not hold at " + file + ":" + std::to_string(line)));
   std::abort();
 }
 

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/line_writer.h"
+#include "base/log_format.h"
 
 namespace ram {
 namespace {
@@ -29,6 +30,7 @@ spdlog::level::level_enum spdlog_level(Severity severity) {
 }
 
 std::string with_time(Severity severity, std::string_view line) {
+  if (log_format() == LogFormat::kJson) return log_line(severity, line);
   thread_local spdlog::pattern_formatter formatter("%Y-%m-%d %H:%M:%S.%e %-7l %v");
   const spdlog::string_view_t text(line.data(), line.size());
   spdlog::memory_buf_t buffer;

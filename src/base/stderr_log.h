@@ -1,5 +1,5 @@
-// Log lines of a process for people: time, level, line, on standard error, which may be blocked
-// (base/line_writer.h).
+// The log on standard error: time, level and message, as text or JSON (base/log_format.h). A
+// blocked standard error blocks no caller (base/line_writer.h).
 #pragma once
 
 #include <string>

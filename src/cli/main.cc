@@ -9,6 +9,7 @@
 #include "cli/common/output.h"
 #include "cli/common/usage_error.h"
 #include "cli/common/verb.h"
+#include "cli/serve/log_lines.h"
 #include "options/spelling.h"
 #include "ram/version.h"
 
@@ -59,6 +60,7 @@ int run(int argc, char** argv) {
                 "'" + word + "' is not a subcommand; " +
                     (meant.empty() ? "ram --help lists them" : "write ram " + meant));
   }
+  if (word == "serve") preset_log_format({argv, static_cast<size_t>(argc)});
   // CLI11 reports by exceptions; they end here.
   try {
     ram.parse(argc, argv);

@@ -18,6 +18,7 @@ constexpr std::string_view kAddress = "HOST:PORT";
 constexpr std::string_view kFile = "FILE";
 
 constexpr std::array<std::string_view, 4> kSeverities = {"debug", "info", "warning", "error"};
+constexpr std::array<std::string_view, 2> kLogFormats = {"text", "json"};
 constexpr std::array<std::string_view, 3> kReads = {"local", "leader", "quorum"};
 constexpr std::array<std::string_view, 2> kLeases = {"on", "off"};
 constexpr std::array<std::string_view, 2> kWhenFull = {"refuse", "expire-first"};
@@ -56,6 +57,10 @@ constexpr OptionRow kRows[] = {
      "1 to 255 bytes long, without spaces"},
     {"log-level", "", choice<&NodeOptions::log_from>(kSeverities), "LEVEL",
      "Log messages of this level and above", ""},
+    {"log-format", "", choice<&ServeOptions::log_format>(kLogFormats), "FORMAT",
+     "text, or json: one object on each line, with time, level\n"
+     "and message",
+     ""},
 
     {"listen", kAddresses, ListenField{&ServeOptions::listen}, "", "The address for Redis clients",
      ""},

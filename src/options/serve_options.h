@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/limits.h"
+#include "base/log_format.h"
 #include "ram/options.h"
 
 namespace ram {
@@ -11,6 +12,7 @@ namespace ram {
 struct ServeOptions : NodeOptions {
   // A file with more of these options; empty: none.
   std::string config;
+  LogFormat log_format = LogFormat::kText;
 
   // HOST:PORT where clients reach the node, with the Redis protocol.
   std::string listen = "127.0.0.1:6379";

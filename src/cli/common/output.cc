@@ -8,6 +8,7 @@
 #include <csignal>
 #include <cstring>
 
+#include "base/log_format.h"
 #include "base/text.h"
 
 namespace ram::cli {
@@ -34,7 +35,7 @@ int write_all(int descriptor, std::string_view text) {
 std::string failure_line(std::string_view verb, std::string_view message) {
   std::string line = "ram";
   if (!verb.empty()) line.append(" ").append(verb);
-  return line.append(": ").append(printable(message)).append("\n");
+  return log_line(Severity::kError, line.append(": ").append(printable(message)));
 }
 
 int fail(ExitCode code, std::string_view verb, std::string_view message) {

@@ -13,7 +13,7 @@ namespace ram::cli {
 // Of every verb. Standard error has one line that says what was wrong and what to do.
 enum ExitCode : int { kDone = 0, kFailed = 1, kWrongUsage = 2 };
 
-// "ram VERB: MESSAGE", with its newline.
+// "ram VERB: MESSAGE", with its newline, in the log format of the process (base/log_format.h).
 std::string failure_line(std::string_view verb, std::string_view message);
 // Writes it to standard error; returns `code`.
 int fail(ExitCode code, std::string_view verb, std::string_view message);

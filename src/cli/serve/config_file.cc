@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <charconv>
 #include <optional>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -152,8 +153,11 @@ Status set_all(const toml::table& table, const std::string& path, OptionSources&
   using Entry = std::pair<const toml::key*, const toml::node*>;
   std::vector<Entry> entries;
   for (const auto& [key, node] : table) entries.emplace_back(&key, &node);
-  // The first mistake is told, and a table is in the order of its keys.
-  std::ranges::sort(entries, {}, [](const Entry& entry) { return entry.first->source().begin; });
+  // In the order of the file, so that its first mistake is reported, and in the format it asks for.
+  std::ranges::sort(entries, {}, [](const Entry& entry) {
+    const toml::source_position at = entry.first->source().begin;
+    return std::tuple(entry.first->str() != "log-format", at.line, at.column);
+  });
   for (const auto& [key, node] : entries) {
     const std::string at = path + ", line " + std::to_string(key->source().begin.line) + ": ";
     const std::string name(key->str());

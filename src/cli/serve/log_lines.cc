@@ -1,9 +1,12 @@
 #include "cli/serve/log_lines.h"
 
 #include <atomic>
+#include <cstdlib>
 #include <memory>
 
+#include "base/log_format.h"
 #include "base/stderr_log.h"
+#include "options/option_text.h"
 
 namespace ram::cli {
 namespace {
@@ -21,6 +24,21 @@ std::function<void(Severity, std::string_view)> log_to_stderr() {
 
 void set_log_level(Severity least) {
   log_level.store(least, std::memory_order_relaxed);
+}
+
+void preset_log_format(std::span<char* const> arguments) {
+  constexpr std::string_view kFlag = "--log-format";
+  const char* const variable = std::getenv("RAM_LOG_FORMAT");  // NOLINT(concurrency-mt-unsafe)
+  std::string typed = variable == nullptr ? "" : variable;
+  std::string_view previous;
+  for (const std::string_view argument : arguments) {
+    if (previous == kFlag) typed = argument;
+    if (argument.starts_with(std::string(kFlag) + "=")) typed = argument.substr(kFlag.size() + 1);
+    previous = argument;
+  }
+  ServeOptions options;
+  (void)read_option(*find_option("log-format"), typed, options);  // the parser reports a wrong one
+  set_log_format(options.log_format);
 }
 
 }  // namespace ram::cli

@@ -17,6 +17,7 @@
 #include "access/users.h"
 #include "base/followed_files.h"
 #include "base/line_writer.h"
+#include "base/log_format.h"
 #include "base/memory_room.h"
 #include "base/stderr_log.h"
 #include "cli/client/client_address.h"
@@ -245,7 +246,7 @@ void announce(const Node& node, const resp::Server& front, const ServeOptions& o
                              front.address() +
                              (options.tls_listen.empty() ? "" : ", with TLS on ") +
                              front.tls_address() + " and peers on " + node.address();
-  if (!write_within(kLogFlushMax, STDOUT_FILENO, banner + "\n")) {
+  if (!write_within(kLogFlushMax, STDOUT_FILENO, log_line(Severity::kInfo, banner))) {
     options.log(Severity::kInfo, banner);
   }
 }
@@ -323,6 +324,7 @@ int run_with_all_options(OptionSources& sources) {
   if (const std::string& file = sources.options().config; status.ok() && !file.empty()) {
     status = read_config_file(file, sources);
   }
+  if (sources.is_set("log-format")) set_log_format(sources.options().log_format);
   if (!status.ok()) return fail(kWrongUsage, "serve", status.message());
   if (Status bad = check(sources.options()); !bad.ok()) return fail_to_start(bad, sources);
   return run_serve(sources, unknown);

@@ -1,0 +1,65 @@
+#include "base/log_format.h"
+
+#include <atomic>
+#include <chrono>
+#include <cstdio>
+
+#include "base/json_writer.h"
+
+namespace ram {
+namespace {
+
+std::atomic<LogFormat> process_log_format = LogFormat::kText;
+
+// The words of --log-level.
+std::string_view severity_word(Severity severity) {
+  switch (severity) {
+    case Severity::kDebug:
+      return "debug";
+    case Severity::kInfo:
+      return "info";
+    case Severity::kWarning:
+      return "warning";
+    case Severity::kError:
+      break;
+  }
+  return "error";
+}
+
+// RFC 3339, in UTC.
+std::string utc_timestamp() {
+  const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now());
+  const auto day = std::chrono::floor<std::chrono::days>(now);
+  const std::chrono::year_month_day date(day);
+  const std::chrono::hh_mm_ss time(now - day);
+  char text[96];
+  (void)std::snprintf(
+      text, sizeof text, "%04d-%02u-%02uT%02d:%02d:%02d.%03dZ", static_cast<int>(date.year()),
+      static_cast<unsigned>(date.month()), static_cast<unsigned>(date.day()),
+      static_cast<int>(time.hours().count()), static_cast<int>(time.minutes().count()),
+      static_cast<int>(time.seconds().count()), static_cast<int>(time.subseconds().count()));
+  return text;
+}
+
+}  // namespace
+
+void set_log_format(LogFormat format) {
+  process_log_format = format;
+}
+
+LogFormat log_format() {
+  return process_log_format;
+}
+
+std::string log_line(Severity severity, std::string_view message) {
+  if (log_format() == LogFormat::kText) return std::string(message) + "\n";
+  JsonWriter json;
+  json.object([&] {
+    json.key("time").value(utc_timestamp());
+    json.key("level").value(severity_word(severity));
+    json.key("message").value(message);
+  });
+  return json.take() + "\n";
+}
+
+}  // namespace ram
