@@ -141,22 +141,46 @@ class Recovery(unittest.TestCase):
                 # The other can be reached, and is not among those who are missing.
                 code, line = recover(node)
                 self.assertEqual(code, FAILED)
-                self.assertRegex(line, "missing: n3, n4, n5;|has more of the log")
-            # Where one has more of the log, it has to be that one.
-            tries = {node: recover(node, "--others-are-dead") for node in survivors[:1]}
-            first, other = survivors
-            if tries[first][0] != DONE:
-                self.assertIn(f"{other.name} has more of the log", tries[first][1])
-                first, other = other, first
-                self.assertEqual(recover(first, "--others-are-dead")[0], DONE)
-            first.wait_ok()
-            other.wait_ok()  # by itself
-            self.assertIn("discards its state and joins", other.log())
+                self.assertRegex(line, "missing: n3, n4, n5;")
+            code, line = recover(survivors[0], "--others-are-dead")
+            self.assertEqual(code, DONE, line)
+            for node in survivors:
+                node.wait_ok()
+            self.assertEqual(sum("discards its state and joins" in node.log()
+                                 for node in survivors), 1)
             for node in dead:
                 node.start()
             for node in dead:
                 node.wait_ok()
             self.assert_whole(cluster, written)
+
+    def test_a_request_at_a_lagging_member_recovers_from_a_joiner_that_it_does_not_know(self):
+        with nodes.Nodes() as all_nodes:
+            cluster = all_nodes.cluster(3, FLAGS)
+            leader = nodes.leader_of(cluster)
+            behind, other = (node for node in cluster if node is not leader)
+            self.write(cluster, 3)
+            behind.pause()
+            # The paused node's socket keeps entries, up to the replication window of 8 MiB.
+            for _ in range(24):
+                leader.ask("SET", "filler", "x" * 2**19)
+            written = self.write([leader], 100)
+            client, peer = nodes.free_ports(2)
+            joiner = all_nodes.add("n4", client, peer, [leader.peer], FLAGS).start()
+            nodes.wait_until(lambda: joiner.status().get("cluster"), "n4 has its snapshot")
+            leader.kill()
+            other.kill()
+            behind.resume()
+            for node in (behind, joiner):
+                nodes.wait_until(lambda node=node: "no majority" in node.status()["waiting_for"],
+                                 f"{node.name} knows that the quorum is lost")
+
+            code, line = recover(behind, "--others-are-dead")
+            self.assertEqual(code, DONE, line)
+            self.assertIn("n4 has more of the log", line)
+            for node in (joiner, behind):
+                node.wait_ok()
+            self.assert_whole([joiner, behind], written)
 
 
 if __name__ == "__main__":
