@@ -79,6 +79,7 @@ class Sink final : public Wire {
   uint64_t acknowledged_bytes() const override { return bytes; }
   void pause() override {}
   void resume() override {}
+  void wake_within(Duration) override {}
   void finish() override {}
   void close() override {}
 

@@ -79,7 +79,6 @@ FOLDERS = {
 UPWARD = {
     "resp/data": {"push"},
     "resp/exec": {"admin", "push", "session"},
-    "resp/push": {"session"},
 }
 
 # Headers of others: which layers may include them, and whether only their .cc files may.

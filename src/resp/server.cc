@@ -1,5 +1,7 @@
 #include "resp/server.h"
 
+#include <sys/random.h>
+
 #include <algorithm>
 #include <mutex>
 #include <optional>
@@ -9,6 +11,7 @@
 #include <vector>
 
 #include "base/callback_log.h"
+#include "base/check.h"
 #include "base/limits.h"
 #include "net/address.h"
 #include "net/listener.h"
@@ -35,6 +38,16 @@ constexpr std::string_view kNotPlain =
 constexpr Duration kStopLook = std::chrono::milliseconds(5);
 // A client that vanished without a word is noticed after so long.
 constexpr Duration kDeadAfter = std::chrono::minutes(5);
+
+// Clients carry ids between connections, which may reach different nodes, or a node that has
+// restarted. Starting at a random point keeps the ids of all these apart. Below 10^14 they are
+// exact in JavaScript, and as Lua prints them.
+uint64_t random_first_client_id() {
+  uint64_t word = 0;
+  // tidy: chance: servers share no seed, and must differ
+  RAM_CHECK(getrandom(&word, sizeof word, 0) == sizeof word);
+  return (uint64_t{1} << 40U) + word % (uint64_t{1} << 46U);
+}
 
 Status check_address(const std::string& address, const std::string& option) {
   const Result<net::Address> parsed = net::Address::parse(address);
@@ -114,6 +127,7 @@ class Server::Inside::Peer final : public Wire {
         id_(client.id),
         with_tls_(tls != nullptr),
         stream_(std::move(stream)),
+        wake_timer_(server.loop),
         connection_(*server.front, *this, std::move(client)) {
     stream_->set_dead_after(kDeadAfter);
     stream_->start({.on_data =
@@ -170,6 +184,10 @@ class Server::Inside::Peer final : public Wire {
   uint64_t acknowledged_bytes() const override { return stream_->bytes_acknowledged(); }
   void pause() override { stream_->pause(); }
   void resume() override { stream_->resume(); }
+  void wake_within(Duration time) override {
+    const Instant at = server_.loop.now() + time;
+    if (at < wake_timer_.due()) wake_timer_.start(at, [this] { server_.front->mark(connection_); });
+  }
   void finish() override { stream_->finish(); }
   void close() override {
     stream_->close();
@@ -188,6 +206,7 @@ class Server::Inside::Peer final : public Wire {
   const bool with_tls_;
   bool has_spoken_ = false;
   std::unique_ptr<net::Stream> stream_;
+  net::Timer wake_timer_;
   Connection connection_;
 };
 
@@ -279,7 +298,7 @@ void Server::Inside::warn_of_strangers(const std::string& listen, const std::str
 void Server::Inside::begin_stop(Duration patience) {
   listener.reset();
   tls_listener.reset();
-  for (auto& [id, peer] : peers) peer->connection().stop();
+  front->stop();
   stop_at = loop.now() + patience;
   stop_timer.start(Duration::zero(), [this] { go_on_stopping(); });
 }
@@ -328,6 +347,7 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, ServerOptions options)
   Result<std::unique_ptr<net::Listener>> listener = in->open(listen, "--listen", false);
   if (!listener.ok()) return listener.status();
   in->listener = std::move(*listener);
+  in->limits.first_client_id = random_first_client_id();
   in->limits.port = in->listener->port();
   in->local_address = in->listener->endpoints().front().text();
   if (!files.certificate.empty()) {

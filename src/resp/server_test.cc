@@ -285,9 +285,10 @@ TEST_F(ServerTest, KillClosesAnotherConnection) {
   start();
   Socket one(port());
   Socket two(port());
-  expect_talk(one, "CLIENT ID\r\n", ":1\r\n");
-  expect_talk(two, "CLIENT ID\r\n", ":2\r\n");
-  expect_talk(one, "CLIENT KILL ID 2\r\n", ":1\r\n");
+  expect_talk(two, "CLIENT ID\r\n", ":");
+  std::string line;  // the id and the end of its line
+  for (int i = 0; i < 32 && !line.ends_with('\n'); ++i) line += two.receive(1);
+  expect_talk(one, "CLIENT KILL ID " + line, ":1\r\n");
   EXPECT_EQ(two.receive_all(), "");
   expect_talk(one, "PING\r\n", "+PONG\r\n");
 }

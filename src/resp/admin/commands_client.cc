@@ -250,7 +250,9 @@ const Command kRows[] = {
         "bulk; null if it has none", client_getname),
     help_row("client|help"),
     row("client|id", "", 2, kAboutUs, "O(1)",
-        "The number of this connection; never used twice by one server.", "integer", client_id),
+        "The id of this connection. It is unique in the cluster, also across restarts, and below "
+        "10^14.",
+        "integer", client_id),
     row("client|info", "", 2, kAboutUs, "O(1)", "This connection's line of CLIENT LIST.", "text",
         client_info),
     row("client|kill",

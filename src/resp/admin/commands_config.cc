@@ -25,7 +25,7 @@ namespace ram::resp {
 namespace {
 namespace config_family {
 
-constexpr size_t kKeptBytesMax = 64;
+constexpr size_t kKeptBytesMax = 256;
 
 // Redis' words for how much is logged, and those of --log-level.
 constexpr std::pair<std::string_view, std::string_view> kLogLevels[] = {
@@ -75,18 +75,16 @@ struct Parameter {
 // The cluster has one for all nodes.
 constexpr std::string_view kEventsName = value::kKeyEventsSetting;
 
+// The front has its current value; the program's option of this name has only the first.
+constexpr std::string_view kOutputLimitName = "client-output-buffer-limit";
+
 constexpr Parameter kParameters[] = {
     {.name = "appendonly",
      .value = [](const Front&) { return std::string("no"); },
      .fixed = kNoDisk},
     {.name = "busy-reply-threshold", .value = patience, .fixed = kScriptsEnd},
-    {.name = "client-output-buffer-limit",
-     .value =
-         [](const Front& front) {
-           return "normal 0 0 0 slave 0 0 0 pubsub " +
-                  std::to_string(front.options().subscriber_unsent_bytes_max) + " 0 0";
-         },
-     .fixed = "docs/reference/limits.md has what clients may leave unread"},
+    {.name = kOutputLimitName,
+     .value = [](const Front& front) { return front.options().output_limits.text(); }},
     {.name = "databases",
      .value = [](const Front&) { return std::string("16"); },
      .fixed = "SELECT takes any name"},
@@ -142,7 +140,9 @@ std::vector<std::pair<std::string, std::string>> all_settings(Front& front) {
                      kept != front.settings().end() ? kept->second : parameter.value(front));
   }
   if (const ProgramOptions* program = front.options().program.get()) {
-    for (auto& option : program->all()) all.push_back(std::move(option));
+    for (auto& option : program->all()) {
+      if (option.first != kOutputLimitName) all.push_back(std::move(option));
+    }
   }
   return all;
 }
@@ -177,6 +177,10 @@ std::string why_wrong(const Parameter& parameter, std::string_view value) {
   if (parameter.name == kEventsName && !value::KeyEvents::read(value)) {
     return "Invalid event class character. Use 'Ag$lshzxeKEtmdn'.";
   }
+  if (parameter.name == kOutputLimitName && !OutputBufferLimits().with(value)) {
+    return "expected CLASS HARD SOFT SECONDS for the class normal, replica or pubsub, such as "
+           "'pubsub 256mb 64mb 60'";
+  }
   if (parameter.apply == nullptr) return {};
   const std::optional<int64_t> number = parse_i64(value);
   if (!number) return "argument couldn't be parsed into an integer";
@@ -187,6 +191,10 @@ std::string why_wrong(const Parameter& parameter, std::string_view value) {
 
 void keep(Front& front, const std::map<std::string, std::string>& kept) {
   for (const auto& [name, value] : kept) {
+    if (name == kOutputLimitName) {
+      front.options().output_limits = *front.options().output_limits.with(value);
+      continue;
+    }
     const Parameter& parameter = *std::ranges::find(kParameters, name, &Parameter::name);
     if (parameter.apply != nullptr) parameter.apply(front, *parse_i64(value));
     front.settings()[name] = value;
@@ -284,7 +292,8 @@ const Command kRows[] = {
         config_rewrite, "0.2.0"),
     row("config|set", "name value [name value ...]", -4, kAlways, "O(n), n: options",
         "Changes `log-level` (`loglevel`), `max-clients` (`maxclients`) and `request-timeout` of "
-        "this node, all of them or none; what SLOWLOG keeps, and of how many keys CLIENT TRACKING "
+        "this node, all of them or none; `client-output-buffer-limit`, "
+        "what SLOWLOG keeps, and of how many keys CLIENT TRACKING "
         "(`tracking-table-max-keys`). `notify-keyspace-events` holds for the whole cluster: from "
         "then on all nodes publish what is done to keys of the tables 0 to 15, on "
         "`__keyspace@0__:KEY` and `__keyevent@0__:EVENT`, with Redis' letters and events. The rest "

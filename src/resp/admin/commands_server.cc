@@ -7,6 +7,7 @@
 #include "base/ascii.h"
 #include "base/glob.h"
 #include "resp/admin/health.h"
+#include "resp/admin/replica_wait.h"
 #include "resp/admin/server_info.h"
 #include "resp/protocol/numbers.h"
 #include "resp/protocol/words.h"
@@ -75,7 +76,6 @@ void time(LocalCall& call, Reply& reply) {
 bool wait(NodeCall& call, Finish finish, Reply& error) {
   const std::optional<int64_t> wanted = parse_i64(call.words[1]);
   const std::optional<int64_t> timeout = parse_i64(call.words[2]);
-  // Redis' 0 is for ever; a year is enough of that, and fits a Duration.
   constexpr int64_t kYearMs = int64_t{365} * 86'400'000;
   if (!wanted) {
     error.error(kNotAnInteger);
@@ -89,12 +89,17 @@ bool wait(NodeCall& call, Finish finish, Reply& error) {
     error.error("ERR timeout is negative");
     return false;
   }
-  call.node.wait_for_copies(
-      static_cast<size_t>(std::max<int64_t>(*wanted, 0)),
-      std::chrono::milliseconds(!call.may_wait  ? 0
-                                : *timeout == 0 ? kYearMs
-                                                : *timeout),
-      answer_with(finish, [](size_t copies, Reply& reply) { reply.integer(uint64_t{copies}); }));
+  std::optional<Duration> most;  // 0 is for ever
+  if (*timeout != 0) most = std::chrono::milliseconds(*timeout);
+  if (!call.may_wait) most = Duration::zero();
+  const auto waiting = std::make_shared<ReplicaWait>(
+      call.node, call.front.clock(), static_cast<size_t>(std::max<int64_t>(*wanted, 0)), most,
+      finish);
+  waiting->start();
+  if (call.may_wait) {
+    Connection& connection = *call.front.connections().at(call.connection.client().id);
+    connection.block(std::make_unique<BlockedCommand>(most, [waiting] { waiting->cancel(); }));
+  }
   return true;
 }
 

@@ -30,6 +30,11 @@ template <ChannelKind kind>
 void begin(LocalCall& call, Reply& reply) {
   for (const std::string_view name : call.words.subspan(1)) {
     const Topic topic{kind, std::string(name)};
+    if (call.front.is_cut_off() && !Channels::is_local(topic)) {
+      // Closed, too: some libraries ignore an error when they subscribe again after a reconnect.
+      call.connection.close_after_reply();
+      return reply.error(Status::unavailable(std::string(kWhyCutOff)));
+    }
     const Status done = call.front.channels().subscribe(call.connection, topic);
     if (!done.ok()) return reply.error(done);
     confirm("subscribe", topic, call.connection.client(), reply);

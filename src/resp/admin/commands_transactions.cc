@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "base/limits.h"
 #include "resp/exec/transaction.h"
+#include "resp/push/absent_keys.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/connection.h"
 
@@ -44,8 +46,14 @@ bool watch(ReadCall& call, Reply& reply) {
   if (!call.own_moment) progress = {};
   const size_t end = std::min<size_t>(keys.size(), progress.position + call.keys_per_turn);
   for (; progress.position < end; ++progress.position) {
-    if (transaction_of(*call.client).watch(call.moment, call.table, keys[progress.position]))
+    const std::string_view key = keys[progress.position];
+    std::shared_ptr<const uint64_t> written;
+    if (!call.moment.get(call.table, key)) {
+      written = call.client->absent_keys->follow(call.table, key, call.moment.revision());
+    }
+    if (transaction_of(*call.client).watch(call.moment, call.table, key, std::move(written))) {
       continue;
+    }
     reply.error("ERR the names of what is watched are larger than " +
                 std::to_string(kTransactionBytesMax) + " bytes");
     return true;

@@ -16,47 +16,64 @@ namespace ram::resp {
 namespace {
 namespace watches_family {
 
-// False: there is something else among `options`.
-bool read_options(Words options, bool& is_prefix, std::optional<std::string_view>& after) {
-  for (size_t i = 0; i < options.size(); ++i) {
-    if (is_word(options[i], "PREFIX")) {
-      is_prefix = true;
-    } else if (is_word(options[i], "AFTER") && i + 1 < options.size()) {
-      after = options[++i];
+struct Options {
+  bool is_prefix = false;
+  bool wants_progress = false;
+  std::optional<std::string_view> after;
+};
+
+// Nothing: there is something else among `words`.
+std::optional<Options> read_options(Words words) {
+  Options options;
+  for (size_t i = 0; i < words.size(); ++i) {
+    if (is_word(words[i], "PREFIX")) {
+      options.is_prefix = true;
+    } else if (is_word(words[i], "PROGRESS")) {
+      options.wants_progress = true;
+    } else if (is_word(words[i], "AFTER") && i + 1 < words.size()) {
+      options.after = words[++i];
     } else {
-      return false;
+      return std::nullopt;
     }
   }
-  return true;
+  return options;
+}
+
+void answer_watch(const Result<Place>& begun, Reply& reply) {
+  if (begun.ok()) return reply.bulk(begun->text());
+  const bool is_gone = begun.status().code() == Code::kInvalid;
+  is_gone ? reply.error("GONE " + begun.status().message()) : reply.error(begun.status());
 }
 
 // First this node gets what is acknowledged by now: so a place that another one told is known here,
 // if any node knows it.
 bool watch(NodeCall& call, Finish finish, Reply& now) {
-  Watched watched{std::string(call.table), std::string(call.words[1]), false};
-  std::optional<std::string_view> word;
   if (!call.may_wait) {
     now.error("ERR a watch begins outside of MULTI");
     return false;
   }
-  if (!read_options(call.words.subspan(2), watched.is_prefix, word)) {
+  const std::optional<Options> options = read_options(call.words.subspan(2));
+  if (!options) {
     now.error(kSyntaxError);
     return false;
   }
   std::optional<Place> after;
-  if (word) {
-    after = Place::of(*word);
+  if (options->after) {
+    after = Place::of(*options->after);
     if (!after) {
       now.error("ERR this is no place; a watch answers with one, and each change tells its own");
       return false;
     }
   }
+  const Watched watched{std::string(call.table), std::string(call.words[1]), options->is_prefix};
+  const bool wants_progress = options->wants_progress;
   Front* const front = &call.front;
   const uint64_t id = call.connection.client().id;
   call.node.fence(call.read_options, [=](const Status& fenced) {
     finish([=](Reply& reply) {
       if (!fenced.ok()) return reply.error(fenced);
-      front->watchers().begin(*front->connections().at(id), watched, after, reply);
+      Connection& connection = *front->connections().at(id);
+      answer_watch(front->watchers().begin(connection, watched, after, wants_progress), reply);
     });
   });
   return true;
@@ -79,8 +96,9 @@ const Command kRows[] = {
     row("ram.unwatch", "[key [PREFIX]]", -1, kLoading | kStale | kListening | kUnqueued, "O(1)",
         "Ends RAM.WATCH of that key, or of the keys that begin so; of all if none is named.",
         "integer: how many watches ended", unwatch, "0.2.0"),
-    row("ram.watch", "key [PREFIX] [AFTER place]", -2, kReadonly | kAsksOthers | kListening,
-        kOneKey, "O(1); with AFTER O(n), n: changes since then",
+    row("ram.watch", "key [PREFIX] [AFTER place] [PROGRESS]", -2,
+        kReadonly | kAsksOthers | kListening, kOneKey,
+        "O(1); with AFTER O(n), n: changes since then",
         "From now on the client is told each change of the key once, in order; with PREFIX, of all "
         "keys that begin so. What it is told: `ram.change`, the key as it was named here, and an "
         "array: place, cause (put, erased, expired, evicted, owner-gone, or cleared: all of the "
@@ -88,7 +106,10 @@ const Command kRows[] = {
         "the same node, or a later one. AFTER goes on where another watch ended, at whichever "
         "node: after the place that was told last. If that is too long ago (--watch-history), or "
         "of another cluster, the answer is `GONE`: watch without AFTER, and then read what there "
-        "is. `ram.end` says why a watch ends, and the connection is closed.",
+        "is. With PROGRESS the client also gets `ram.progress`, the key as named, and a newer "
+        "place "
+        "to resume from: about once a second while other keys change, and before `ram.end`. "
+        "`ram.end` says why a watch ends, and the connection is closed.",
         "bulk: the place after which all changes are told", watch, "0.2.0"),
 };
 

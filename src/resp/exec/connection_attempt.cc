@@ -41,9 +41,7 @@ bool Connection::run_attempt(Queued& exec) {
     execution.attempt.reset(new Attempt(front_.node().attempt()));
     execution.next = execution.bytes = 0;
     execution.looked.clear();
-    if (!execution.transaction->holds(*execution.attempt)) {
-      return refuse_exec([](Reply& to) { to.null_array(); });
-    }
+    if (!execution.transaction->holds(*execution.attempt)) return abort_exec(exec);
   }
   const Instant begun = front_.clock().now();
   if (!run_on_keys(execution)) {

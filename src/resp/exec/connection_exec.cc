@@ -35,7 +35,7 @@ std::string too_large() {
 
 }  // namespace
 
-Execution::Execution(std::unique_ptr<Transaction> said, bool alone, Instant until)
+Execution::Execution(std::shared_ptr<Transaction> said, bool alone, Instant until)
     : transaction(std::move(said)), is_alone(alone), deadline(until) {
   parts.reserve(transaction->commands.size());
   for (const Deferred& command : transaction->commands) {
@@ -75,6 +75,7 @@ bool Connection::dispatch_exec(const Command& command, Words words) {
       return true;
     });
   }
+  if (!said->watches.empty()) renew_watches(*said);  // which spares a first try in vain
   execute(command, words, std::move(said), /*is_alone=*/false);
   return true;
 }
@@ -198,9 +199,7 @@ bool Connection::end_steps(Queued& exec) {
     begin_attempt(exec);
     return run_attempt(exec);
   }
-  if (call.result->outcome != Outcome::kApplied) {
-    return refuse_exec([](Reply& to) { to.null_array(); });
-  }
+  if (call.result->outcome != Outcome::kApplied) return abort_exec(exec);
   for (Execution::Part& part : execution.parts) {
     if (part.written.answer == nullptr) continue;
     part.written.result = std::move(call.result->steps.at(part.step));
@@ -260,6 +259,32 @@ void Connection::ask_for_call(Queued& exec) {
   } else {
     front_.cancel_call(index);
   }
+}
+
+bool Connection::renew_watches(Transaction& transaction) {
+  const Moment now = front_.node().moment();  // first, so that the history covers it
+  return transaction.renew(now, front_.absent_keys_.catch_up());
+}
+
+// The log knows an absent key only by a stamp that it shares with others.
+bool Connection::abort_exec(Queued& exec) {
+  execution_->attempt.reset();
+  if (!renew_watches(*execution_->transaction)) {
+    return refuse_exec([](Reply& to) { to.null_array(); });
+  }
+  if (front_.clock().now() >= execution_->deadline) {
+    return refuse_exec([](Reply& to) {
+      to.error(
+          "TRYAGAIN other keys were deleted too often to confirm that the watched keys are still "
+          "absent; nothing was applied. Watch fewer absent keys, or use SET NX or MSETNX");
+    });
+  }
+  let_go(exec);
+  execution_ = std::make_unique<Execution>(execution_->transaction, /*is_alone=*/false,
+                                           execution_->deadline);
+  begin_exec(exec);
+  front_.again(*this);
+  return false;
 }
 
 bool Connection::refuse_exec(FunctionRef<void(Reply&)> why) {

@@ -147,10 +147,8 @@ bool Connection::end_scripts(Queued& exec) {
   Execution& execution = *execution_;
   ScriptJob::Replies& said = *execution.scripted;
   note(said, front_, *this, exec.is_tracked);
-  if (said.is_refused) {
-    return refuse_exec(
-        [&said](Reply& to) { said.refusal.empty() ? to.null_array() : to.error(said.refusal); });
-  }
+  if (said.is_refused && said.refusal.empty()) return abort_exec(exec);
+  if (said.is_refused) return refuse_exec([&said](Reply& to) { to.error(said.refusal); });
   for (size_t i = 0; i < execution.parts.size(); ++i) {
     Execution::Part& part = execution.parts[i];
     part.reply = std::move(said.each.at(i));

@@ -32,7 +32,7 @@ struct Execution {
   };
   enum class Stage : uint8_t { kSteps, kAttempt, kCommit, kScripts, kRest };
 
-  Execution(std::unique_ptr<Transaction> said, bool is_alone, Instant until);
+  Execution(std::shared_ptr<Transaction> said, bool is_alone, Instant until);
 
   // Gathers what a read in several turns has made.
   void take_pieces(Part& part) {
@@ -40,9 +40,9 @@ struct Execution {
     progress = {};
   }
 
-  const std::shared_ptr<const Transaction> transaction;  // with the scripts' threads
-  const bool is_alone;                                   // its reply is that of its only command
-  const Instant deadline;                                // of attempts
+  const std::shared_ptr<Transaction> transaction;  // with the scripts' threads, which only read it
+  const bool is_alone;                             // its reply is that of its only command
+  const Instant deadline;                          // of attempts
   std::vector<Part> parts;
   Stage stage = Stage::kSteps;
   size_t next = 0;                   // part to be run

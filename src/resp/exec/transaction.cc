@@ -33,14 +33,16 @@ bool Transaction::add(const Command& command, Words words) {
   return true;
 }
 
-bool Transaction::watch(const Moment& moment, std::string_view of, std::string_view key) {
+bool Transaction::watch(const Moment& moment, std::string_view of, std::string_view key,
+                        std::shared_ptr<const uint64_t> written) {
   const size_t more = sizeof(decltype(watches)::value_type) + of.size() + key.size();
   if (bytes + more > kTransactionBytesMax) return false;
   // Who watches a key twice wants to know what happens from the first time on.
   const bool is_new =
       watches
           .try_emplace({std::string(of), std::string(key)},
-                       Watch{moment.last_change(of, key), moment.get(of, key).has_value()})
+                       Watch{moment.last_change(of, key), moment.get(of, key).has_value(),
+                             moment.revision(), std::move(written)})
           .second;
   if (is_new) bytes += more;
   return true;
@@ -51,6 +53,19 @@ bool Transaction::holds(const Moment& moment) const {
     const auto& [name, watch] = watched;
     return moment.last_change(name.first, name.second) == watch.change;
   });
+}
+
+bool Transaction::renew(const Moment& moment, uint64_t followed_to) {
+  bool has_absent = false;
+  for (auto& [name, watch] : watches) {
+    has_absent |= watch.written != nullptr;
+    const uint64_t change = moment.last_change(name.first, name.second);
+    if (change == watch.change) continue;
+    if (watch.written == nullptr || *watch.written > watch.revision) return false;
+    // A later stamp may yet turn out to be this key's.
+    if (change <= followed_to) watch.change = change;
+  }
+  return has_absent;
 }
 
 void Transaction::guard(Batch& batch) const {

@@ -39,15 +39,23 @@ struct Transaction {
   struct Watch {
     uint64_t change;  // Moment::last_change()
     bool exists;
+    uint64_t revision;  // of the Moment
+    // Of an absent key, as AbsentKeys::follow() keeps it; null: only `change` tells.
+    std::shared_ptr<const uint64_t> written;
   };
 
   // Both return false, with nothing done, when it would be more than one transaction can hold.
   bool add(const Command& command, Words words);
-  bool watch(const Moment& moment, std::string_view table, std::string_view key);
+  bool watch(const Moment& moment, std::string_view table, std::string_view key,
+             std::shared_ptr<const uint64_t> written = nullptr);
 
   // Whether nothing that is watched has changed.
   bool holds(const Moment& moment) const;
-  // On that condition.
+  // Takes the stamps of absent keys anew from `moment`, where only other keys have moved them.
+  // `followed_to`: the revision up to which Watch::written is current. Returns whether there are
+  // such keys, and no watched key is known to have changed.
+  bool renew(const Moment& moment, uint64_t followed_to);
+  // On the condition that it holds.
   void guard(Batch& batch) const;
 
   bool is_open = false;     // MULTI was said
@@ -57,7 +65,7 @@ struct Transaction {
   std::map<std::pair<std::string, std::string>, Watch> watches;  // by table and key
   // A WATCH was refused: what changes meanwhile is not known, and EXEC does nothing.
   bool is_blind = false;
-  size_t bytes = 0;                                              // of all that
+  size_t bytes = 0;  // of all that
 };
 
 }  // namespace ram::resp

@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "base/glob.h"
-#include "resp/session/connection.h"
 
 namespace ram::resp {
 namespace {
@@ -49,7 +48,7 @@ void Channels::count(Crowd& crowd) {
   if (crowd.at_node) crowd.at_node->count_as(crowd.clients.size());
 }
 
-Status Channels::subscribe(Connection& connection, const Topic& topic) {
+Status Channels::subscribe(Subscriber& subscriber, const Topic& topic) {
   const auto [place, is_new] = crowds_.try_emplace(topic);
   Crowd& crowd = place->second;
   if (is_new) {
@@ -66,27 +65,50 @@ Status Channels::subscribe(Connection& connection, const Topic& topic) {
     }
     some_wait_ |= !joined.ok();
   }
-  crowd.clients.emplace(connection.client().id, &connection);
+  crowd.clients.emplace(subscriber.state().id, &subscriber);
   count(crowd);
-  connection.client().topics.add(topic);
+  // Nobody can publish on a local topic, so its count does not matter.
+  if (subscriber.state().topics.add(topic) && !is_local(topic)) {
+    hold_until_counted(subscriber, crowd);
+  }
   return {};
 }
 
-void Channels::unsubscribe(Connection& connection, const Topic& topic) {
-  if (connection.client().topics.remove(topic)) leave(connection, crowds_.find(topic));
+void Channels::unsubscribe(Subscriber& subscriber, const Topic& topic) {
+  if (!subscriber.state().topics.remove(topic)) return;
+  const auto place = crowds_.find(topic);
+  leave(subscriber, place->second);
+  hold_until_counted(subscriber, place->second);
+  if (place->second.clients.empty()) drop(place);
 }
 
-void Channels::forget(Connection& connection) {
-  for (const Topic& topic : std::exchange(connection.client().topics, {})) {
-    leave(connection, crowds_.find(topic));
+void Channels::forget(Subscriber& subscriber) {
+  for (const Topic& topic : std::exchange(subscriber.state().topics, {})) {
+    const auto place = crowds_.find(topic);
+    leave(subscriber, place->second);
+    if (place->second.clients.empty()) drop(place);
   }
 }
 
-void Channels::leave(Connection& connection, Crowds::iterator place) {
-  Crowd& crowd = place->second;
-  crowd.clients.erase(connection.client().id);
+void Channels::leave(Subscriber& subscriber, Crowd& crowd) {
+  crowd.clients.erase(subscriber.state().id);
   count(crowd);
-  if (crowd.clients.empty()) drop(place);
+}
+
+void Channels::hold_until_counted(Subscriber& subscriber, const Crowd& crowd) {
+  if (!crowd.at_node) return;
+  ++subscriber.state().uncounted;
+  crowd.at_node->when_counted([completions = completions_, client = subscriber.state().id] {
+    completions->push_counted(client);
+  });
+}
+
+void Channels::on_counted(Subscriber& subscriber) {
+  if (--subscriber.state().uncounted == 0) subscriber.release_output();
+}
+
+bool Channels::is_local(const Topic& topic) {
+  return MasterNews::is_known(topic) || topic.name == kInvalidationChannel;
 }
 
 void Channels::drop(Crowds::iterator place) {
@@ -118,18 +140,19 @@ SharedBytes Channels::share(std::string bytes) const {
 
 void Channels::tell(const Topic& topic, const Crowd& crowd, const Completed::Heard& heard) {
   std::array<SharedBytes, 2> bytes;
-  for (const auto& [id, connection] : crowd.clients) {
+  for (const auto& [id, subscriber] : crowd.clients) {
     // Its master is this node, and stays it.
-    if (heard.topic == MasterNews::kNumber && !connection->client().own_way.empty()) continue;
-    const Version version = connection->client().version;
+    if (heard.topic == MasterNews::kNumber && !subscriber->state().own_way.empty()) continue;
+    const Version version = subscriber->state().version;
     SharedBytes& mine = bytes[version == Version::k3 ? 1 : 0];
     if (mine.empty()) mine = encode(topic, heard, version);
-    connection->tell(mine);
+    subscriber->tell(mine);
   }
 }
 
 void Channels::deliver(const Completed::Heard& heard) {
   if (heard.topic == MasterNews::kNumber) {
+    if (!heard.ended.ok()) return;  // the next look repeats what was dropped
     const auto news = master_news_.news(heard.text);
     if (!news) return;
     for (const Topic& topic : master_news_.topics()) tell(topic, crowds_.at(topic), *news);
@@ -139,13 +162,12 @@ void Channels::deliver(const Completed::Heard& heard) {
   if (found == by_number_.end()) return;  // nobody wants it any more
   auto& [topic, crowd] = *found->second;
   if (heard.ended.ok()) return tell(topic, crowd, heard);
-  why_ended_ = heard.ended.message();
-  end(topic, crowd);
-}
-
-void Channels::miss() {
-  why_ended_ = "more was published than this server could pass on";
-  for (auto& [topic, crowd] : crowds_) end(topic, crowd);
+  crowd.at_node.reset();
+  if (MasterNews::is_known(topic)) {
+    some_wait_ = true;
+  } else {
+    dismiss(crowd, heard.ended.message());
+  }
 }
 
 void Channels::tell_here(std::string_view channel, std::string_view text) {
@@ -161,22 +183,19 @@ void Channels::tell_here(std::string_view channel, std::string_view text) {
   }
 }
 
-void Channels::end(const Topic& topic, Crowd& crowd) {
-  crowd.at_node.reset();
-  if (MasterNews::is_known(topic)) {
-    some_wait_ = true;
-    return;
-  }
-  for (const auto& [id, connection] : crowd.clients) {
-    if (connection->closing() || connection->stopped()) continue;
+void Channels::dismiss(const Crowd& crowd, std::string_view why) {
+  for (const auto& [id, subscriber] : crowd.clients) {
+    if (!subscriber->is_open()) continue;
     ++ended_;
-    connection->stop();
+    why_ended_ = why;
+    subscriber->dismiss(why);
   }
 }
 
-void Channels::was_slow(const std::string& client, size_t unsent) {
-  ++slow_;
-  last_slow_ = client + " unsent=" + std::to_string(unsent);
+void Channels::dismiss_all(std::string_view why) {
+  for (const auto& [topic, crowd] : crowds_) {
+    if (!is_local(topic)) dismiss(crowd, why);
+  }
 }
 
 void Channels::sweep() {
@@ -187,10 +206,6 @@ void Channels::sweep() {
       some_wait_ |= !listen(topic, crowd).ok();
       count(crowd);
     }
-  }
-  if (const size_t slow = std::exchange(slow_, 0); slow > 0) {
-    log_.warning("closed subscribers=" + std::to_string(slow) +
-                 " that did not read what they subscribed to, the last one client=" + last_slow_);
   }
   if (const size_t ended = std::exchange(ended_, 0); ended > 0) {
     log_.warning("closed subscribers=" + std::to_string(ended) +

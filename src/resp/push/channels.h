@@ -4,7 +4,10 @@
 // once. Its bytes are made once for each protocol; if they are many, connections share them.
 //
 // Nothing is skipped without a word: who does not read what it subscribed to is closed
-// (Connection::tell), and so is everybody whose subscription has ended at the node.
+// (Subscriber::tell), and so is everybody whose subscription has ended at the node.
+//
+// After a client subscribes or unsubscribes, its output is held back until the other nodes have the
+// new count. So a PUBLISH that follows the confirmation counts it, on any node.
 //
 // Loop thread only.
 #pragma once
@@ -25,11 +28,13 @@
 #include "resp/protocol/reply.h"
 #include "resp/push/completions.h"
 #include "resp/push/sentinel_events.h"
+#include "resp/push/subscriber.h"
 #include "resp/push/topic.h"
 
 namespace ram::resp {
 
-class Connection;
+// Where clients of RESP2 receive invalidations.
+inline constexpr std::string_view kInvalidationChannel = "__redis__:invalidate";
 
 class Channels {
  public:
@@ -37,10 +42,10 @@ class Channels {
   Channels(Node& node, std::shared_ptr<Completions> completions, Log& log);
 
   // Not OK: the node takes no subscription now, and says why. Both may be said again.
-  Status subscribe(Connection& connection, const Topic& topic);
-  void unsubscribe(Connection& connection, const Topic& topic);
+  Status subscribe(Subscriber& subscriber, const Topic& topic);
+  void unsubscribe(Subscriber& subscriber, const Topic& topic);
   // From all.
-  void forget(Connection& connection);
+  void forget(Subscriber& subscriber);
 
   // How many names of that kind clients of this server subscribe to.
   size_t topics(ChannelKind kind) const { return topics_[static_cast<size_t>(kind)]; }
@@ -49,13 +54,17 @@ class Channels {
   // Makes such a message of `bytes`.
   SharedBytes share(std::string bytes) const;
 
-  // What the node told; or that there was more than could wait for this.
+  // Whether `topic` carries news of this node itself, which a partition does not stop.
+  static bool is_local(const Topic& topic);
+
+  // What the node told.
   void deliver(const Completed::Heard& heard);
-  void miss();
+  // The client is in Completed::counted.
+  static void on_counted(Subscriber& subscriber);
+  // Closes the subscribers of all topics that are not local.
+  void dismiss_all(std::string_view why);
   // As if the node had told it, but to clients of this server alone.
   void tell_here(std::string_view channel, std::string_view text);
-  // `client` was closed, as it left so much unsent.
-  void was_slow(const std::string& client, size_t unsent);
   // Each second or so.
   void sweep();
 
@@ -64,17 +73,18 @@ class Channels {
   struct Crowd {
     uint64_t number = 0;                      // by which the node calls it
     std::optional<Subscription> at_node;      // none: it has ended, or is not taken yet
-    std::map<uint64_t, Connection*> clients;  // by id
+    std::map<uint64_t, Subscriber*> clients;  // by id
   };
   using Crowds = std::map<Topic, Crowd>;
 
   Status listen(const Topic& topic, Crowd& crowd);
-  void leave(Connection& connection, Crowds::iterator crowd);
+  static void leave(Subscriber& subscriber, Crowd& crowd);
   void drop(Crowds::iterator crowd);
   static void count(Crowd& crowd);
   void tell(const Topic& topic, const Crowd& crowd, const Completed::Heard& heard);
   SharedBytes encode(const Topic& topic, const Completed::Heard& heard, Version version) const;
-  void end(const Topic& topic, Crowd& crowd);
+  void hold_until_counted(Subscriber& subscriber, const Crowd& crowd);
+  void dismiss(const Crowd& crowd, std::string_view why);
 
   Node& node_;
   const std::shared_ptr<Completions> completions_;
@@ -89,8 +99,6 @@ class Channels {
   const std::shared_ptr<size_t> unread_bytes_ = std::make_shared<size_t>(0);
 
   // Since the last sweep().
-  size_t slow_ = 0;
-  std::string last_slow_;
   size_t ended_ = 0;
   std::string why_ended_;
 };

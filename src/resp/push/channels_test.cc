@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "resp/testing/fake_cluster.h"
 #include "resp/testing/test_listeners.h"
 
 namespace ram::resp {
@@ -112,7 +113,7 @@ TEST_F(ChannelsTest, PubsubTellsWhoSubscribes) {
 }
 
 TEST_F(ChannelsTest, WhoDoesNotReadIsClosedAndNobodyElse) {
-  front_->options().subscriber_unsent_bytes_max = 1'000;
+  front_->options().output_limits.pubsub.hard_bytes = 1'000;
   say(one, "SUBSCRIBE a");
   TestClient& other = connect();
   say(other, "SUBSCRIBE a");
@@ -228,6 +229,56 @@ TEST_F(ChannelsTest, ARightThatIsTakenAwayElsewhereIsMissedWithinASecond) {
   front_->sweep();
   EXPECT_TRUE(one.wire.closed);
   EXPECT_FALSE(two.wire.closed) << "it listens to nothing";
+}
+
+TEST_F(ChannelsTest, AConfirmationWaitsUntilTheOtherNodesCountIt) {
+  channels::Audience& audience = fake_node().cluster().audience();
+  audience.set_wake([] {});
+  const auto count = [&] {
+    for (const auto& done : audience.take_waiters()) done();
+    settle();
+  };
+  EXPECT_EQ(say(one, "SUBSCRIBE a b"), "");
+  EXPECT_EQ(say(two, "PUBLISH a early"), ":1");
+  EXPECT_EQ(say(one, "UNSUBSCRIBE a"), "");
+  count();
+  EXPECT_EQ(heard(one), "*3 subscribe a :1 *3 subscribe b :2 *3 message a early");
+  count();
+  EXPECT_EQ(heard(one), "*3 unsubscribe a :1");
+}
+
+TEST_F(ChannelsTest, ListenersAreClosedWhenTheQuorumStaysLost) {
+  const auto seconds_in = [this](NodeState state, int seconds) {
+    fake_node().status.state = state;
+    for (int i = 0; i < seconds; ++i) {
+      front_->sweep();
+      settle();
+    }
+  };
+  TestClient& watcher = connect();
+  TestClient& sentinel = connect();
+  say(one, "SUBSCRIBE a");
+  say(two, "HELLO 3");
+  say(two, "PSUBSCRIBE *");
+  say(watcher, "RAM.WATCH k");
+  say(sentinel, "SUBSCRIBE +switch-master");
+  seconds_in(NodeState::kJoining, 5);
+  seconds_in(NodeState::kNoQuorum, 1);
+  seconds_in(NodeState::kOk, 2);
+  EXPECT_FALSE(one.wire.closed || two.wire.closed || watcher.wire.closed);
+
+  seconds_in(NodeState::kNoQuorum, 3);
+  EXPECT_TRUE(one.wire.closed && two.wire.closed && watcher.wire.closed);
+  EXPECT_EQ(heard(one), "");
+  EXPECT_EQ(heard(two), ">3 ram.closed  " + std::string(kWhyCutOff));
+  EXPECT_EQ(heard(watcher), "*2 ram.end " + std::string(kWhyCutOff));
+  EXPECT_FALSE(sentinel.wire.closed);
+  TestClient& late = connect();
+  EXPECT_TRUE(say(late, "SUBSCRIBE a").starts_with("-CLUSTERDOWN "));
+  EXPECT_TRUE(late.wire.finished);
+
+  seconds_in(NodeState::kOk, 1);
+  EXPECT_EQ(say(connect(), "SUBSCRIBE a"), "*3 subscribe a :1");
 }
 
 TEST_F(ChannelsTest, NamesHaveABound) {

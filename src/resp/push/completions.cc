@@ -12,9 +12,8 @@ void Completed::clear() {
   calls.clear();
   fences.clear();
   lost.clear();
+  counted.clear();
   heard.clear();
-  heard_bytes = 0;
-  missed = false;
 }
 
 std::shared_ptr<Completions> Completions::create(std::function<void()> wake) {
@@ -60,58 +59,65 @@ void Completions::push_fence(uint64_t number, Status status) {
   push_one([&](Completed& to) { to.fences.push_back({number, std::move(status)}); });
 }
 
-void Completions::push_lost(uint64_t client) {
+template <class Add>
+void Completions::push_unasked(Add add) {
   const std::lock_guard lock(mutex_);
   if (closed_) return;
   const bool was_empty = waiting_.empty();
-  waiting_.lost.push_back(client);
+  add(waiting_);
   if (was_empty) wake_();
 }
 
+void Completions::push_lost(uint64_t client) {
+  push_unasked([client](Completed& to) { to.lost.push_back(client); });
+}
+
+void Completions::push_counted(uint64_t client) {
+  push_unasked([client](Completed& to) { to.counted.push_back(client); });
+}
+
 void Completions::push_heard(uint64_t topic, const Result<Message>& heard) {
+  constexpr size_t kAllowanceBytes = size_t{1} << 20;
   Completed::Heard entry{.topic = topic, .channel = {}, .text = {}, .ended = heard.status()};
   if (heard.ok()) {
     entry.channel = heard->channel;
     entry.text = heard->text;
   }
-  push_unasked(std::move(entry));
-}
-
-void Completions::push_change(uint64_t watch, std::shared_ptr<const ChangeText> change) {
-  push_unasked(
-      {.topic = watch, .channel = {}, .text = {}, .ended = {}, .change = std::move(change)});
-}
-
-void Completions::push_unasked(Completed::Heard entry) {
-  size_t bytes = sizeof entry + entry.channel.size() + entry.text.size();
-  const ChangeText* const change = entry.change.get();
-  const std::lock_guard lock(mutex_);
-  if (closed_) return;
-  if (change != nullptr && change != counted_) bytes += change->bytes.size();
-  const bool was_empty = waiting_.empty();
-  // Nothing is heard behind what was skipped.
-  if (waiting_.missed || waiting_.heard_bytes + bytes > kMessagesWaitingBytesMax) {
-    waiting_.missed = true;
-  } else {
-    if (change != nullptr) counted_ = change;
-    waiting_.heard_bytes += bytes;
-    waiting_.heard.push_back(std::move(entry));
-  }
-  if (was_empty) wake_();
+  const size_t bytes = sizeof entry + entry.channel.size() + entry.text.size();
+  push_unasked([&](Completed& to) {
+    if (!beyond_limit_.empty() || heard_bytes_ + bytes > kMessagesWaitingBytesMax) {
+      size_t& used = beyond_limit_[topic];
+      if (used == SIZE_MAX) return;  // nothing is heard behind a gap
+      used += bytes;
+      if (used > kAllowanceBytes || heard_bytes_ + bytes > 2 * kMessagesWaitingBytesMax) {
+        used = SIZE_MAX;
+        to.heard.push_back(
+            {.topic = topic,
+             .channel = {},
+             .text = {},
+             .ended = Status::overloaded("more was published on a channel than this server could "
+                                         "pass on")});
+        return;
+      }
+    }
+    heard_bytes_ += bytes;
+    to.heard.push_back(std::move(entry));
+  });
 }
 
 void Completions::take(Completed& out) {
   RAM_CHECK(out.writes.empty() && out.calls.empty() && out.fences.empty() && out.lost.empty());
+  RAM_CHECK(out.counted.empty());
   const std::lock_guard lock(mutex_);
   std::swap(waiting_.writes, out.writes);
   std::swap(waiting_.calls, out.calls);
   std::swap(waiting_.fences, out.fences);
   std::swap(waiting_.lost, out.lost);
+  std::swap(waiting_.counted, out.counted);
   if (!out.heard.empty()) return;
   std::swap(waiting_.heard, out.heard);
-  counted_ = nullptr;
-  out.heard_bytes = std::exchange(waiting_.heard_bytes, 0);
-  out.missed = std::exchange(waiting_.missed, false);
+  heard_bytes_ = 0;
+  beyond_limit_.clear();
 }
 
 void Completions::close() {

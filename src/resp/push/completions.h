@@ -13,6 +13,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <string>
@@ -20,7 +21,6 @@
 #include <vector>
 
 #include "ram/batch.h"
-#include "ram/change.h"
 #include "ram/message.h"
 #include "ram/status.h"
 #include "resp/protocol/reply.h"
@@ -29,12 +29,6 @@ namespace ram::resp {
 
 // Writes the reply of a call; runs on the loop thread.
 using AnswerFunction = std::function<void(Reply&)>;
-
-// A change as clients are told it. Immutable; shared by all who watch it.
-struct ChangeText {
-  Place place;
-  std::string bytes;
-};
 
 // Everything that was answered since the last take().
 struct Completed {
@@ -50,25 +44,23 @@ struct Completed {
     uint64_t number;
     Status status;
   };
-  // What a subscription or a watch heard; it has a number (channels.h, watchers.h).
+  // What a subscription heard; it has a number (channels.h).
   struct Heard {
     uint64_t topic;
     std::string channel;
     std::string text;
-    Status ended;                                // not OK: why it will hear no more
-    std::shared_ptr<const ChangeText> change{};  // of a watch, in the place of `text`
+    Status ended;  // not OK: why it will hear no more
   };
   std::vector<Write> writes;
   std::vector<Call> calls;
   std::vector<Fence> fences;
-  std::vector<uint64_t> lost;  // clients whose keys may be another's
+  std::vector<uint64_t> lost;     // clients whose keys may be another's
+  std::vector<uint64_t> counted;  // clients, once for each subscription that all nodes now count
   std::vector<Heard> heard;
-  size_t heard_bytes = 0;
-  bool missed = false;  // there was more to be heard than may wait
 
   bool empty() const {
-    return writes.empty() && calls.empty() && fences.empty() && lost.empty() && heard.empty() &&
-           !missed;
+    return writes.empty() && calls.empty() && fences.empty() && lost.empty() && counted.empty() &&
+           heard.empty();
   }
   void clear();
 };
@@ -87,12 +79,12 @@ class Completions {
   void push(uint32_t call, AnswerFunction answer);
   void push_fence(uint64_t number, Status status);
 
-  // Nobody expects it.
+  // Nobody expects these.
   void push_lost(uint64_t client);
-  // Of what nobody asked for just now, so much may wait (kMessagesWaitingBytesMax).
+  void push_counted(uint64_t client);
+  // kMessagesWaitingBytesMax may wait. Beyond that each subscription has a small allowance, and
+  // ends when it has used it up: a flood on one channel does not end the others.
   void push_heard(uint64_t topic, const Result<Message>& heard);
-  // The same. A change that is pushed for one watch after the other counts once.
-  void push_change(uint64_t watch, std::shared_ptr<const ChangeText> change);
 
   // Moves all to `out`, which has no answers; what was heard only if it has nothing of that left.
   void take(Completed& out);
@@ -106,14 +98,16 @@ class Completions {
   // Adds by `add` to what waits.
   template <class Add>
   void push_one(Add add);
-  void push_unasked(Completed::Heard entry);
+  template <class Add>
+  void push_unasked(Add add);
 
   std::mutex mutex_;
   // Under mutex_, wake_ while it is called as well: so that it is not called after close().
   std::function<void()> wake_;
   bool closed_ = false;
   Completed waiting_;
-  const ChangeText* counted_ = nullptr;  // the last one in waiting_
+  size_t heard_bytes_ = 0;                   // in waiting_
+  std::map<uint64_t, size_t> beyond_limit_;  // bytes in waiting_, by topic; SIZE_MAX: it has ended
   size_t expected_ = 0;
   std::shared_ptr<Completions> self_;  // while expected_ > 0
   std::weak_ptr<Completions> weak_;    // for self_

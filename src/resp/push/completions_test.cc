@@ -30,18 +30,20 @@ TEST(Completions, WakesOnceForAllThatGathers) {
   EXPECT_EQ(wakes, 2);
 }
 
-TEST(Completions, NothingIsHeardBehindWhatWasSkipped) {
+TEST(Completions, AFloodEndsOnlyItsOwnSubscription) {
   const auto completions = Completions::create([] {});
   const std::string large(kMessagesWaitingBytesMax / 2, 'x');
   for (const std::string_view text : {std::string_view("1"), std::string_view(large),
                                       std::string_view(large), std::string_view("2")}) {
     completions->push_heard(1, Message{.channel = "c", .text = text});
   }
+  completions->push_heard(2, Message{.channel = "quiet", .text = "3"});
   Completed taken;
   completions->take(taken);
-  EXPECT_TRUE(taken.missed);
-  ASSERT_EQ(taken.heard.size(), 2U);
+  ASSERT_EQ(taken.heard.size(), 4U);
   EXPECT_EQ(taken.heard[1].text.size(), large.size());
+  EXPECT_EQ(taken.heard[2].ended.code(), Code::kOverloaded);
+  EXPECT_EQ(taken.heard[3].text, "3");
 }
 
 TEST(Completions, OutlivesItsOwnerWhileAnswersAreOutstanding) {

@@ -8,10 +8,7 @@
 #include "base/bytes.h"
 #include "base/prefixes.h"
 #include "resp/protocol/reply.h"
-#include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
-#include "resp/session/connection.h"
-#include "resp/session/front.h"
 
 namespace ram::resp {
 
@@ -47,8 +44,12 @@ bool has_written_all(const Tracked& tracked, uint64_t first, uint64_t last) {
 
 }  // namespace
 
-Tracking::Tracking(Front& front, std::function<void()> wake)
-    : front_(front), wake_(wake), keys_(std::make_shared<CachedKeys>(std::move(wake))) {}
+Tracking::Tracking(Node& node, const Channels& channels, Find find, std::function<void()> wake)
+    : node_(node),
+      channels_(channels),
+      find_(std::move(find)),
+      wake_(wake),
+      keys_(std::make_shared<CachedKeys>(std::move(wake))) {}
 
 Tracking::~Tracking() {
   keys_->close();
@@ -60,48 +61,48 @@ Tracking::~Tracking() {
 Status Tracking::listen() {
   (void)keys_->take_news();  // of nobody's; so the next one wakes
   Result<Watch> watch =
-      front_.node().watch([keys = keys_](const Result<Change>& heard) { keys->hear(heard); });
+      node_.watch([keys = keys_](const Result<Change>& heard) { keys->hear(heard); });
   if (!watch.ok()) return watch.status();
   watch_ = *std::move(watch);
   return {};
 }
 
-Status Tracking::begin(Connection& connection, Tracked tracked) {
+Status Tracking::begin(Subscriber& subscriber, Tracked tracked) {
   if (!watch_) {
     if (Status heard = listen(); !heard.ok()) return heard;
-    if (clients_ > 0) keys_->doubt();
+    if (!clients_.empty()) keys_->doubt();
   }
-  Client& client = connection.client();
+  SubscriberState& client = subscriber.state();
   if (client.tracked != nullptr) {
     // What it was to be told is still to be said.
     tracked.own = std::move(client.tracked->own);
     tracked.late = std::move(client.tracked->late);
     tracked.is_late = client.tracked->is_late;
-    end(connection);
+    end(subscriber);
   }
   for (const std::string& prefix : tracked.prefixes) {
     keys_->follow(prefix, 1);
     broadcasts_[prefix].insert(client.id);
   }
-  ++clients_;
+  clients_.insert(client.id);
   client.tracked = std::make_unique<Tracked>(std::move(tracked));
   return {};
 }
 
-void Tracking::end(Connection& connection) {
-  const std::unique_ptr<Tracked> tracked = std::move(connection.client().tracked);
+void Tracking::end(Subscriber& subscriber) {
+  const std::unique_ptr<Tracked> tracked = std::move(subscriber.state().tracked);
   if (tracked == nullptr) return;
   for (const std::string& prefix : tracked->prefixes) {
     keys_->follow(prefix, -1);
     const auto found = broadcasts_.find(prefix);
-    found->second.erase(connection.client().id);
+    found->second.erase(subscriber.state().id);
     if (found->second.empty()) broadcasts_.erase(found);
   }
-  --clients_;
+  clients_.erase(subscriber.state().id);
 }
 
-void Tracking::sweep() {
-  if (clients_ == 0) {
+void Tracking::sweep(std::optional<Duration> timeout) {
+  if (clients_.empty()) {
     watch_.reset();
     stale_.clear();
     return keys_->clear();
@@ -111,48 +112,46 @@ void Tracking::sweep() {
     keys_->doubt();
   }
   // A node that is cut off hears of no change.
-  if (front_.node().may_read_all({.reads = Reads::kLocal, .timeout = std::nullopt})) return;
-  front_.node().fence({.reads = Reads::kLocal, .timeout = front_.options().request_timeout},
-                      [keys = keys_](const Status& passed) {
-                        if (!passed.ok()) keys->doubt();
-                      });
+  if (node_.may_read_all({.reads = Reads::kLocal, .timeout = std::nullopt})) return;
+  node_.fence({.reads = Reads::kLocal, .timeout = timeout}, [keys = keys_](const Status& passed) {
+    if (!passed.ok()) keys->doubt();
+  });
 }
 
-void Tracking::note(const Connection& connection, const Command& command, Words words,
+void Tracking::note(Subscriber& subscriber, const Command& command, Words words,
                     std::string_view table) {
   for_each_key(command, words,
-               [&](std::string_view key) { keys_->note(table, key, connection.client().id); });
+               [&](std::string_view key) { keys_->note(table, key, subscriber.state().id); });
 }
 
-void Tracking::follow(Connection& connection, std::span<const Looked> known) {
-  if (known.size() > kKnownMax) return tell(connection, everything());
-  for (const Looked& each : known) keys_->note(each.table, each.key, connection.client().id);
+void Tracking::follow(Subscriber& subscriber, std::span<const Looked> known) {
+  if (known.size() > kKnownMax) return tell(subscriber, everything());
+  for (const Looked& each : known) keys_->note(each.table, each.key, subscriber.state().id);
   // After that, so that no change is between the two.
-  const Moment now = front_.node().moment();
+  const Moment now = node_.moment();
   for (const Looked& each : known) {
     const std::optional<Found> found = now.get(each.table, each.key);
     if ((found ? std::optional(found->revision) : std::nullopt) == each.revision) continue;
     if (found && each.revision &&
-        has_written_all(*connection.client().tracked, *each.revision + 1, found->revision)) {
+        has_written_all(*subscriber.state().tracked, *each.revision + 1, found->revision)) {
       continue;
     }
     auto other = std::make_shared<Outdated>();
     other->stale.table = each.table;
     other->stale.key = each.key;
-    tell(connection, other);
+    tell(subscriber, other);
   }
 }
 
 // ---- what they are told ----
 
-Connection* Tracking::find(uint64_t client) const {
-  const auto found = front_.connections().find(client);
-  if (found == front_.connections().end() || found->second->closing()) return nullptr;
-  return found->second;
+Subscriber* Tracking::find(uint64_t client) const {
+  Subscriber* const found = find_(client);
+  return found != nullptr && found->is_open() ? found : nullptr;
 }
 
 void Tracking::turn() {
-  if (clients_ == 0 && !watch_) return;
+  if (clients_.empty() && !watch_) return;
   // What comes meanwhile is left where it is bounded.
   const bool has_rest = !stale_.empty();
   if (!has_rest) take_news();
@@ -176,8 +175,8 @@ void Tracking::tell_all() {
   stale_.clear();
   if (mistakes_.goes_on_deaf) return;
   const std::shared_ptr<Outdated> all = everything();
-  for (const auto& [id, connection] : front_.connections()) {
-    if (connection->client().tracked != nullptr && !connection->closing()) tell(*connection, all);
+  for (const uint64_t client : clients_) {
+    if (Subscriber* const subscriber = find(client)) tell(*subscriber, all);
   }
 }
 
@@ -187,11 +186,11 @@ size_t Tracking::tell_who_cares(CachedKeys::Stale stale) {
   what->stale = std::move(stale);
   const auto tell_each = [&](const auto& clients, bool by_prefix) {
     for (const uint64_t client : clients) {
-      Connection* const connection = find(client);
+      Subscriber* const subscriber = find(client);
       const Tracked* const tracked =
-          connection == nullptr ? nullptr : connection->client().tracked.get();
+          subscriber == nullptr ? nullptr : subscriber->state().tracked.get();
       // It may have changed how it wants to know.
-      if (tracked != nullptr && tracked->broadcasts == by_prefix) tell(*connection, what);
+      if (tracked != nullptr && tracked->broadcasts == by_prefix) tell(*subscriber, what);
     }
     return clients.size();
   };
@@ -204,11 +203,11 @@ size_t Tracking::tell_who_cares(CachedKeys::Stale stale) {
 }
 
 // Requires: the client tracks.
-void Tracking::tell(Connection& connection, const std::shared_ptr<Outdated>& what) {
-  Tracked& tracked = *connection.client().tracked;
-  const uint64_t behind = mistakes_.tells_early ? 0 : connection.under_way();
-  if (behind == 0 && tracked.late.empty()) return pass_on(connection, *what);
-  if (!std::exchange(tracked.is_late, true)) late_.push_back(connection.client().id);
+void Tracking::tell(Subscriber& subscriber, const std::shared_ptr<Outdated>& what) {
+  Tracked& tracked = *subscriber.state().tracked;
+  const uint64_t behind = mistakes_.tells_early ? 0 : subscriber.under_way();
+  if (behind == 0 && tracked.late.empty()) return pass_on(subscriber, *what);
+  if (!std::exchange(tracked.is_late, true)) late_.push_back(subscriber.state().id);
   // With everything it forgets this, too.
   if (!tracked.late.empty() && tracked.late.back().what->is_all &&
       tracked.late.back().behind == behind) {
@@ -226,47 +225,49 @@ void Tracking::settle() {
 
 // Whether there is nothing left.
 bool Tracking::settle(uint64_t client) {
-  Connection* const connection = find(client);
-  if (connection == nullptr || connection->client().tracked == nullptr) return true;
-  Tracked& tracked = *connection->client().tracked;
-  while (!tracked.late.empty() && connection->has_answered(tracked.late.front().behind)) {
+  Subscriber* const subscriber = find(client);
+  if (subscriber == nullptr || subscriber->state().tracked == nullptr) return true;
+  Tracked& tracked = *subscriber->state().tracked;
+  while (!tracked.late.empty() && subscriber->has_answered(tracked.late.front().behind)) {
     const std::shared_ptr<Outdated> what = std::move(tracked.late.front().what);
     tracked.late.pop();
-    pass_on(*connection, *what);
+    pass_on(*subscriber, *what);
   }
   tracked.is_late = !tracked.late.empty();
   return !tracked.is_late;
 }
 
 // With NOLOOP a client knows what it wrote, but not what others have made of it since.
-void Tracking::pass_on(Connection& connection, Outdated& what) {
-  const Tracked& tracked = *connection.client().tracked;
+void Tracking::pass_on(Subscriber& subscriber, Outdated& what) {
+  const Tracked& tracked = *subscriber.state().tracked;
   const CachedKeys::Stale& stale = what.stale;
-  if (!tracked.has_written(stale.revision)) return send(connection, what);
+  if (!tracked.has_written(stale.revision)) return send(subscriber, what);
   if (tracked.broadcasts || mistakes_.drops_own) return;
   const Looked known{stale.table, stale.key,
                      stale.is_there ? std::optional(stale.revision) : std::nullopt};
-  follow(connection, {&known, 1});
+  follow(subscriber, {&known, 1});
 }
 
-void Tracking::send(Connection& connection, Outdated& what) {
-  Tracked& tracked = *connection.client().tracked;
-  if (tracked.broadcasts && !what.is_all && !may_know(connection, what.stale)) return;
-  Connection* const to = tracked.redirect == 0 ? &connection : find(tracked.redirect);
+void Tracking::send(Subscriber& subscriber, Outdated& what) {
+  Tracked& tracked = *subscriber.state().tracked;
+  // BCAST tells names of keys that the client has not asked for: only those that it might read.
+  const bool is_unasked = tracked.broadcasts && !what.is_all;
+  if (is_unasked && !subscriber.may_read(what.stale.table, what.stale.key)) return;
+  Subscriber* const to = tracked.redirect == 0 ? &subscriber : find(tracked.redirect);
   if (to == nullptr) {
     tracked.is_broken = true;
-    if (connection.client().version == Version::k2) return;
+    if (subscriber.state().version == Version::k2) return;
     std::string bytes;
     Reply reply(bytes, Version::k3);
     reply.push(2);
     reply.bulk("tracking-redir-broken");
     reply.integer(tracked.redirect);
-    return connection.tell(front_.channels().share(std::move(bytes)));
+    return subscriber.tell(channels_.share(std::move(bytes)));
   }
   // RESP2 has no word for what nobody asked for, but messages.
-  const Version version = to->client().version;
+  const Version version = to->state().version;
   const bool by_message = version == Version::k2;
-  if (by_message && (to == &connection || to->client().topics.empty())) return;
+  if (by_message && (to == &subscriber || to->state().topics.empty())) return;
   SharedBytes& mine = what.bytes[by_message ? 0 : 1];
   if (mine.empty()) {
     std::string bytes;
@@ -280,20 +281,9 @@ void Tracking::send(Connection& connection, Outdated& what) {
       reply.array(1);
       reply.bulk(what.stale.key);
     }
-    mine = front_.channels().share(std::move(bytes));
+    mine = channels_.share(std::move(bytes));
   }
   to->tell(mine);
-}
-
-// BCAST tells names of keys that the client has not asked for: only those that it might read.
-bool Tracking::may_know(Connection& connection, const CachedKeys::Stale& stale) {
-  const access::User* const user = connection.user();
-  if (user == nullptr) return false;
-  if (user->rights.are_all()) return true;
-  static const Command& get = *find_command("get");
-  const std::string_view words[] = {get.name, stale.key};
-  return front_.guard().request().check(user->rights, get, words, stale.table).denial ==
-         access::Denial::kNone;
 }
 
 }  // namespace ram::resp

@@ -20,16 +20,17 @@
 #include <string_view>
 #include <vector>
 
+#include "base/clock.h"
 #include "ram/change.h"
+#include "ram/node.h"
 #include "ram/status.h"
 #include "resp/push/cached_keys.h"
+#include "resp/push/channels.h"
+#include "resp/push/subscriber.h"
 #include "resp/push/tracking_state.h"
 #include "resp/registry/command.h"
 
 namespace ram::resp {
-
-// Where clients of RESP2 receive invalidations.
-inline constexpr std::string_view kInvalidationChannel = "__redis__:invalidate";
 
 class Tracking {
  public:
@@ -40,32 +41,34 @@ class Tracking {
     bool goes_on_deaf = false;  // when something was missed
   };
 
-  // `front` outlives this. `wake` is called from any thread, when there is something to do in a
-  // turn().
-  Tracking(Front& front, std::function<void()> wake);
+  // Finds a client by its id; null: there is none.
+  using Find = std::function<Subscriber*(uint64_t client)>;
+
+  // The references outlive this. `wake` is called from any thread, when there is something to do in
+  // a turn().
+  Tracking(Node& node, const Channels& channels, Find find, std::function<void()> wake);
   ~Tracking();
   Tracking(const Tracking&) = delete;
   Tracking& operator=(const Tracking&) = delete;
 
   // Not OK: the node tells nobody what changes, for this reason.
-  Status begin(Connection& connection, Tracked tracked);
-  void end(Connection& connection);
+  Status begin(Subscriber& subscriber, Tracked tracked);
+  void end(Subscriber& subscriber);
 
   // The client is about to read the keys of a command. Requires: begin().
-  void note(const Connection& connection, const Command& command, Words words,
-            std::string_view table);
+  void note(Subscriber& subscriber, const Command& command, Words words, std::string_view table);
   // The client knows what these keys were: it is told of those that are not so any more, or when
   // they change.
-  void follow(Connection& connection, std::span<const Looked> known);
+  void follow(Subscriber& subscriber, std::span<const Looked> known);
 
   // Tells what was heard, a turn's worth at a time.
   void turn();
   // Tells who has the replies now that it waited for.
   void settle();
-  // Each second or so.
-  void sweep();
+  // Each second or so. A node that cannot confirm within `timeout` that it is current is cut off.
+  void sweep(std::optional<Duration> timeout);
 
-  size_t clients() const { return clients_; }
+  size_t clients() const { return clients_.size(); }
   CachedKeys& keys() { return *keys_; }
   const CachedKeys& keys() const { return *keys_; }
   Mistakes& mistakes() { return mistakes_; }
@@ -75,16 +78,17 @@ class Tracking {
   void take_news();
   void tell_all();
   size_t tell_who_cares(CachedKeys::Stale stale);
-  void tell(Connection& connection, const std::shared_ptr<Outdated>& what);
+  void tell(Subscriber& subscriber, const std::shared_ptr<Outdated>& what);
   bool settle(uint64_t client);
-  void pass_on(Connection& connection, Outdated& what);
-  void send(Connection& connection, Outdated& what);
-  bool may_know(Connection& connection, const CachedKeys::Stale& stale);
-  Connection* find(uint64_t client) const;
+  void pass_on(Subscriber& subscriber, Outdated& what);
+  void send(Subscriber& subscriber, Outdated& what);
+  Subscriber* find(uint64_t client) const;
 
-  Front& front_;
+  Node& node_;
+  const Channels& channels_;
+  const Find find_;
   const std::function<void()> wake_;
-  size_t clients_ = 0;
+  std::set<uint64_t> clients_;
   std::map<std::string, std::set<uint64_t>, std::less<>> broadcasts_;  // to whom, by prefix
   const std::shared_ptr<CachedKeys> keys_;
   std::optional<Watch> watch_;  // none: nobody wants to know, or the node does not tell

@@ -1,11 +1,12 @@
-// Which clients of this server watch what, and the way of a change to them.
+// RAM.WATCH: sends each client the changes that it watches, as fast as it reads them.
 //
-// The node has a watch for each, as each goes on from a place of its own. What it tells is made
-// bytes on its own thread, once for all who watch it, and is on its way like a message. Clients
-// that watch it by one name share what they are sent.
+// The node's history is the only queue. Clients that stand at the same place in it form a cohort,
+// for which each change is read and encoded once. The live cohort follows the latest changes and
+// waits for nobody. A client leaves it when its output is full, or when a burst has more for it
+// than one turn can send. It then waits until it has room, and catches up in another cohort. So
+// does a client that resumes from an earlier place.
 //
-// A client that leaves too much unread, or whose watch has ended at the node, is told why behind
-// what it has not read yet, and closed.
+// A client whose place has dropped out of the history gets `ram.end` and is closed, alone.
 //
 // Loop thread only.
 #pragma once
@@ -13,73 +14,99 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
 #include "base/bytes.h"
 #include "base/log.h"
 #include "ram/change.h"
-#include "resp/push/completions.h"
+#include "ram/node.h"
+#include "ram/status.h"
+#include "resp/push/change_feed.h"
+#include "resp/push/channels.h"
+#include "resp/push/subscriber.h"
 #include "resp/push/topic.h"
+#include "resp/push/watch_index.h"
 
 namespace ram::resp {
 
-class Connection;
-class Front;
-class Reply;
+struct WatchCohort {
+  Place place;  // it reads on after this
+  std::set<uint64_t> clients;
+  WatchIndex index;
+};
+
+// A client that has watches.
+struct WatchReader {
+  Subscriber* subscriber = nullptr;
+  WatchCohort* cohort = nullptr;  // null: it waits
+  Place from;                     // it had all changes up to here when it left its last cohort
+  uint64_t served_in = 0;         // the last turn in which it was sent a change
+  bool is_dropping_out = false;   // of its cohort, after the change at hand
+};
 
 class Watchers {
  public:
-  // `front` and `log` outlive this.
-  Watchers(Front& front, std::shared_ptr<Completions> completions, Log& log);
+  // `wake` is called from any thread when a turn() has work. The references outlive this.
+  Watchers(Node& node, const Channels& channels, Log& log, std::function<void()> wake);
 
-  // Answers with the place after which the client hears all changes; or with why it does not. What
-  // it heard of the same before ends. Requires: the node has seen that place, or never will.
-  void begin(Connection& connection, const Watched& watched, const std::optional<Place>& after,
-             Reply& reply);
+  // Returns the place after which the client gets all changes. An earlier watch of the same name
+  // ends. Requires: the node has seen `after`, or never will.
+  // Errors: kInvalid, the history does not reach back to `after`; others as Node::watch().
+  Result<Place> begin(Subscriber& subscriber, const Watched& watched,
+                      const std::optional<Place>& after, bool wants_progress);
   // False: the client does not watch it.
-  bool end(Connection& connection, const Watched& watched);
-  // Of all.
-  void forget(Connection& connection);
+  bool end(Subscriber& subscriber, const Watched& watched);
+  // Ends all watches of the client.
+  void forget(Subscriber& subscriber);
+  // Sends all clients their last place and `why`, and closes them.
+  void dismiss_all(std::string_view why);
 
-  // Whether that is the number of a watch, and not of a subscription.
-  static bool has(uint64_t number) { return number >= kFirst; }
-  void deliver(const Completed::Heard& heard);
-  // There was more to be told than could wait for this.
-  void miss();
-  // Each second or so.
+  // Sends about `bytes` to the live cohort, and as much to one other.
+  void turn(size_t bytes);
+  // Each second or so: sends progress, and closes clients that have fallen too far behind.
   void sweep();
 
  private:
-  static constexpr uint64_t kFirst = uint64_t{1} << 63;
-
-  struct One {
-    Connection* connection;
-    std::string name;  // of what it watches, as the client said it
-    Watch at_node;
-  };
-  // What was sent last, for as long as some connection has it.
-  struct Sent {
+  // The last message that was encoded, for as long as some connection has it.
+  struct Encoded {
     Place place;
     std::string name;
     std::weak_ptr<const void> block;
     std::string_view bytes;  // in it
   };
-  class Texts;
 
-  SharedBytes message_for(const One& one, const ChangeText& change);
-  void stop(Connection& connection, const std::string& why);
+  void poll();
+  void join(WatchReader& reader, WatchCohort& cohort);
+  void leave(WatchReader& reader);
+  void dissolve(WatchCohort& cohort);
+  void form_cohort();
+  bool can_resume(WatchReader& reader);
+  bool advance(WatchCohort& cohort, size_t bytes);
+  SharedBytes encode(const Change& change, const std::string& name, Version version);
+  static void send_progress(const WatchReader& reader);
+  void dismiss(WatchReader& reader, std::string_view why);
 
-  Front& front_;
-  const std::shared_ptr<Completions> completions_;
+  const Channels& channels_;
   Log& log_;
-  const std::shared_ptr<Texts> texts_;  // shared with the listeners at the node
-  std::array<Sent, 2> sent_;            // in each protocol
-  std::map<uint64_t, One> all_;
-  uint64_t next_ = kFirst;
+  const std::function<void()> wake_;
+  ChangeFeed feed_;
+
+  std::map<uint64_t, WatchReader> readers_;  // by client
+  size_t bytes_ = 0;                         // of all watches, about
+  WatchCohort live_;
+  std::list<WatchCohort> behind_;  // the first has the next turn
+  std::set<uint64_t> waiting_;
+  // A cohort is formed only when all others have had a turn, so that a crowd needs few of them.
+  size_t turns_until_next_cohort_ = 0;
+  uint64_t turn_ = 0;
+  std::array<Encoded, 2> encoded_;  // in each protocol
 
   // Since the last sweep().
   size_t ended_ = 0;

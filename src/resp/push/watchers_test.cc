@@ -96,24 +96,87 @@ TEST_F(WatchersTest, TakesTheRightToReadWhatIsWatched) {
   EXPECT_TRUE(one.wire.closed);
 }
 
-TEST_F(WatchersTest, WhoDoesNotReadIsToldSoAndClosedAndNobodyElse) {
-  FrontOptions options;
-  options.subscriber_unsent_bytes_max = 1'000;
-  make_front(options);
-  TestClient& slow = connect();
+size_t changes_in(std::string_view output) {
+  size_t count = 0;
+  for (size_t at = 0; (at = output.find("ram.change", at)) != std::string_view::npos; ++at) ++count;
+  return count;
+}
+
+TEST_F(WatchersTest, ASlowClientGetsEveryChangeInOrderAtItsOwnPace) {
+  front_->options().output_limits.pubsub.hard_bytes = 1'000;
   TestClient& quick = connect();
-  TestClient& writer = connect();
-  say(slow, "RAM.WATCH a");
+  for (TestClient* const each : {&one, &quick}) {
+    say(*each, "RAM.WATCH a");
+    say(*each, "RAM.WATCH \"\" PREFIX");
+  }
+  one.wire.reads = false;
+  for (int i = 0; i < 50; ++i) say(two, "MSET b 1 a " + std::to_string(i));
+  const std::string all = quick.replies();
+  EXPECT_EQ(changes_in(all), 150U);
+  for (int i = 0; i < 150; ++i) {
+    EXPECT_LE(one.wire.unsent, 1'000U);
+    one.wire.unsent = 0;
+    settle();
+  }
+  EXPECT_EQ(one.replies(), all);
+  EXPECT_FALSE(one.wire.closed || one.wire.finished);
+}
+
+TEST_F(WatchersTest, AClientThatFallsBehindTheHistoryIsClosedAlone) {
+  front_->options().output_limits.pubsub.hard_bytes = 1'000;
+  TestClient& quick = connect();
+  say(one, "RAM.WATCH a");
   say(quick, "RAM.WATCH a");
-  slow.wire.reads = false;
-  for (int i = 0; i < 20; ++i) say(writer, "SET a " + std::string(100, 'x'));
-  EXPECT_TRUE(slow.wire.finished);
-  EXPECT_FALSE(slow.wire.closed) << "which would throw away what it is told";
-  EXPECT_LE(slow.wire.unsent, 1'000U);
-  EXPECT_TRUE(
-      heard(slow).ends_with("x *2 ram.end the client left too much unread of what it watches"));
+  one.wire.reads = false;
+  for (int i = 0; i < 30; ++i) ask(two, request({"SET", "a", std::string(50'000, 'x')}));
+  front_->sweep();
+  settle();
+  EXPECT_TRUE(one.wire.finished);
+  EXPECT_FALSE(one.wire.closed) << "which would throw away what it is told";
+  EXPECT_NE(heard(one).find("x *2 ram.end the client fell behind"), std::string::npos);
   EXPECT_FALSE(quick.wire.closed || quick.wire.finished);
-  EXPECT_GT(quick.replies().size(), 20U * 100);
+  EXPECT_EQ(changes_in(quick.replies()), 30U);
+}
+
+TEST_F(WatchersTest, ABurstDoesNotDelayWatchersOfOtherKeys) {
+  front_->options().turn_bytes_max = 2'000;
+  std::vector<TestClient*> crowd;
+  for (int i = 0; i < 20; ++i) say(*crowd.emplace_back(&connect()), "RAM.WATCH cfg: PREFIX");
+  say(one, "RAM.WATCH quiet");
+  std::string burst = "MSET";
+  for (int i = 0; i < 100; ++i) burst += " cfg:" + std::to_string(i) + " v";
+  two.type(burst + "\r\nSET quiet 1\r\n");
+  front_->turn();
+  fake_node().run_writes();
+  front_->turn();
+  EXPECT_EQ(changes_in(one.replies()), 1U);
+  EXPECT_LT(changes_in(crowd[0]->wire.received), 10U);
+  settle();
+  for (TestClient* const each : crowd) EXPECT_EQ(changes_in(each->replies()), 100U);
+  say(two, "SET cfg:0 w");
+  for (TestClient* const each : crowd) EXPECT_EQ(changes_in(each->replies()), 1U);
+}
+
+TEST_F(WatchersTest, ResumingOneWatchRepeatsNothingOfAnother) {
+  say(one, "RAM.WATCH a");
+  say(two, "MSET a 1 b 1");
+  EXPECT_EQ(heard(one), "*3 ram.change a *5 1-1 put 0 a 1");
+  EXPECT_EQ(say(one, "RAM.WATCH b AFTER 0"), "0 *3 ram.change b *5 1 put 0 b 1");
+}
+
+TEST_F(WatchersTest, ProgressGoesOnlyToClientsThatAskForIt) {
+  TestClient& plain = connect();
+  say(one, "RAM.WATCH quiet PROGRESS");
+  say(plain, "RAM.WATCH quiet");
+  say(two, "SET other 1");
+  front_->sweep();
+  front_->sweep();
+  EXPECT_EQ(heard(one), "*3 ram.progress quiet 1");
+  say(two, "SET other 2");
+  front_->stop();
+  const std::string end = "*2 ram.end this node is stopping; resume the watch at another node";
+  EXPECT_EQ(heard(one), "*3 ram.progress quiet 2 " + end);
+  EXPECT_EQ(heard(plain), end);
 }
 
 TEST_F(WatchersTest, AChangeCountsOnceForAllWhoWatchIt) {

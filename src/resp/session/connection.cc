@@ -16,12 +16,15 @@ namespace {
 constexpr Duration kIdle = std::chrono::seconds(10);
 // Of a client that has not said who it is.
 constexpr size_t kStrangersUnparsedMax = 16'384;
+// Behind a blocked command. The end of the input is seen only when all before it has been read.
+constexpr size_t kBlockedUnparsedMax = size_t{16} << 20;
 
 }  // namespace
 
 Connection::Connection(Front& front, Wire& wire, Client client)
     : front_(front), wire_(wire), client_(std::move(client)), parser_(front.options().parser) {
   client_.reads = front_.options().reads;
+  client_.absent_keys = &front_.absent_keys_;
   if (client_.identity.visitor == nullptr) client_.identity.visitor = front_.guard().anybody();
   client_.connected_at = client_.active_at = read_at_ = front_.clock().now();
   front_.add(*this);
@@ -65,23 +68,42 @@ void Connection::pump() {
   keys_budget_ = front_.options().keys_per_turn;
   bytes_budget_ = front_.options().turn_bytes_max;
   if ((user() == nullptr) != is_stranger_) set_bounds();
+  const bool may_parse = !holds_output();
+  stalled_ |= !may_parse;
   for (;;) {
     const bool drained = drain();
-    const bool parsed = parse();
+    const bool parsed = may_parse && parse();
     if (!drained && !parsed) break;
   }
   if (scripts_ != nullptr) hand_over_scripts();
+  if (blocked_ != nullptr && (ended_ || stopped_)) cancel_blocked();
   input_.release_to(queue_.empty() ? parsed_ : queue_.front().begin);
   update_reading();
 }
 
+// Once its time is over. As in Redis, the commands behind it are not run.
+void Connection::cancel_blocked() {
+  const Instant now = front_.clock().now();
+  const Instant deadline = blocked_->deadline_after_end(now, owner_ != nullptr);
+  if (deadline == kNever) return;
+  if (now < deadline) return wire_.wake_within(deadline - now);
+  blocked_.reset();
+  reply([](Reply& to) {
+    to.error("UNBLOCKED the connection is closing, so this command and all later ones are dropped");
+    return true;
+  });
+  closing_ = true;
+}
+
 void Connection::flush() {
-  if (gone_) return;
+  if (gone_ || holds_output()) return;
   if (unsent_output() > 0) {
     const bool stopped_by_it = output_bytes() >= front_.output_bytes_least();
     send_output();
     // The wire calls when it has drained, but only if the kernel does not take all at once.
     if (stopped_by_it) front_.again(*this);
+    if (!client_.listens()) enforce_output_limit(/*is_subscriber=*/false);
+    if (gone_) return;
   }
   if (queue_.empty() && (stopped_ || (ended_ && !stalled_))) closing_ = true;
   if (closing_) {
@@ -97,21 +119,6 @@ void Connection::send_output() {
   pieces_.clear();
   pieces_bytes_ = 0;
   if (!output_.empty()) wire_.send(output_);
-}
-
-void Connection::tell(const SharedBytes& message) {
-  if (closing() || stopped_) return;
-  if (!may_hear()) return kill();
-  send_output();  // what comes before it
-  front_.stats().output_bytes += message.size();
-  wire_.share(message);
-  if (const size_t unsent = wire_.unsent_bytes();
-      unsent > front_.options().subscriber_unsent_bytes_max) {
-    ++front_.stats().subscribers_closed;
-    front_.channels().was_slow(client_.address, unsent);
-    kill();
-  }
-  front_.weigh(*this);
 }
 
 void Connection::end() {
@@ -160,6 +167,12 @@ void Connection::sweep(Instant now) {
   } else if (now - read_at_ > front_.options().unread_max) {
     return kill();
   }
+  // A soft limit also runs out while nothing more is sent. Watches are held to it by backpressure.
+  const OutputBufferLimits& limits = front_.options().output_limits;
+  if (client_.watches.empty() &&
+      (client_.listens() ? limits.pubsub : limits.normal).soft_bytes != 0) {
+    enforce_output_limit(client_.listens());
+  }
   if (client_.dump != nullptr) client_.dump->look();
   if (queue_.empty() && input_.size() == 0 && now - client_.active_at > kIdle) {
     input_.release();
@@ -172,7 +185,8 @@ void Connection::sweep(Instant now) {
 
 void Connection::update_reading() {
   if (gone_) return;
-  const size_t most = is_stranger_ ? kStrangersUnparsedMax : front_.options().unparsed_bytes_max;
+  size_t most = is_stranger_ ? kStrangersUnparsedMax : front_.options().unparsed_bytes_max;
+  if (blocked_ != nullptr) most = std::max(most, kBlockedUnparsedMax);
   const bool enough = stalled_ && input_.end() - parsed_ >= most;
   if (enough == paused_) return;
   paused_ = enough;
@@ -227,7 +241,10 @@ void Connection::dequeue() {
   } else {
     front_.release_call(queued.call);
   }
-  if (queued.exclusive) solo_ = false;
+  if (queued.exclusive) {
+    solo_ = false;
+    blocked_.reset();
+  }
   words_.pop(queued.words);
   queue_.pop();
   ++done_;

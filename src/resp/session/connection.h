@@ -36,13 +36,14 @@
 #include "resp/protocol/parser.h"
 #include "resp/protocol/reply.h"
 #include "resp/push/fifo.h"
-#include "resp/push/topic.h"
-#include "resp/push/tracking_state.h"
+#include "resp/push/subscriber.h"
 #include "resp/registry/command.h"
+#include "resp/session/blocked_command.h"
 #include "resp/session/conflicts.h"
 #include "resp/session/dump_stream.h"
 #include "resp/session/login.h"
 #include "resp/session/options.h"
+#include "resp/session/output_limit.h"
 #include "resp/stats/slow_log.h"
 
 namespace ram::resp {
@@ -63,22 +64,21 @@ class Wire {
   virtual uint64_t acknowledged_bytes() const = 0;
   virtual void pause() = 0;
   virtual void resume() = 0;
+  // Has the connection pumped after `time` at the latest.
+  virtual void wake_within(Duration time) = 0;
   // Closes once everything is sent; what the client sends meanwhile is thrown away.
   virtual void finish() = 0;
   // Closes at once.
   virtual void close() = 0;
 };
 
+class AbsentKeys;
 struct Execution;
 
 // What CLIENT, HELLO, SELECT, MULTI, WATCH and RAM.READS say and set.
-struct Client {
-  uint64_t id = 0;
+struct Client : SubscriberState {
   std::string address;        // of the client
   std::string local_address;  // that it connected to
-  // Where it reaches this node, if the addresses that members tell of each other are not for it:
-  // those speak TLS and it does not, or the other way round.
-  std::string own_way;
   Identity identity;
   std::string name;
   std::string library_name;
@@ -87,33 +87,29 @@ struct Client {
   Instant active_at{};
   const Command* last_command = nullptr;
 
-  Version version = Version::k2;
   std::string table = "0";
   Reads reads = Reads::kLocal;
   std::unique_ptr<Transaction> transaction;  // null: neither MULTI nor WATCH was said
+  AbsentKeys* absent_keys = nullptr;         // the front's, for WATCH
   bool replies_off = false;
   bool skip_next_reply = false;
   bool no_evict = false;
   bool no_touch = false;
-  Topics topics;                        // that it subscribes to: as Channels says
-  std::map<Watched, uint64_t> watches;  // their numbers: as Watchers says
-  std::unique_ptr<DumpStream> dump;     // that is under way
-  std::unique_ptr<Tracked> tracked;     // null: CLIENT TRACKING is off
+  std::unique_ptr<DumpStream> dump;  // that is under way
 
   bool in_multi() const { return transaction != nullptr && transaction->is_open; }
+  bool listens() const { return !topics.empty() || !watches.empty(); }
   // In RESP2 it may say little else then.
-  bool only_listens() const {
-    return version == Version::k2 && !(topics.empty() && watches.empty());
-  }
+  bool only_listens() const { return version == Version::k2 && listens(); }
   // Where what is said next will run.
   std::string_view next_table() const { return in_multi() ? transaction->table : table; }
 };
 
-class Connection {
+class Connection final : public Subscriber {
  public:
   // `wire` and `front` outlive this.
   Connection(Front& front, Wire& wire, Client client);
-  ~Connection();
+  ~Connection() override;
   Connection(const Connection&) = delete;
   Connection& operator=(const Connection&) = delete;
 
@@ -144,19 +140,25 @@ class Connection {
   // It has something to read, and took nothing of it for a while.
   bool reads_nothing(Instant now) const { return now - read_at_ >= kReadsNothing; }
   size_t queued() const { return queue_.size(); }
-  // The number of the last command that may have taken effect, or seen what it answers, by now, but
-  // has no reply yet; 0: there is none.
-  uint64_t under_way() const;
-  // All up to that one.
-  bool has_answered(uint64_t number) const { return number <= done_; }
 
-  // A message that the client subscribed to, or what it watches, in its protocol. A client that
-  // does not read what it has is closed, and so is one that has no right to it any more.
-  void tell(const SharedBytes& message);
+  // Subscriber (connection_push.cc).
+  SubscriberState& state() override { return client_; }
+  bool is_open() const override { return !closing() && !stopped_; }
+  bool may_read(std::string_view table, std::string_view key) override;
+  void tell(const SharedBytes& message) override;
+  void feed(const SharedBytes& message) override;
+  bool wants_more() override;
+  void release_output() override;
+  void dismiss(std::string_view why) override;
+  uint64_t under_way() const override;
+  bool has_answered(uint64_t number) const override { return number <= done_; }
+
+  // For the handler of a call that may wait without a bound, before it returns.
+  void block(std::unique_ptr<BlockedCommand> command) { blocked_ = std::move(command); }
 
   // After the reply at hand, and what comes before it, is sent. QUIT, CLIENT KILL of oneself.
   void close_after_reply() { closing_ = true; }
-  // The client sends no more: closes when all that it sent is answered.
+  // The client sends no more: closes when all that it sent is answered, or a command stays blocked.
   void end();
   // Closes when all that was taken is answered; takes nothing more.
   void stop();
@@ -274,6 +276,9 @@ class Connection {
   bool run_on_keys(Execution& execution);
   void ask_for_call(Queued& exec);
   bool reply_to_exec();
+  // A condition of WATCH has failed: answers null, or starts again if no watched key has changed.
+  bool abort_exec(Queued& exec);
+  bool renew_watches(Transaction& transaction);
   bool refuse_exec(FunctionRef<void(Reply&)> why);
   // It holds neither a call nor a fence any more.
   void let_go(Queued& queued);
@@ -285,6 +290,9 @@ class Connection {
   Words request();
   Words words_of(const Queued& queued);
   void update_reading();
+  void cancel_blocked();
+  void enforce_output_limit(bool is_subscriber);
+  bool holds_output() const { return client_.uncounted > 0 && !stopped_; }
   void send_output();
   size_t unsent_output() const { return pieces_bytes_ + output_.size(); }
   // Puts what a reply of several turns was made of behind it.
@@ -304,6 +312,7 @@ class Connection {
   std::vector<std::string> pieces_;  // of replies; before
   std::string output_;               // what comes next
   size_t pieces_bytes_ = 0;
+  OutputMeter output_meter_;
 
   Fifo<Queued> queue_;
   Fifo<Span> words_;     // of queued commands that need them, in order; counted from their `begin`
@@ -316,7 +325,8 @@ class Connection {
   bool solo_ = false;                     // the one queued runs alone
   std::unique_ptr<Taken> slow_;           // of the read at the front, if it may take several turns
   std::unique_ptr<Execution> execution_;  // of the EXEC at the front
-  std::shared_ptr<Transaction> scripts_;  // that were taken in this turn
+  std::unique_ptr<BlockedCommand> blocked_;  // the call at the front, if it is one
+  std::shared_ptr<Transaction> scripts_;     // that were taken in this turn
   // What may still be done in this turn: commands taken, keys looked up for replies.
   size_t budget_ = 0;
   size_t keys_budget_ = 0;

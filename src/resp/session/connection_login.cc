@@ -261,8 +261,7 @@ bool Connection::may_hear() {
 }
 
 void Connection::look_at_rights() {
-  const bool listens = !client_.topics.empty() || !client_.watches.empty();
-  if ((listens || owner_) && !gone_ && !may_hear()) stop();
+  if ((client_.listens() || owner_) && !gone_ && !may_hear()) stop();
 }
 
 std::string Connection::lost_rights(const Transaction& transaction) {

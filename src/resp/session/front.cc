@@ -50,14 +50,15 @@ Front::Front(Node& node, const Clock& clock, Log& log, FrontOptions options,
       scripts_(std::make_unique<ScriptRunner>(node, clock, log)),
       completions_(Completions::create(wake_)),
       channels_(std::make_unique<Channels>(node, completions_, log)),
-      watchers_(std::make_unique<Watchers>(*this, completions_, log)),
-      tracking_(std::make_unique<Tracking>(*this, wake_)) {}
+      watchers_(std::make_unique<Watchers>(node, *channels_, log, wake_)),
+      tracking_(std::make_unique<Tracking>(
+          node, *channels_, [this](uint64_t client) { return find(client); }, wake_)) {}
 
 Front::~Front() {
   RAM_CHECK(connections_.empty());
   tracking_.reset();
-  channels_.reset();
   watchers_.reset();
+  channels_.reset();
   completions_->close();
 }
 
@@ -91,6 +92,16 @@ void Front::remove(Connection& connection) {
   connections_.erase(connection.client().id);
 }
 
+Connection* Front::find(uint64_t client) const {
+  const auto found = connections_.find(client);
+  return found == connections_.end() ? nullptr : found->second;
+}
+
+void Front::stop() {
+  watchers_->dismiss_all("this node is stopping; resume the watch at another node");
+  for (const auto& [id, connection] : connections_) connection->stop();
+}
+
 Result<Owner> Front::owner(uint64_t client) {
   return node_.owner([completions = completions_, client] { completions->push_lost(client); });
 }
@@ -112,7 +123,9 @@ void Front::turn() {
   // Of the last turn's replies the kernel has taken by now what it can.
   if (too_much_unread()) evict();
   collect();
+  watchers_->turn(options_.turn_bytes_max);
   tracking_->turn();
+  absent_keys_.catch_up();
   for (Connection* connection : next_turn_) mark(*connection);
   next_turn_.clear();
   if (has_room()) {
@@ -204,9 +217,16 @@ void Front::sweep() {
   for (const auto& [id, connection] : connections_) connection->sweep(now);
   weigh_all();
   log_evictions();
+  slow_clients_.sweep(log_);
+  if (quorum_.is_cut_off()) {
+    watchers_->dismiss_all(kWhyCutOff);
+    channels_->dismiss_all(kWhyCutOff);
+  }
+  quorum_.look();
   channels_->sweep();
-  tracking_->sweep();
+  tracking_->sweep(options_.request_timeout);
   watchers_->sweep();
+  absent_keys_.sweep();
   guard_.sweep();
   denials_.sweep(now);
   node_.status([peak = memory_peak_](const Result<NodeStatus>& status) {
@@ -244,8 +264,7 @@ void Front::tell_misses() {
 // ---- what is unread ----
 
 size_t Front::output_bytes_max() const {
-  const bool crowded = unread_bytes() > options_.all_unread_bytes_max / 4;
-  return crowded ? output_bytes_least() : options_.output_bytes_max;
+  return is_crowded() ? output_bytes_least() : options_.output_bytes_max;
 }
 
 size_t Front::output_bytes_least() const {
@@ -319,20 +338,16 @@ void Front::collect() {
   if (!has_rest) std::ranges::reverse(completed_.heard);
   const uint64_t sent_before = stats_.output_bytes;
   while (!completed_.heard.empty() && stats_.output_bytes - sent_before < options_.turn_bytes_max) {
-    const Completed::Heard& heard = completed_.heard.back();
-    Watchers::has(heard.topic) ? watchers_->deliver(heard) : channels_->deliver(heard);
+    channels_->deliver(completed_.heard.back());
     completed_.heard.pop_back();
-  }
-  if (completed_.heard.empty() && std::exchange(completed_.missed, false)) {
-    channels_->miss();
-    watchers_->miss();
   }
   if (has_rest || !completed_.heard.empty()) wake_();
   for (const uint64_t client : completed_.lost) {
     // At once: another may own them soon.
-    if (const auto found = connections_.find(client); found != connections_.end()) {
-      found->second->kill();
-    }
+    if (Connection* const connection = find(client)) connection->kill();
+  }
+  for (const uint64_t client : completed_.counted) {
+    if (Connection* const connection = find(client)) Channels::on_counted(*connection);
   }
   for (Completed::Write& write : completed_.writes) {
     Call& call = calls_[write.call];
@@ -373,6 +388,7 @@ void Front::collect() {
   completed_.calls.clear();
   completed_.fences.clear();
   completed_.lost.clear();
+  completed_.counted.clear();
 }
 
 void Front::hand_over() {

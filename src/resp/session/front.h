@@ -25,14 +25,17 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "ram/node.h"
+#include "resp/push/absent_keys.h"
 #include "resp/push/channels.h"
 #include "resp/push/completions.h"
 #include "resp/push/fifo.h"
+#include "resp/push/quorum_check.h"
 #include "resp/push/watchers.h"
 #include "resp/registry/command.h"
 #include "resp/session/acl_cache.h"
 #include "resp/session/connection.h"
 #include "resp/session/options.h"
+#include "resp/session/output_limit.h"
 #include "resp/stats/acl_log.h"
 #include "resp/stats/command_stats.h"
 #include "resp/stats/rate_history.h"
@@ -77,6 +80,8 @@ class Front {
   void turn();
   // Each second or so.
   void sweep();
+  // Has all connections close when their commands are answered. Watchers are told first.
+  void stop();
 
   // Something happened to `connection`: it is pumped in this turn.
   void mark(Connection& connection);
@@ -111,6 +116,7 @@ class Front {
   Tracking& tracking() { return *tracking_; }
   const Tracking& tracking() const { return *tracking_; }
   Watchers& watchers() { return *watchers_; }
+  bool is_cut_off() const { return quorum_.is_cut_off(); }
   ScriptRunner& scripts() { return *scripts_; }
   // That the cluster wants told, as this node knows.
   const value::KeyEvents& key_events() const {
@@ -156,6 +162,8 @@ class Front {
 
   void add(Connection& connection);
   void remove(Connection& connection);
+  Connection* find(uint64_t client) const;
+  bool is_crowded() const { return unread_bytes() > options_.all_unread_bytes_max / 4; }
   // What one connection may leave unread for now, and in a crowd.
   size_t output_bytes_max() const;
   size_t output_bytes_least() const;
@@ -208,7 +216,7 @@ class Front {
   uint64_t commands_at_sweep_ = 0;
   Instant sweep_at_;
   std::map<std::string, std::string, std::less<>> settings_;
-  uint64_t last_client_id_ = 0;
+  uint64_t last_client_id_ = options_.first_client_id - 1;
   std::map<uint64_t, Connection*> connections_;
 
   const std::unique_ptr<ScriptRunner> scripts_;
@@ -216,6 +224,9 @@ class Front {
   std::unique_ptr<Channels> channels_;
   std::unique_ptr<Watchers> watchers_;
   std::unique_ptr<Tracking> tracking_;
+  AbsentKeys absent_keys_{node_, wake_};
+  QuorumCheck quorum_{node_};
+  SlowClientLog slow_clients_;
   mutable std::optional<value::KeyEvents> key_events_;
   mutable uint64_t key_events_as_of_ = 0;  // this revision of the guard's
   std::vector<Looked> missed_;             // in this turn

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/output_buffer_limits.h"
 #include "ram/options.h"
 #include "ram/status.h"
 #include "ram/table.h"
@@ -50,8 +51,8 @@ struct FrontOptions {
   // stands for `output_bytes_max`; beyond it, connections are closed.
   size_t all_unread_bytes_max = kClientsUnreadBytesMax;
 
-  // Messages that one connection subscribed to and has not taken; beyond, it is closed.
-  size_t subscriber_unsent_bytes_max = kSubscriberUnsentBytesMax;
+  // What one connection of each class may leave unread; beyond, it is closed.
+  OutputBufferLimits output_limits;
 
   // Commands of all connections that wait for the node, and the bytes of writes among them. Beyond,
   // requests stay unparsed, then unread; a connection that has nothing waiting may always have one.
@@ -87,6 +88,9 @@ struct FrontOptions {
   std::function<void(uint64_t commands_per_second, size_t clients)> on_sweep;
   // For CONFIG; null: there is no such program.
   std::shared_ptr<ProgramOptions> program;
+
+  // Later clients count up from it.
+  uint64_t first_client_id = 1;
 
   // Shown by INFO.
   std::string allocator = "libc";

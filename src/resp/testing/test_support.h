@@ -73,6 +73,7 @@ class TestWire final : public Wire {
   uint64_t acknowledged_bytes() const override { return sent_total; }
   void pause() override { paused = true; }
   void resume() override { paused = false; }
+  void wake_within(Duration time) override { wakes_within = time; }
   void finish() override { finished = true; }
   void close() override {
     closed = true;
@@ -85,7 +86,8 @@ class TestWire final : public Wire {
   size_t unsent = 0;
   std::vector<SharedBytes> shared;  // of that
   uint64_t sent_total = 0;
-  bool reads = true;  // false: the kernel takes nothing
+  Duration wakes_within{};  // as last asked for
+  bool reads = true;        // false: the kernel takes nothing
   bool paused = false;
   bool finished = false;
   bool closed = false;

@@ -1,0 +1,107 @@
+// Redis' client-output-buffer-limit: how much unread output closes a client of each class.
+//
+//   "pubsub 256mb 64mb 60": above 256 MiB at once, or above 64 MiB for 60 seconds.
+//
+// Values and pure functions.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "base/ascii.h"
+#include "base/limits.h"
+
+namespace ram {
+
+struct OutputBufferLimit {
+  size_t hard_bytes = 0;  // 0: no limit
+  size_t soft_bytes = 0;  // the same
+  std::chrono::seconds soft_time{0};
+
+  bool is_set() const { return hard_bytes != 0 || soft_bytes != 0; }
+};
+
+struct OutputBufferLimits {
+  OutputBufferLimit normal;
+  OutputBufferLimit replica;  // kept only to be shown: no client is one
+  OutputBufferLimit pubsub{.hard_bytes = kSubscriberUnsentBytesMax};
+
+  // These limits, changed for the classes that `text` names. Nothing: `text` is malformed.
+  std::optional<OutputBufferLimits> with(std::string_view text) const {
+    OutputBufferLimits limits = *this;
+    for (std::string_view name = next_word(text); !name.empty(); name = next_word(text)) {
+      OutputBufferLimit* const limit = limits.of_class(name);
+      const std::optional<uint64_t> hard = bytes_of(next_word(text));
+      const std::optional<uint64_t> soft = bytes_of(next_word(text));
+      const std::optional<uint64_t> seconds = number_of(next_word(text));
+      if (limit == nullptr || !hard || !soft || !seconds || *seconds > INT32_MAX) {
+        return std::nullopt;
+      }
+      *limit = {*hard, *soft, std::chrono::seconds(static_cast<int64_t>(*seconds))};
+    }
+    return limits;
+  }
+
+  // As CONFIG GET shows them in Redis.
+  std::string text() const {
+    const auto words = [](const OutputBufferLimit& limit) {
+      return std::to_string(limit.hard_bytes) + " " + std::to_string(limit.soft_bytes) + " " +
+             std::to_string(limit.soft_time.count());
+    };
+    return "normal " + words(normal) + " slave " + words(replica) + " pubsub " + words(pubsub);
+  }
+
+ private:
+  OutputBufferLimit* of_class(std::string_view name) {
+    if (is_word(name, "NORMAL")) return &normal;
+    if (is_word(name, "PUBSUB")) return &pubsub;
+    return is_word(name, "REPLICA") || is_word(name, "SLAVE") ? &replica : nullptr;
+  }
+
+  static std::string_view next_word(std::string_view& text) {
+    text.remove_prefix(std::min(text.find_first_not_of(' '), text.size()));
+    const std::string_view word = text.substr(0, text.find(' '));
+    text.remove_prefix(word.size());
+    return word;
+  }
+
+  static std::optional<uint64_t> number_of(std::string_view digits) {
+    uint64_t number = 0;
+    const char* const end = digits.data() + digits.size();
+    const auto [stop, error] = std::from_chars(digits.data(), end, number);
+    return error == std::errc() && stop == end ? std::optional(number) : std::nullopt;
+  }
+
+  // With Redis' units, in which "mb" is 2^20 and "m" is 10^6.
+  static std::optional<uint64_t> bytes_of(std::string_view word) {
+    constexpr std::array<std::pair<std::string_view, uint64_t>, 11> kUnits{{{"", 1},
+                                                                            {"B", 1},
+                                                                            {"K", 1'000},
+                                                                            {"KB", 1U << 10U},
+                                                                            {"KIB", 1U << 10U},
+                                                                            {"M", 1'000'000},
+                                                                            {"MB", 1U << 20U},
+                                                                            {"MIB", 1U << 20U},
+                                                                            {"G", 1'000'000'000},
+                                                                            {"GB", 1U << 30U},
+                                                                            {"GIB", 1U << 30U}}};
+    const size_t digits = std::min(word.find_first_not_of("0123456789"), word.size());
+    const std::optional<uint64_t> number = number_of(word.substr(0, digits));
+    for (const auto& [unit, bytes] : kUnits) {
+      if (number && is_word(word.substr(digits), unit) && *number <= INT64_MAX / bytes) {
+        return *number * bytes;
+      }
+    }
+    return std::nullopt;
+  }
+};
+
+}  // namespace ram

@@ -1,0 +1,69 @@
+// WAIT, in a form that can be cancelled.
+//
+// The node cannot take a wait back, so a long one is asked for in slices, and a cancelled one ends
+// with its current slice. A later slice waits for later writes too, so it never counts too many.
+//
+// Thread-safe. Shared with the node's callback.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+
+#include "base/clock.h"
+#include "ram/node.h"
+#include "resp/protocol/reply.h"
+#include "resp/push/completions.h"
+
+namespace ram::resp {
+
+class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
+ public:
+  // `timeout`: nothing for none. `node` and `clock` live until the reply, or until cancel().
+  ReplicaWait(Node& node, const Clock& clock, size_t wanted, std::optional<Duration> timeout,
+              Finish finish)
+      : node_(node), clock_(clock), wanted_(wanted), left_(timeout), finish_(finish) {}
+
+  void start() {
+    const Duration slice = std::min(left_.value_or(kSlice), kSlice);
+    if (left_) *left_ -= slice;
+    node_.wait_for_copies(
+        wanted_, slice,
+        [self = shared_from_this(), asked = clock_.now()](const Result<size_t>& copies) {
+          if (copies.ok() && self->continues(*copies, asked)) return;
+          answer_with(self->finish_,
+                      [](size_t count, Reply& reply) { reply.integer(uint64_t{count}); })(copies);
+        });
+  }
+
+  void cancel() {
+    const std::lock_guard lock(mutex_);
+    is_cancelled_ = true;
+  }
+
+ private:
+  static constexpr Duration kSlice = std::chrono::seconds(10);
+
+  bool continues(size_t copies, Instant asked) {
+    const std::lock_guard lock(mutex_);
+    if (is_cancelled_ || copies >= wanted_ || left_ == Duration::zero()) return false;
+    // A node that stops, or has too many waits, answers early.
+    if (clock_.now() - asked < kSlice / 2) return false;
+    start();
+    return true;
+  }
+
+  Node& node_;
+  const Clock& clock_;
+  const size_t wanted_;
+  std::optional<Duration> left_;
+  const Finish finish_;
+  std::mutex mutex_;
+  bool is_cancelled_ = false;  // under it
+};
+
+}  // namespace ram::resp

@@ -1,0 +1,82 @@
+// A client whose input ends while it is blocked.
+#include "resp/session/blocked_command.h"
+
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "resp/testing/test_listeners.h"
+
+namespace ram::resp {
+namespace {
+
+class BlockedCommandTest : public ListenersTest {
+ protected:
+  // The node answers writes, and no WAIT.
+  void send_and_end(const std::string& commands) {
+    one.type(commands);
+    one.connection.end();
+    for (int i = 0; i < 3; ++i) {
+      front_->turn();
+      fake_node().run_writes();
+    }
+  }
+  void pass_the_grace() {
+    clock_.pass(BlockedCommand::kGrace);
+    front_->mark(one.connection);
+    front_->turn();
+  }
+};
+
+TEST_F(BlockedCommandTest, AnUnboundedWaitIsCancelledWithAllBehindIt) {
+  send_and_end("WAIT 5 0\r\nSET a 1\r\n");
+  EXPECT_FALSE(one.wire.finished);
+  EXPECT_EQ(one.wire.wakes_within, BlockedCommand::kGrace);
+  pass_the_grace();
+  EXPECT_TRUE(heard(one).starts_with("-UNBLOCKED "));
+  EXPECT_TRUE(one.wire.finished);
+  EXPECT_EQ(say(two, "GET a"), "$-1");
+}
+
+TEST_F(BlockedCommandTest, AWaitThatEndsSoonIsAnswered) {
+  send_and_end("WAIT 2 0\r\nSET a 1\r\n");
+  settle();
+  EXPECT_EQ(heard(one), ":2 +OK");
+  EXPECT_TRUE(one.wire.finished);
+}
+
+TEST_F(BlockedCommandTest, AShortTimeoutIsWaitedOut) {
+  send_and_end("WAIT 5 3000\r\n");
+  pass_the_grace();
+  settle();
+  EXPECT_EQ(heard(one), ":2");
+}
+
+TEST_F(BlockedCommandTest, AnOwnerWaitsOutNoTimeout) {
+  send_and_end("RAM.OWN lock me\r\nWAIT 5 3000\r\n");
+  pass_the_grace();
+  EXPECT_TRUE(one.wire.finished);
+}
+
+TEST_F(BlockedCommandTest, AWaitOutlastsItsSlices) {
+  one.type("WAIT 5 25000\r\n");
+  front_->turn();
+  for (int slice = 0; slice < 3; ++slice) {
+    EXPECT_EQ(heard(one), "");
+    clock_.pass(std::chrono::seconds(10));
+    EXPECT_EQ(fake_node().run_calls(), 1U);
+    front_->turn();
+  }
+  EXPECT_EQ(heard(one), ":2");
+}
+
+TEST_F(BlockedCommandTest, ACancelledWaitIsNotRenewedAtTheNode) {
+  send_and_end("WAIT 5 0\r\n");
+  pass_the_grace();
+  clock_.pass(std::chrono::seconds(10));
+  EXPECT_EQ(fake_node().run_calls(), 1U);
+  EXPECT_EQ(fake_node().run_calls(), 0U);
+}
+
+}  // namespace
+}  // namespace ram::resp

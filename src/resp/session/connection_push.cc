@@ -1,0 +1,101 @@
+// What a client is sent without asking, and the limits on its unread output.
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "resp/registry/command_table.h"
+#include "resp/session/connection.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+namespace {
+
+// What each watcher may leave unread while all clients together have much unread.
+constexpr size_t kCrowdedWatcherBytes = size_t{64} << 10;
+// The wire does not report every drain, so a full connection is also looked at this often.
+constexpr Duration kRoomRecheck = std::chrono::milliseconds(50);
+
+}  // namespace
+
+bool Connection::may_read(std::string_view table, std::string_view key) {
+  const access::User* const user = this->user();
+  if (user == nullptr) return false;
+  if (user->rights.are_all()) return true;
+  static const Command& get = *find_command("get");
+  const std::string_view words[] = {get.name, key};
+  return front_.guard().request().check(user->rights, get, words, table).denial ==
+         access::Denial::kNone;
+}
+
+void Connection::feed(const SharedBytes& message) {
+  if (!is_open()) return;
+  if (!may_hear()) return kill();
+  if (holds_output()) {
+    output_ += message.view();
+  } else {
+    send_output();  // what comes before it
+    front_.stats().output_bytes += message.size();
+    wire_.share(message);
+  }
+  front_.weigh(*this);
+}
+
+void Connection::tell(const SharedBytes& message) {
+  feed(message);
+  enforce_output_limit(/*is_subscriber=*/true);
+}
+
+bool Connection::wants_more() {
+  const OutputBufferLimit& limit = front_.options().output_limits.pubsub;
+  size_t window = front_.is_crowded() ? kCrowdedWatcherBytes : front_.options().output_bytes_max;
+  // Well below the limits, which leaves room for messages that cannot wait.
+  for (const size_t bytes : {limit.hard_bytes, limit.soft_bytes}) {
+    if (bytes != 0) window = std::min(window, bytes / 2);
+  }
+  if (output_bytes() <= window) return true;
+  wire_.wake_within(kRoomRecheck);
+  return false;
+}
+
+void Connection::release_output() {
+  if (gone_) return;
+  send_output();  // now, before the next request can hold it back again
+  front_.mark(*this);
+}
+
+// RESP2 subscribers are told nothing, since their libraries fail on anything but messages.
+// `ram.closed` has the three parts of a message for the same reason.
+void Connection::dismiss(std::string_view why) {
+  std::string bytes;
+  Reply to(bytes, client_.version);
+  if (!client_.watches.empty()) {
+    to.push(2);
+    to.bulk("ram.end");
+    to.bulk(why);
+  } else if (client_.version == Version::k3) {
+    to.push(3);
+    to.bulk("ram.closed");
+    to.bulk("");
+    to.bulk(why);
+  }
+  if (!bytes.empty()) feed(SharedBytes(std::move(bytes)));
+  stop();
+}
+
+void Connection::enforce_output_limit(bool is_subscriber) {
+  const OutputBufferLimits& limits = front_.options().output_limits;
+  const OutputBufferLimit& limit = is_subscriber ? limits.pubsub : limits.normal;
+  if (!limit.is_set() || !is_open()) return;
+  const size_t unsent = output_bytes();
+  if (!output_meter_.exceeds(limit, unsent, front_.clock())) return;
+  ++front_.stats().subscribers_closed;
+  front_.slow_clients_.add(is_subscriber, client_.address, unsent);
+  // The output is kept only if the reason can follow it.
+  if (!is_subscriber || (client_.version == Version::k2 && client_.watches.empty())) return kill();
+  dismiss(
+      "the client left too much output unread; read faster, or raise "
+      "client-output-buffer-limit for the class pubsub");
+}
+
+}  // namespace ram::resp
