@@ -15,6 +15,12 @@ CategorySet category_of(std::string_view name) {
   return 0;
 }
 
+bool is_category_elsewhere(std::string_view name) {
+  constexpr std::array<std::string_view, 9> kElsewhere = {
+      "array", "bloom", "cms", "cuckoo", "json", "search", "tdigest", "timeseries", "topk"};
+  return std::ranges::find(kElsewhere, name) != kElsewhere.end();
+}
+
 Catalogue::Catalogue(std::vector<CatalogueRow> rows, bool (*elsewhere)(std::string_view name))
     : rows_(std::move(rows)), by_name_(rows_.size()), elsewhere_(elsewhere) {
   std::iota(by_name_.begin(), by_name_.end(), size_t{0});

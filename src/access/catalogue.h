@@ -25,6 +25,10 @@ using CategorySet = uint32_t;
 // Letters of either case; 0: there is no such category.
 CategorySet category_of(std::string_view name);
 
+// Whether newer versions of Redis or Valkey have this category, for commands that ram lacks. Rules
+// may name it, and have no effect. `name` in lower case.
+bool is_category_elsewhere(std::string_view name);
+
 struct CatalogueRow {
   std::string_view name;  // lower case; of a subcommand "container|subcommand"
   CategorySet categories = 0;

@@ -51,7 +51,8 @@ void Rights::Selected::apply(string_view rule, const Catalogue& catalogue) {
   if (rule.starts_with('@')) {
     const CategorySet category = category_of(rule.substr(1));
     // A category that is unknown here: what it takes away may be anything.
-    const bool all = rule == "@all" || (category == 0 && !allow);
+    const bool all =
+        rule == "@all" || (category == 0 && !allow && !is_category_elsewhere(rule.substr(1)));
     for (size_t i = 0; i < catalogue.size(); ++i) {
       if (all || (catalogue.row(i).categories & category) != 0) set(i);
     }

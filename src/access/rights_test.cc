@@ -47,6 +47,13 @@ TEST(Rights, CommandsAreAllowedInTheOrderOfTheRules) {
   EXPECT_EQ(allowed(rights_of({"+@all", "-client"})), "get set select flushall");
 }
 
+TEST(Rights, CategoriesOfNewerRedisVersionsHaveNoEffect) {
+  EXPECT_EQ(allowed(rights_of({"+@read", "+@JSON", "+@array"})), "get");
+  EXPECT_EQ(allowed(rights_of({"+@all", "-@search", "-client"})), "get set select flushall");
+  const std::vector<string_view> misspelled = {"-@jsno"};
+  EXPECT_FALSE(Rules().change(misspelled, test_catalogue()).ok());
+}
+
 TEST(Rights, ACommandMayBeAllowedWithOneFirstWordAlone) {
   const Rights rights = rights_of({"+select|0"});
   EXPECT_EQ(ask(rights, "select", {}, "0", "0"), Denial::kNone);

@@ -65,7 +65,9 @@ string_view apply_command(Selector& selector, string_view word, Names names) {
   const string_view what = string_view(rule).substr(1);
   if (what.empty() || has_blanks(what)) return kSyntax;
   if (what[0] == '@') {
-    if (what != "@all" && names != nullptr && category_of(what.substr(1)) == 0) return kUnknown;
+    const string_view name = what.substr(1);
+    const bool is_known = name == "all" || category_of(name) != 0 || is_category_elsewhere(name);
+    if (names != nullptr && !is_known) return kUnknown;
   } else if (names != nullptr && !names->find(what) && !names->is_elsewhere(what)) {
     const size_t bar = what.find('|');
     const string_view container = what.substr(0, bar);
