@@ -44,6 +44,9 @@ class Differential(unittest.TestCase):
         if unit and ours.startswith(b":") and theirs.startswith(b":") and int(theirs[1:]) > 0:
             self.assertLess(abs(int(ours[1:]) - int(theirs[1:])) * unit, SLACK_MS,
                             f"{words}, RAM_SEED={SEED}")
+        elif words[0] == "DUMP" and theirs.startswith(b"$") and len(theirs) > 12:
+            # The payload ends with a version and a checksum. ram writes the version of Redis 6.
+            self.assertEqual(ours[:-10], theirs[:-12] + b"\x09\x00", f"{words}, RAM_SEED={SEED}")
         else:
             self.assertEqual(ours, theirs, f"{words}, RAM_SEED={SEED}")
 
@@ -254,7 +257,7 @@ class Differential(unittest.TestCase):
                 self.same(*shlex.split(line))
 
     def test_dump_and_restore(self):
-        """The same bytes, and what either has dumped the other takes."""
+        """The same bytes but for the version, and what either has dumped the other takes."""
         chance = random.Random(SEED)
         values = ["", "0", "-1", "127", "-129", "40000", "2147483648", "007", "x" * 20, "x" * 21,
                   "x" * 64, "ab" * 40_000, b"\x00\xff" * 10, "-2147483648", "1.5",
@@ -264,7 +267,7 @@ class Differential(unittest.TestCase):
             self.same("SET", "k", value)
             ours, theirs = self.ours.ask("DUMP", "k"), self.theirs.ask("DUMP", "k")
             if len(value) <= 1 << 20:
-                self.assertEqual(ours, theirs, f"DUMP of {value[:50]}, RAM_SEED={SEED}")
+                self.check(("DUMP", value[:50]), ours, theirs)
             payloads = [dump.split(b"\r\n", 1)[1][:-2] for dump in (ours, theirs)]
             self.same("RESTORE", "k", 0, payloads[0])
             self.same("DEL", "k")

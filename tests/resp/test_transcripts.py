@@ -153,7 +153,7 @@ class Transcripts(unittest.TestCase):
     def test_hostile_bytes_end_their_own_connection_only(self):
         cases = {
             b"*x\r\n": b"invalid multibulk length",
-            b"*1048577\r\n": b"invalid multibulk length",
+            b"*1048577\r\n": b"invalid multibulk length: at most 1048576 arguments",
             b"*1\r\n$-1\r\n": b"invalid bulk length",
             b"*1\r\n:1\r\n": b"expected '$', got ':'",
             b"*1\r\n$1\r\nabc": b"a bulk does not end with CRLF",

@@ -213,8 +213,9 @@ Parser::Progress Parser::step_count(std::string_view input) {
   const Progress progress = read_number(input, "multibulk length", count);
   if (progress != Progress::kRequest) return progress;
   if (count > static_cast<int64_t>(limits_.arguments_max)) {
-    return malformed(limits_.of_strangers ? "unauthenticated multibulk length"
-                                          : "invalid multibulk length");
+    if (limits_.of_strangers) return malformed("unauthenticated multibulk length");
+    return malformed("invalid multibulk length: at most " + std::to_string(limits_.arguments_max) +
+                     " arguments");
   }
   words_left_ = count > 0 ? static_cast<size_t>(count) : 0;
   // Trust no count: room is made for a few words, the rest must be sent first.

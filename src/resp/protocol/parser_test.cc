@@ -98,8 +98,8 @@ TEST(Parser, SaysWhatIsMalformed) {
       {"*\r\n", "invalid multibulk length"},
       {"*1\rx", "invalid multibulk length"},
       {"*99999999999999999999999999999999999", "invalid multibulk length"},
-      {"*1048577\r\n", "invalid multibulk length"},
-      {"*9223372036854775807\r\n", "invalid multibulk length"},
+      {"*1048577\r\n", "invalid multibulk length: at most 1048576 arguments"},
+      {"*9223372036854775807\r\n", "invalid multibulk length: at most 1048576 arguments"},
       {"*1\r\nGET", "expected '$', got 'G'"},
       {"*1\r\n\x01", "expected '$', got '?'"},
       {"*1\r\n$-1\r\n", "invalid bulk length"},
@@ -125,7 +125,8 @@ TEST(Parser, APeerIsToldThatThisPortIsForClients) {
 TEST(Parser, BoundsEverythingThatIsSent) {
   const Parser::Limits small{
       .arguments_max = 3, .bulk_bytes_max = 8, .inline_bytes_max = 10, .request_bytes_max = 40};
-  EXPECT_EQ(parse("*4\r\n", small).error, "Protocol error: invalid multibulk length");
+  EXPECT_EQ(parse("*4\r\n", small).error,
+            "Protocol error: invalid multibulk length: at most 3 arguments");
   EXPECT_EQ(parse("*1\r\n$9\r\n", small).error,
             "Protocol error: invalid bulk length: at most 8 bytes");
   EXPECT_EQ(parse("0123456789\n", small).error, "");

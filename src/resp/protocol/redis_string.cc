@@ -18,7 +18,7 @@ namespace {
 using std::string_view;
 
 constexpr uint8_t kString = 0;       // the type
-constexpr uint16_t kVersion = 10;    // of files of Redis 7.0
+constexpr uint16_t kVersion = 9;     // of Redis 5 and 6: a server refuses one above its own
 constexpr size_t kVersionBytes = 2;  // behind the value, and then
 constexpr size_t kSumBytes = 8;
 // What Redis does not try to shorten, and what it would take too long here.
@@ -189,7 +189,8 @@ Result<std::string> read_string(string_view bytes) {
   return std::string(*value);
 }
 
-// What Redis has besides strings, by the numbers of its types; empty: nothing that is known.
+// What Redis has besides strings, by the numbers of its types. Redis and Valkey keep adding
+// numbers, so one that is missing here is not a sign of damage.
 string_view other_type(uint8_t type) {
   static constexpr string_view kTypes[] = {"",
                                            "a list",
@@ -249,8 +250,8 @@ Result<std::string> from_redis(string_view payload) {
   const auto number = static_cast<uint8_t>(type->front());
   if (number == kString) return read_string(payload);
   const string_view name = other_type(number);
-  if (name.empty()) return damaged();
-  return Status::invalid("this is " + std::string(name) + "; values of ram are strings");
+  return Status::invalid("this is " + std::string(name.empty() ? "not a string" : name) +
+                         "; values of ram are strings");
 }
 
 }  // namespace ram::resp

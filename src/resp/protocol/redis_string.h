@@ -11,7 +11,7 @@
 
 namespace ram::resp {
 
-// As Redis 7.0 writes it.
+// As Redis 6.2 writes it, which all later versions read.
 std::string to_redis(std::string_view value);
 
 // What to_redis() has behind the value.
