@@ -23,9 +23,10 @@ std::vector<std::string> passwords_in(std::string_view text) {
   return passwords;
 }
 
-Result<std::vector<std::string>> read_passwords(const std::string& path) {
+Result<std::vector<std::string>> read_passwords(const std::string& path, std::string* warning) {
   const Result<std::string> text = read_text_file(path, kFileBytesMax);
   if (!text.ok()) return Status::invalid(path + " " + text.status().message());
+  if (warning != nullptr) *warning = doubtful_comment(*text);
   std::vector<std::string> passwords = passwords_in(*text);
   if (!passwords.empty()) return passwords;
   if (text->find('#') != std::string::npos) {

@@ -11,8 +11,10 @@
 
 namespace ram::access {
 
-// At least one. Not ok: what is wrong with the file, and what to do.
-Result<std::vector<std::string>> read_passwords(const std::string& path);
+// At least one. Not ok: what is wrong with the file, and what to do. `warning`, if given, is set to
+// doubtful_comment() of the file.
+Result<std::vector<std::string>> read_passwords(const std::string& path,
+                                                std::string* warning = nullptr);
 // Those of a text with \n between lines; perhaps none.
 std::vector<std::string> passwords_in(std::string_view text);
 

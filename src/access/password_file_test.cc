@@ -41,6 +41,20 @@ TEST_F(PasswordFile, IsReadAsPeopleSaveIt) {
   EXPECT_EQ(*read("gr\xc3\xbc\xc3\x9f\x65"), (Passwords{"gr\xc3\xbc\xc3\x9f\x65"}));
 }
 
+TEST_F(PasswordFile, WarnsOfACommentThatLooksLikeAPassword) {
+  const auto warning_for = [this](std::string_view text) {
+    std::ofstream(path_) << text;
+    std::string warning;
+    EXPECT_TRUE(read_passwords(path_, &warning).ok());
+    return warning;
+  };
+  EXPECT_EQ(warning_for("# new\n#\n####\n## too\nab#c\n"), "");
+  for (const char* text : {"old\n#abc123", "old\r\n  ##abc123 x\r\n"}) {
+    EXPECT_TRUE(warning_for(text).starts_with("line 2 is ignored")) << text;
+    EXPECT_EQ(warning_for(text).find("abc123"), std::string::npos);
+  }
+}
+
 TEST_F(PasswordFile, SaysWhatIsWrongWithIt) {
   EXPECT_EQ(wrong(""), " is empty; write a password on its first line");
   EXPECT_EQ(wrong("\r\n\n  \t\n"), " is empty; write a password on its first line");

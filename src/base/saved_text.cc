@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdint>
 #include <cstring>
@@ -94,7 +95,7 @@ Result<std::string> plain_text(std::string_view bytes) {
   return with_plain_lines(bytes);
 }
 
-Result<std::string> read_text_file(const std::string& path, size_t bytes_max) {
+Result<std::string> read_whole_file(const std::string& path, size_t bytes_max) {
   const auto cannot = [] {
     return Status::invalid(std::string("cannot be read: ") + strerror(errno));
   };
@@ -117,7 +118,29 @@ Result<std::string> read_text_file(const std::string& path, size_t bytes_max) {
     return Status::invalid("has more than " + std::to_string(bytes_max) +
                            " bytes; is it the right file?");
   }
-  return plain_text(bytes);
+  return bytes;
+}
+
+Result<std::string> read_text_file(const std::string& path, size_t bytes_max) {
+  const Result<std::string> bytes = read_whole_file(path, bytes_max);
+  return bytes.ok() ? plain_text(*bytes) : bytes;
+}
+
+std::string doubtful_comment(std::string_view text) {
+  for (size_t number = 1; !text.empty(); ++number) {
+    std::string_view line = text.substr(0, text.find('\n'));
+    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
+    const size_t after = line.find_first_not_of('#');
+    if (after == 0 || after == std::string_view::npos || line[after] == ' ' ||
+        line[after] == '\t') {
+      continue;
+    }
+    return "line " + std::to_string(number) +
+           " is ignored, because it begins with #; choose a password or secret that does not, or "
+           "put a space after the # of a comment";
+  }
+  return "";
 }
 
 std::string open_to_everyone(const std::string& path) {

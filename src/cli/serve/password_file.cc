@@ -19,10 +19,12 @@ Result<std::shared_ptr<PasswordFile>> PasswordFile::open(const std::string& path
 Result<std::vector<std::string>> PasswordFile::hashes() const {
   std::vector<std::string> hashes;
   if (path_.empty()) return hashes;
-  const Result<std::vector<std::string>> passwords = access::read_passwords(path_);
+  std::string warning;
+  const Result<std::vector<std::string>> passwords = access::read_passwords(path_, &warning);
   if (!passwords.ok()) {
     return Status::invalid("--password-file: " + passwords.status().message());
   }
+  if (!warning.empty()) log_(Severity::kWarning, "--password-file: " + path_ + " " + warning);
   if (const std::string open = open_to_everyone(path_); !open.empty()) {
     log_(Severity::kWarning, "--password-file: " + path_ + " " + open);
   }
