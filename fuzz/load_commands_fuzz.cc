@@ -13,7 +13,7 @@
 #include "cli/backup/load_commands.h"
 #include "cli/backup/load_redis.h"
 #include "cli/backup/load_survey.h"
-#include "cli/client/resp_reader.h"
+#include "cli/client/reply_reader.h"
 #include "cli/serve/dump_bootstrap.h"
 #include "resp/protocol/dump_format.h"
 
@@ -96,15 +96,16 @@ void describe(const ram::cli::RespValue& value, std::string& text) {
 }
 
 std::string replies_in(const std::string& bytes, size_t piece) {
-  size_t at = 0;
-  ram::cli::RespReader reader([&](std::string& input) {
-    if (at >= bytes.size()) return false;
-    input.append(bytes, at, piece);
-    at += piece;
-    return true;
-  });
+  using ram::cli::ReplyReader;
+  ReplyReader reader(ReplyReader::Mode::kBuildValues);
   std::string text;
-  while (const std::optional<ram::cli::RespValue> value = reader.read()) describe(*value, text);
+  for (size_t at = 0; at < bytes.size(); at += piece) {
+    for (auto input = std::string_view(bytes).substr(at, piece); !input.empty();) {
+      const ReplyReader::Next next = reader.next(input);
+      if (next == ReplyReader::Next::kMalformed) return text;
+      if (next == ReplyReader::Next::kReply) describe(reader.take_value(), text);
+    }
+  }
   return text;
 }
 

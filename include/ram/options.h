@@ -132,6 +132,8 @@ struct NodeOptions {
   // What a cluster_secret_file would contain, for programs that have the secret in memory. Set at
   // most one of the two.
   std::string cluster_secret;
+  // A file whose first line is the password of an encrypted tls_key. Empty: none.
+  std::string tls_key_password_file;
 };
 
 class Owner;

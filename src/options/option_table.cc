@@ -22,7 +22,7 @@ constexpr std::array<std::string_view, 2> kLogFormats = {"text", "json"};
 constexpr std::array<std::string_view, 3> kReads = {"local", "leader", "quorum"};
 constexpr std::array<std::string_view, 2> kLeases = {"on", "off"};
 constexpr std::array<std::string_view, 2> kWhenFull = {"refuse", "expire-first"};
-constexpr std::array<std::string_view, 2> kClusterTls = {"optional", "required"};
+constexpr std::array<std::string_view, 2> kRequired = {"optional", "required"};
 
 // An enumeration whose words stand in its own order.
 template <auto kField>
@@ -39,11 +39,16 @@ constexpr ChoiceField kLeasesField = {
     [](ServeOptions& options, size_t which) { options.leases = which == 0; }};
 
 constexpr ChoiceField kClusterTlsField = {
-    kClusterTls,
+    kRequired,
     [](const ServeOptions& options) {
       return options.cluster_tls_required ? size_t{1} : size_t{0};
     },
     [](ServeOptions& options, size_t which) { options.cluster_tls_required = which == 1; }};
+
+constexpr ChoiceField kTlsAuthClientsField = {
+    kRequired,
+    [](const ServeOptions& options) { return options.tls_auth_clients ? size_t{1} : size_t{0}; },
+    [](ServeOptions& options, size_t which) { options.tls_auth_clients = which == 1; }};
 
 constexpr OptionRow kRows[] = {
     {"config", "", &ServeOptions::config, kFile,
@@ -100,10 +105,16 @@ constexpr OptionRow kRows[] = {
      ""},
     {"tls-key", kSecurity, &NodeOptions::tls_key, kFile,
      "The private key, if it is not in the --tls-cert file", ""},
+    {"tls-key-password-file", kSecurity, &NodeOptions::tls_key_password_file, kFile,
+     "A file with the password of that key, if it is encrypted", ""},
     {"tls-ca", kSecurity, &NodeOptions::tls_ca, kFile,
      "The CA of the certificates of nodes and clients, and its\n"
      "revocation lists. Nodes without a cluster secret\n"
      "authenticate each other by certificate",
+     ""},
+    {"tls-auth-clients", kSecurity, kTlsAuthClientsField, "HOW",
+     "required: refuse clients at --tls-listen that have no\n"
+     "certificate of --tls-ca (mutual TLS)",
      ""},
     {"cluster-tls", kSecurity, kClusterTlsField, "HOW",
      "required: refuse nodes that do not authenticate. A cluster\n"

@@ -18,6 +18,8 @@ struct ServeOptions : NodeOptions {
   std::string listen = "127.0.0.1:6379";
   // The same with TLS, where the certificate of NodeOptions is shown; empty: nowhere.
   std::string tls_listen;
+  // Clients at tls_listen must present a certificate of NodeOptions::tls_ca.
+  bool tls_auth_clients = false;
   // HOST:PORT of the page, /metrics and probes; empty: there are none.
   std::string http_listen;
   // A dump that the cluster takes while it is being founded; empty: none.

@@ -63,7 +63,8 @@ net::PeerSecurityOptions security_of(const NodeOptions& options) {
                     .key = options.tls_key,
                     .authorities = options.tls_ca,
                     .secrets = options.cluster_secret_file,
-                    .secrets_text = options.cluster_secret},
+                    .secrets_text = options.cluster_secret,
+                    .key_password = options.tls_key_password_file},
           .secret_optional = options.cluster_secret_optional,
           .tls_required = options.cluster_tls_required};
 }

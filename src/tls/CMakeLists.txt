@@ -1,6 +1,6 @@
 ram_layer(NAME tls
-  SOURCES context.cc credentials.cc live_context.cc secrets.cc session.cc
-          validity.cc
+  SOURCES bundle.cc context.cc credentials.cc live_context.cc secrets.cc
+          session.cc validity.cc
   DEPENDS base
   PRIVATE_THIRD_PARTY openssl)
 

@@ -27,8 +27,9 @@ class Context {
   // of the authorities that is good for a server (a client's is not, nor one that does not say what
   // it is good for). TLS 1.3.
   static Result<Context> for_peers(const Credentials& credentials);
-  // Of a port for clients. Who has a certificate of the authorities may show it, and is known by
-  // its name then. TLS 1.2 and 1.3.
+  // For a client port. A client may present a certificate of the CA, and is then known by its
+  // name; Files::requires_client_certificates makes that mandatory. TLS 1.2 and 1.3, unless the
+  // system's OpenSSL configuration allows only 1.3.
   static Result<Context> for_clients(const Credentials& credentials);
   // Of a client: who answers has a certificate of the authorities, for the host that was dialled.
   static Result<Context> for_callers(const Credentials& credentials);

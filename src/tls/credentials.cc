@@ -1,5 +1,6 @@
 #include "tls/credentials.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/saved_text.h"
@@ -20,11 +21,23 @@ Status read(std::string_view option, const std::string& path, std::string& text)
   return {};
 }
 
-Status read_pem(std::string_view option, const std::string& path, std::string& text) {
-  Status status = read(option, path, text);
-  // As it is for a moment while another program writes it.
-  const bool is_empty = status.ok() && !path.empty() && text.empty();
-  return is_empty ? file_trouble(option, path, "is empty") : status;
+Status read_bytes(std::string_view option, const std::string& path, std::string& bytes) {
+  if (path.empty()) return {};
+  Result<std::string> read = read_whole_file(path, kFileBytesMax);
+  if (!read.ok()) return file_trouble(option, path, read.status().message());
+  // A file is empty for a moment while another program writes it.
+  if (read->empty()) return file_trouble(option, path, "is empty");
+  bytes = std::move(*read);
+  return {};
+}
+
+// The whole first line, as `openssl -passin file:` reads it.
+Status read_key_password(const std::string& path, std::string& password) {
+  constexpr std::string_view kOption = "tls-key-password-file";
+  if (Status status = read(kOption, path, password); !status.ok()) return status;
+  password.erase(std::min(password.find('\n'), password.size()));
+  if (path.empty() || !password.empty()) return {};
+  return file_trouble(kOption, path, "has no password on its first line");
 }
 
 void warn_if_open(std::string_view option, const std::string& path, Log& log) {
@@ -40,12 +53,17 @@ Status file_trouble(std::string_view option, const std::string& path, const std:
 
 Result<Credentials> read_credentials(const Files& files, Log& log) {
   Credentials credentials{.from = files};
-  if (Status status = read_pem("tls-cert", files.certificate, credentials.certificate);
+  if (Status status = read_bytes("tls-cert", files.certificate, credentials.certificate);
       !status.ok()) {
     return status;
   }
-  if (Status status = read_pem("tls-key", files.key, credentials.key); !status.ok()) return status;
-  if (Status status = read_pem("tls-ca", files.authorities, credentials.authorities);
+  if (Status status = read_bytes("tls-key", files.key, credentials.key); !status.ok())
+    return status;
+  if (Status status = read_bytes("tls-ca", files.authorities, credentials.authorities);
+      !status.ok()) {
+    return status;
+  }
+  if (Status status = read_key_password(files.key_password, credentials.key_password);
       !status.ok()) {
     return status;
   }
@@ -65,7 +83,11 @@ Result<Credentials> read_credentials(const Files& files, Log& log) {
     if (!parsed.ok()) return Status::invalid("cluster_secret: " + parsed.status().message());
     credentials.secrets = std::move(*parsed);
   }
+  if (const std::string doubt = doubtful_comment(secrets); !doubt.empty()) {
+    log.warning("--" + file_trouble(kSecretOption, files.secrets, doubt).message());
+  }
   warn_if_open("tls-key", files.key, log);
+  warn_if_open("tls-key-password-file", files.key_password, log);
   warn_if_open(kSecretOption, files.secrets, log);
   return credentials;
 }

@@ -16,6 +16,8 @@ struct Files {
   std::string authorities;
   std::string secrets;
   std::string secrets_text;  // no path: the contents, instead of a file of secrets
+  std::string key_password;
+  bool requires_client_certificates = false;  // no path either; only for Context::for_clients
 
   bool has_secrets() const { return !secrets.empty() || !secrets_text.empty(); }
 };
@@ -29,11 +31,12 @@ inline bool peers_show_certificates(const Files& files, bool secret_optional) {
 
 struct Credentials {
   Files from;  // for messages
-  // PEM.
+  // The bytes of the files, in any format of tls/bundle.h.
   std::string certificate;
   std::string key;
   std::string authorities;
   std::vector<std::string> secrets;  // the first is shown, all are taken
+  std::string key_password;
 };
 
 // A secret that everybody on this machine may read is worth a warning.

@@ -6,7 +6,8 @@
 namespace ram::tls {
 
 Result<LiveContext> LiveContext::open(const Files& files, Make make, Log& log) {
-  FollowedFiles followed({files.certificate, files.key, files.authorities, files.secrets});
+  FollowedFiles followed(
+      {files.certificate, files.key, files.authorities, files.secrets, files.key_password});
   Result<Context> context = read(files, make, log);
   if (!context.ok()) return context.status();
   return LiveContext(files, make, log, std::move(followed), std::move(*context));

@@ -20,6 +20,9 @@ constexpr size_t kInputBytesKept = 2048;
 // Each request for new keys has an answer, of some 30 bytes: so many may wait to be taken.
 constexpr size_t kAnswersBytesMax = size_t{16} << 10;
 
+// Even the shortest record uses its key for two cipher blocks.
+constexpr size_t kRecordCostBytes = 32;
+
 // One, of text: who could have two would choose whom to be.
 std::string common_name(const X509* certificate) {
   const X509_NAME* subject = X509_get_subject_name(certificate);
@@ -48,6 +51,13 @@ SSL_SESSION* session_of(SSL* ssl, const std::string& key, std::string_view owner
   return session;
 }
 
+bool is_certificate_alert(int reason) {
+  return reason == SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED ||
+         reason == SSL_R_TLSV1_ALERT_UNKNOWN_CA ||
+         (reason >= SSL_R_SSLV3_ALERT_BAD_CERTIFICATE &&
+          reason <= SSL_R_SSLV3_ALERT_CERTIFICATE_UNKNOWN);
+}
+
 std::string reason_of(SSL* ssl, bool among_peers) {
   const unsigned long code = ERR_peek_last_error();  // what it meant for the handshake
   const long refusal = SSL_get_verify_result(ssl);
@@ -65,12 +75,15 @@ std::string reason_of(SSL* ssl, bool among_peers) {
       if (!among_peers) break;
       return "it presented no known cluster secret (--cluster-secret-file)";
     case SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE:
+      if (!among_peers) return "it presented no certificate (--tls-auth-clients is required)";
       return "it presented no known cluster secret and no certificate";
     case SSL_R_SSLV3_ALERT_HANDSHAKE_FAILURE:
       if (!among_peers) break;
       return "it rejected this node's cluster secret (--cluster-secret-file)";
     case SSL_R_TLSV13_ALERT_CERTIFICATE_REQUIRED:
       return "it requires a certificate";
+    case SSL_R_SSLV3_ALERT_CERTIFICATE_REVOKED:
+      return "it says that our certificate is revoked";
     case SSL_R_TLSV1_ALERT_UNKNOWN_CA:
       return "it does not trust the CA of our certificate (see its --tls-ca)";
     default:
@@ -151,9 +164,11 @@ void Session::know_secrets(ssl_ctx_st* ssl) {
 
 Session::Session(std::shared_ptr<const Context::Shared> shared, bool dials, std::string name)
     : shared_(std::move(shared)), name_(std::move(name)), ssl_(SSL_new(shared_->ssl.get())) {
-  RAM_CHECK(ssl_ != nullptr);
-  BIO* wire = BIO_new(Callbacks::wire());
-  RAM_CHECK(wire != nullptr);
+  BIO* wire = ssl_ == nullptr ? nullptr : BIO_new(Callbacks::wire());
+  if (wire == nullptr) {
+    failure_ = "TLS failed: OpenSSL has shut down, or is out of memory";
+    return;
+  }
   BIO_set_data(wire, this);
   BIO_set_init(wire, 1);
   SSL_set_bio(ssl_, wire, wire);
@@ -221,14 +236,19 @@ void Session::write(std::string_view plain) {
   RAM_CHECK(established_);
   if (plain.empty() || !failure_.empty()) return;
   ERR_clear_error();
+  if (bytes_with_key_ >= bytes_per_key_ && SSL_version(ssl_) == TLS1_3_VERSION &&
+      SSL_key_update(ssl_, SSL_KEY_UPDATE_NOT_REQUESTED) == 1) {
+    bytes_with_key_ = 0;
+  }
+  bytes_with_key_ += plain.size() + kRecordCostBytes;
   size_t size = 0;
   const int result = SSL_write_ex(ssl_, plain.data(), plain.size(), &size);
   if (result != 1) note(result);
 }
 
 void Session::finish() {
-  const bool finished = (SSL_get_shutdown(ssl_) & SSL_SENT_SHUTDOWN) != 0;
-  if (!established_ || finished || !failure_.empty()) return;
+  if (!established_ || !failure_.empty()) return;
+  if ((SSL_get_shutdown(ssl_) & SSL_SENT_SHUTDOWN) != 0) return;
   ERR_clear_error();
   (void)SSL_shutdown(ssl_);
 }
@@ -246,6 +266,7 @@ void Session::note(int result) {
       ended_ = true;
       break;
     default:
+      certificate_was_refused_ = is_certificate_alert(ERR_GET_REASON(ERR_peek_last_error()));
       failure_ = reason_of(ssl_, shared_->kind == Context::Kind::kPeers);
       ERR_clear_error();
   }

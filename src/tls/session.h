@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <span>
 #include <string>
@@ -48,6 +49,8 @@ class Session {
   void write(std::string_view plain);
   // We send no more. Again: nothing happens.
   void finish();
+  // In TLS 1.3, the sending key is replaced after this many bytes.
+  void set_bytes_per_key(uint64_t bytes) { bytes_per_key_ = bytes; }
   bool has_output() const { return !output_.empty(); }
   std::string take_output();
 
@@ -58,6 +61,8 @@ class Session {
   // What went wrong, in a line that goes on from "it"; empty: nothing. Take the output all the
   // same: it tells the other side.
   const std::string& failure() const { return failure_; }
+  // The failure is that the other side wants a certificate, or another one than ours.
+  bool certificate_was_refused() const { return certificate_was_refused_; }
   const Proof& proof() const { return proof_; }
 
  private:
@@ -74,11 +79,15 @@ class Session {
   const std::shared_ptr<const Context::Shared> shared_;
   std::string name_;      // Context::dial
   std::string identity_;  // that was shown
-  ssl_st* ssl_;
+  ssl_st* ssl_;           // null: OpenSSL could not make one, and the session has failed
   std::string input_;
   size_t input_at_ = 0;
   std::string output_;
   size_t answers_bytes_ = 0;  // of output_: what OpenSSL answered by itself since the handshake
+  // RFC 8446, section 5.5, allows an AES-GCM key about 390 GB. OpenSSL does not enforce that.
+  uint64_t bytes_per_key_ = uint64_t{4} << 30;
+  uint64_t bytes_with_key_ = 0;
+  bool certificate_was_refused_ = false;
   bool established_ = false;
   bool ended_ = false;
   std::string failure_;

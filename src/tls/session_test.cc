@@ -4,6 +4,7 @@
 #include <openssl/ssl.h>
 
 #include <array>
+#include <cstdlib>
 #include <memory>
 #include <string>
 #include <utility>
@@ -266,6 +267,59 @@ TEST(Session, SaysWhenTheOtherSideSpeaksNoTls) {
   EXPECT_FALSE(Session::begins("RAMP"));
 }
 
+TEST(Session, ReplacesItsKeyAfterSoManyBytes) {
+  Pair pair(peers(knowing({kSecret})), peers(knowing({kSecret})), "n1");
+  pair.dialler->set_bytes_per_key(10'000);
+  const std::string text(1000, 'x');
+  std::string wire;
+  size_t plain_record = 0;
+  int updates = 0;
+  for (int i = 0; i < 55; ++i) {
+    pair.dialler->write(text);
+    const std::string records = pair.dialler->take_output();
+    if (i == 0) plain_record = records.size();
+    updates += records.size() > plain_record ? 1 : 0;
+    wire += records;
+  }
+  EXPECT_EQ(updates, 5);
+  pair.listener->receive(wire);
+  pair.exchange();
+  EXPECT_EQ(pair.heard.size(), 55 * text.size());
+  EXPECT_TRUE(pair.works()) << pair.why();
+}
+
+// ---- the end of the process ----
+
+// As the destructor of a global Node does: it is registered before OpenSSL is first used.
+[[noreturn]] void shake_hands_at_exit() {
+  static const Context* context = nullptr;
+  (void)std::atexit([] { std::_Exit(Pair(*context, *context, "n1").up() ? 0 : 1); });
+  const Context made = peers(knowing({kSecret}));
+  context = &made;
+  std::exit(2);
+}
+
+[[noreturn]] void accept_after_cleanup() {
+  const Context context = peers(knowing({kSecret}));
+  OPENSSL_cleanup();
+  const std::unique_ptr<Session> session = context.accept();
+  std::array<char, 10> room{};
+  session->receive("\x16");
+  const size_t size = session->read(room);
+  session->finish();
+  std::_Exit(size == 0 && !session->failure().empty() ? 0 : 1);
+}
+
+TEST(SessionDeathTest, WorksWhileTheProcessExits) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");  // a new process, which has not used OpenSSL
+  EXPECT_EXIT(shake_hands_at_exit(), testing::ExitedWithCode(0), "");
+}
+
+TEST(SessionDeathTest, FailsOnceTheProgramHasShutOpenSslDown) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  EXPECT_EXIT(accept_after_cleanup(), testing::ExitedWithCode(0), "");
+}
+
 // ---- files ----
 
 TEST(Context, SaysWhatIsWrongWithAFile) {
@@ -283,22 +337,22 @@ TEST(Context, SaysWhatIsWrongWithAFile) {
         .message();
   };
   EXPECT_EQ(trouble(one.certificate, one.key, authority.certificate()), "");
-  EXPECT_EQ(trouble(one.key, one.key, ""), "tls-cert: c.pem has no certificate in it (PEM)");
+  EXPECT_EQ(trouble(one.key, one.key, ""),
+            "tls-cert: c.pem contains no certificate (PEM, DER, PKCS#7 or PKCS#12)");
   EXPECT_EQ(trouble(one.certificate, one.certificate, ""),
-            "tls-key: k.pem has no private key in it (PEM), or one with a password, which openssl "
-            "pkey takes away");
+            "tls-key: k.pem contains no private key (PEM, DER or PKCS#12)");
   EXPECT_EQ(trouble(one.certificate, two.key, ""),
-            "tls-key: k.pem has another key than that of the certificate in c.pem");
+            "tls-key: k.pem has a key that matches no certificate in c.pem");
   EXPECT_EQ(trouble(one.certificate, one.key, one.key),
-            "tls-ca: a.pem has no certificate in it (PEM)");
+            "tls-ca: a.pem contains no certificate (PEM, DER, PKCS#7 or PKCS#12)");
   const Issued weak = authority.issue({.name = "old", .uses = "", .is_weak = true});
   EXPECT_EQ(trouble(one.certificate, weak.key, ""),
-            "tls-key: k.pem has another key than that of the certificate in c.pem");
+            "tls-key: k.pem has a key that matches no certificate in c.pem");
   EXPECT_EQ(trouble(one.certificate + weak.certificate, one.key, ""),
             "tls-cert: c.pem has a certificate that cannot be used: ca key too small");
   const std::string cut = two.certificate.substr(0, two.certificate.size() / 2);
   EXPECT_EQ(trouble(one.certificate, one.key, authority.certificate() + cut),
-            "tls-ca: a.pem is damaged: its certificate 2 cannot be read");
+            "tls-ca: a.pem is damaged: its PEM block 2 cannot be read; copy the file again");
 }
 
 }  // namespace session_test

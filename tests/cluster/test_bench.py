@@ -111,6 +111,28 @@ class Bench(unittest.TestCase):
             self.assertIn(line, got[2])
             self.assertEqual(got[2].count("\n"), 1)
 
+    def test_it_takes_the_flags_of_redis_benchmark_and_any_order(self):
+        found = self.bench(self.addresses[0], "GET", "-c", "5", "-n", "10", "-P", "2", "-r", "3",
+                           "-d", "7")
+        self.assertEqual([found[name] for name in ("workload", "connections", "answers",
+                                                   "pipeline")], ["get", 5, 10, 2])
+        self.assertEqual(self.node.ask("STRLEN", "bench:0000000002"), 7)
+
+    def test_likely_mistakes_cause_a_warning(self):
+        code, _, error = nodes.run("bench", self.addresses[0], "-n", "5", "--duration", "1h",
+                                   "--command", "MGET {kye} {key} {user}:1")
+        self.assertEqual(code, 0)
+        self.assertEqual(error.splitlines(), [
+            "ram bench: --duration is ignored, because --requests is given",
+            "ram bench: --command: {kye} is sent as it is; did you mean {key}?"])
+
+    def test_more_connections_than_the_server_takes_is_said(self):
+        with nodes.Nodes() as others:
+            node, = others.cluster(1, ("--max-clients", "5"))
+            code, _, error = nodes.run("bench", "get", f"127.0.0.1:{node.client_port}", "-c", "20")
+        self.assertEqual(code, FAILED)
+        self.assertIn("has reached its client limit", error)
+
     def test_more_connections_than_files_is_said(self):
         done = subprocess.run(["prlimit", "--nofile=100:100", nodes.BINARY, "bench", "get",
                                self.addresses[0], "--connections", "200"], capture_output=True,

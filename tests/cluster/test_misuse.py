@@ -35,7 +35,7 @@ class CommandLine(OneLine):
 
     def test_unknown_flags_and_verbs_are_named(self):
         self.assert_misuse("serve", "--lease", "on", words=("--lease", "--help"))
-        self.assert_misuse("serve", "--leases", "yes", words=("--leases", "on", "off"))
+        self.assert_misuse("serve", "--leases", "maybe", words=("--leases", "on", "off"))
         self.assert_misuse("serve", "--reads", "stale", words=("--reads", "quorum"))
         self.assert_misuse("serve", "--clock-drift", "20", words=("--clock-drift", "from 0 to 1"))
         self.assert_misuse("dance", words=("dance",))
@@ -453,7 +453,7 @@ class Crowd(OneLine):
 
             code, _, error = nodes.run("status", f"127.0.0.1:{leader.client_port}")
             self.assertEqual(code, FAILED)
-            self.assert_one_line(error, "has as many clients as it takes")
+            self.assert_one_line(error, "has reached its client limit")
             takes = int(early.call("CONFIG", "GET", "maxclients")[1])
             for node in (leader, other):
                 self.assertIn(f"it accepts only {takes} clients", node.log())

@@ -221,7 +221,7 @@ class Clients(unittest.TestCase):
         self.assertIn("n1", said)
         code, _, trouble = nodes.run("status", address)
         self.assertEqual(code, 1)
-        self.assertIn("this port speaks TLS", trouble)
+        self.assertIn("requires TLS", trouble)
         code, _, trouble = nodes.run("status", f"127.0.0.1:{self.node.client_port}", "--tls-ca",
                                      self.authority.path)
         self.assertEqual(code, 1)

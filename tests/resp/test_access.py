@@ -298,6 +298,36 @@ class UsersOfADump(OneNode):
                     self.assert_refused(client.ask("FLUSHALL"), b"-NOPERM")
                     self.assertEqual(client.ask("AUTH", "reader", "pw"), OK)
 
+    def dump_of_version_0_2(self):
+        """What that version wrote for this source."""
+        file = self.nodes.directory / "released.ram"
+        file.write_text('ECHO "ram dump 1 of 2026-12-21T09:15:03.123Z"\nSET a 1\n'
+                        "ACL SETUSER default reset on nopass ~* &* +@all -flushall\n"
+                        'ECHO "ram dump whole, keys: 1"\n')
+        return file
+
+    def test_an_old_dump_does_not_switch_on_a_default_without_a_password(self):
+        for closed in ("off", "-@all"):
+            target, admin = self.start()
+            admin.ask("ACL", "SETUSER", "root", "on", ">pw", "~*", "&*", "+@all")
+            admin.ask("ACL", "SETUSER", "default", closed)
+            done = self.ram("load", "--users", "--user", "root", self.dump_of_version_0_2(),
+                            at=target, password="pw")
+            self.assertEqual(done.returncode, 0, done.stderr)
+            self.assertIn(b"it needs one now", done.stderr)
+            with Raw(target.client_port) as client:
+                self.assertEqual(client.ask("GET", "a"), NOAUTH)
+
+    def test_an_old_dump_is_not_restored_without_a_password_silently(self):
+        doubt = "does not show whether 'default' needed a password"
+        file = self.dump_of_version_0_2()
+        done = self.ram("load", "--users", file, at=self.start()[0])
+        self.assertEqual(done.returncode, 0, done.stderr)
+        self.assertIn(doubt, done.stderr.decode())
+        self.assertNotIn(doubt, self.ram("load", file, at=self.start()[0]).stderr.decode())
+        node, _ = self.start(flags=("--found-from", str(file)))
+        nodes.wait_until(lambda: doubt in node.log(), "the log warns of it")
+
     def test_stored_passwords_replace_those_of_the_target(self):
         self.admin.ask("ACL", "SETUSER", "default", ">stored")
         self.file.write_bytes(self.ram("dump", password="old").stdout)

@@ -36,7 +36,7 @@ Status ask_leader(const std::string& typed, const StatusReport::Leader& leader,
                   milliseconds patience, const Credentials& credentials, StatusReport& report) {
   if (leader.client.empty()) return Status::unavailable("it serves no clients");
   // Whoever typed an address of this machine has not agreed to have a password in clear on a wire.
-  const bool is_sealed = !credentials.authorities.empty();
+  const bool is_sealed = !credentials.tls.authorities.empty();
   if (is_here(typed) && !is_here(leader.client) && !is_sealed && !credentials.passwords.empty()) {
     return Status::unavailable("a password goes to other machines only with --tls-ca");
   }

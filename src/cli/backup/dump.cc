@@ -153,7 +153,7 @@ Verb add_dump(CLI::App& ram) {
       ->type_name("HOST:PORT")
       ->capture_default_str();
   add_credentials(*app, flags->credentials);
-  app->add_option("--output", flags->output,
+  app->add_option("-o,--output", flags->output,
                   "Write to this file instead of standard output. The file\n"
                   "appears only when the dump is complete")
       ->check(check_not_empty)

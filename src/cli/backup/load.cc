@@ -52,7 +52,7 @@ struct LoadFlags {
   bool partial = false;
   bool users = false;
   std::string source_password_file;
-  std::string source_authorities;
+  tls::Files source_tls;
   CredentialFlags credentials;
 };
 
@@ -97,10 +97,16 @@ std::string same_again(const LoadFlags& flags, const std::string& stream) {
   if (flags.partial) add("--partial");
   if (flags.users) add("--users");
   add_value("--source-password-file", flags.source_password_file);
-  add_value("--source-tls-ca", flags.source_authorities);
+  const auto add_tls = [&add_value](const std::string& prefix, const tls::Files& files) {
+    add_value(prefix + "ca", files.authorities);
+    add_value(prefix + "cert", files.certificate);
+    add_value(prefix + "key", files.key);
+    add_value(prefix + "key-password-file", files.key_password);
+  };
+  add_tls("--source-tls-", flags.source_tls);
   add_value("--user", flags.credentials.user);
   add_value("--password-file", flags.credentials.password_file);
-  add_value("--tls-ca", flags.credentials.authorities);
+  add_tls("--tls-", flags.credentials.tls);
   add(flags.source);
   add(flags.address);
   return line;
@@ -278,7 +284,7 @@ class Feed {
   }
   bool postpones_deadlines() const { return !deadlines_.empty(); }
 
-  const LastUsers& last_users() const { return last_users_; }
+  LastUsers& last_users() { return last_users_; }
   uint64_t users() const { return users_; }  // that nobody asked for
 
  private:
@@ -394,6 +400,9 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
       if (from == 1) (void)target.end();  // there is nothing to go on from
       return refuse(other);
     }
+    if (place.in_dump() && is_doubtful_nopass(commands->words())) {
+      feed.last_users().doubt_nopass();
+    }
     const FileCommand command{.number = place.number(),
                               .line = commands->line(),
                               .table = place.table(),
@@ -426,8 +435,8 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   Status all = check_end(place, dump);
   const bool went_on = from > 1 && !resp::parse_u64(flags.from);
   if (all.ok() && went_on) all = check_kept(dump, target);
-  feed.last_users().take(target, left_out);
   progress.clear();
+  feed.last_users().take(target, left_out);
   const int told = end(flags, target, std::move(left_out), feed.users());
   return all.ok() ? told : fail(kFailed, "load", flags.source + ": " + all.message());
 }
@@ -456,8 +465,8 @@ void copy_users(const LoadFlags& flags, RespClient& redis, LoadTarget& target, C
 int load_redis(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   const Result<RedisUrl> url = parse_redis_url(flags.source);
   if (!url.ok()) return fail("load", url.status());
-  Result<RespClient> redis = connect_to_redis(*url, flags.source_password_file,
-                                              flags.source_authorities, kLoadReplyTimeout);
+  Result<RespClient> redis =
+      connect_to_redis(*url, flags.source_password_file, flags.source_tls, kLoadReplyTimeout);
   if (!redis.ok()) return fail("load", redis.status());
   const Result<RedisName> name = name_of_redis(*redis, flags.source);
   if (!name.ok()) return fail("load", name.status());
@@ -545,10 +554,11 @@ Verb add_load(CLI::App& ram) {
                   "A file with the password of the source Redis")
       ->check(check_not_empty)
       ->type_name("FILE");
-  app->add_option("--source-tls-ca", flags->source_authorities,
+  app->add_option("--source-tls-ca", flags->source_tls.authorities,
                   "The CA of a rediss:// source. Default: the system's CAs")
       ->check(check_not_empty)
       ->type_name("FILE");
+  add_client_certificate(*app, "--source-tls-", "the source", flags->source_tls);
   app->footer(
       "Loaded keys replace keys of the same names; other keys stay. Strings are loaded with their\n"
       "TTLs. Whatever cannot be loaded is counted at the end, and the exit code is then 1.\n\n"

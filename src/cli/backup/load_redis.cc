@@ -81,8 +81,15 @@ Result<std::string> system_authorities() {
 
 // Rewords the failure to connect, whose advice is meant for a ram node.
 Status of_source(const Status& failure) {
-  const std::string& why = failure.message();
-  if (why.starts_with("--tls-ca")) return Status::invalid("--source-" + why.substr(2));
+  std::string why = failure.message();
+  const bool names_its_flags =
+      why.starts_with("--tls-") || why.find("--tls-cert") != std::string::npos;
+  if (names_its_flags) {
+    for (size_t at = 0; (at = why.find("--tls-", at)) != std::string::npos;) {
+      why.insert(at += 2, "source-");
+    }
+    return {failure.code(), why};
+  }
   return {failure.code(), why.substr(0, why.find("; ")) +
                               (why.starts_with("the TLS handshake")
                                    ? "; name the TLS port, and the CA with --source-tls-ca FILE"
@@ -115,20 +122,27 @@ Result<RedisUrl> parse_redis_url(std::string_view url) {
 }
 
 Result<RespClient> connect_to_redis(const RedisUrl& url, const std::string& password_file,
-                                    const std::string& authorities,
+                                    const tls::Files& tls_files,
                                     std::chrono::milliseconds patience) {
   const Result<std::string> password = source_password(password_file);
   if (!password.ok()) return password.status();
-  Credentials trust;
+  Credentials trust{.tls = tls_files};
+  const std::string& authorities = tls_files.authorities;
   if (url.uses_tls) {
     const Result<std::string> file = authorities.empty() ? system_authorities() : authorities;
     if (!file.ok()) return file.status();
-    trust.authorities = *file;
-  } else if (!authorities.empty()) {
-    return Status::invalid("--source-tls-ca is for TLS; write rediss://HOST:PORT");
+    trust.tls.authorities = *file;
+  } else if (!authorities.empty() || !tls_files.certificate.empty()) {
+    return Status::invalid("the --source-tls flags are for TLS; write rediss://HOST:PORT");
   }
   Result<RespClient> redis = RespClient::connect(url.address, patience, trust);
   if (!redis.ok()) return of_source(redis.status());
+  if (url.uses_tls) {
+    // A TLS 1.3 server rejects a client's certificate only now. Any reply means that it did not.
+    std::string ping;
+    resp::append_command(ping, {"PING"});
+    if (const auto reply = redis->call_all(ping, 1); !reply.ok()) return of_source(reply.status());
+  }
   if (password->empty()) return redis;
   std::vector<std::string_view> words = {"AUTH", *password};
   if (!url.user.empty()) words.insert(words.begin() + 1, url.user);

@@ -36,7 +36,7 @@ Result<RedisUrl> parse_redis_url(std::string_view url);
 // With the first password of `password_file`, unless that is empty. `authorities`: the CA file for
 // TLS; empty: the system's. `patience`: for each answer.
 Result<RespClient> connect_to_redis(const RedisUrl& url, const std::string& password_file,
-                                    const std::string& authorities,
+                                    const tls::Files& tls_files,
                                     std::chrono::milliseconds patience);
 
 struct RedisName {

@@ -1,6 +1,5 @@
-// The users that `ram load --users` takes last, when all else is done: `default`, and as whom it
-// asks itself. What the file says of them may shut it out, and before they lose a right somebody
-// else has to have it.
+// The users that `ram load --users` loads last: `default`, and the user that the load runs as.
+// Their new rules may lock the load out, and another user must have a right before they lose it.
 //
 // Not thread-safe.
 #pragma once
@@ -21,6 +20,10 @@ namespace ram::cli {
 // SETUSER that it stands for, which is made in `storage`.
 resp::Words translate_acl_line(resp::Words words, std::vector<std::string_view>& storage);
 
+// Whether a command of a dump gives `default` the rule `nopass` in the form that version 0.2.0
+// wrote. That version also wrote it when the user had its password from a --password-file.
+bool is_doubtful_nopass(resp::Words dump_command);
+
 class LastUsers {
  public:
   // As whom the load asks; empty: `default`.
@@ -30,16 +33,19 @@ class LastUsers {
   bool has(resp::Words words) const;
   // Requires: has().
   void keep(resp::Words words);
+  // The source is a dump with an is_doubtful_nopass() command.
+  void doubt_nopass() { doubts_nopass_ = true; }
   // Nothing can be asked of `target` after it. Who was not taken is counted in `left_out`, with
   // why.
   void take(LoadTarget& target, std::map<std::string, uint64_t>& left_out) const;
 
  private:
   using Rules = std::vector<std::string>;
-  static void take_one(const std::string& name, const Rules& rules, LoadTarget& target,
-                       std::map<std::string, uint64_t>& left_out);
+  void take_one(const std::string& name, const Rules& rules, LoadTarget& target,
+                std::map<std::string, uint64_t>& left_out) const;
 
   const std::string own_;
+  bool doubts_nopass_ = false;
   std::map<std::string, Rules, std::less<>> kept_;  // by name
 };
 

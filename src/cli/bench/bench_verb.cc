@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/ascii.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "cli/bench/bench.h"
@@ -17,6 +18,7 @@
 #include "cli/common/interrupt.h"
 #include "cli/common/progress.h"
 #include "cli/common/verb.h"
+#include "options/spelling.h"
 #include "options/units.h"
 
 namespace ram::cli {
@@ -28,7 +30,7 @@ struct BenchFlags {
   std::string workload;
   std::vector<std::string> addresses;
   std::optional<std::string> command;
-  std::string duration = "10s";
+  std::optional<std::string> duration;
   uint64_t requests = 0;
   size_t connections = 50;
   size_t pipeline = 1;
@@ -51,9 +53,54 @@ constexpr size_t kPipelineMax = 10'000;
 constexpr size_t kFilesPerThread = 2;  // epoll and a timer
 constexpr size_t kOtherFiles = 32;     // besides those and the connections: the terminal
 
+constexpr const char* kDefaultDuration = "10s";
+
+// Sorts the positional arguments, which may come in any order. Returns the workload, if any.
+Result<std::string> sort_arguments(const BenchFlags& flags, std::vector<std::string>& addresses) {
+  std::vector<std::string> words = flags.addresses;
+  if (!flags.workload.empty()) words.insert(words.begin(), flags.workload);
+  std::vector<std::string> names;
+  for (const Workload& known : workloads()) names.emplace_back(known.name);
+  std::string workload;
+  for (const std::string& word : words) {
+    // Any other word is a host without a port, for which the address check has advice.
+    const bool is_workload = word.find_first_of(":.") == std::string::npos && word != "localhost" &&
+                             (workload.empty() || !nearest(word, names).empty());
+    if (!is_workload) {
+      addresses.push_back(word);
+    } else if (workload.empty()) {
+      workload = to_lower(word);
+    } else {
+      return Status::invalid("'" + word + "' is a second workload; run one at a time");
+    }
+  }
+  return workload;
+}
+
+// These are valid, so they only cause a warning.
+void warn_of_likely_mistakes(const BenchFlags& flags) {
+  if (flags.requests != 0 && flags.duration) {
+    note("bench", "--duration is ignored, because --requests is given");
+  }
+  const std::string command = flags.command.value_or("");
+  for (size_t open = command.find('{'); open != std::string::npos;
+       open = command.find('{', open + 1)) {
+    const std::string name = command.substr(open + 1, command.find('}', open) - open - 1);
+    const std::string meant = nearest(name, {"key", "value"});
+    if (meant.empty() || command.compare(open + 1, meant.size() + 1, meant + "}") == 0) continue;
+    note("bench", std::string("--command: {")
+                      .append(name)
+                      .append("} is sent as it is; did you mean {")
+                      .append(meant)
+                      .append("}?"));
+  }
+  if (command.find("__rand_int__") != std::string::npos) {
+    note("bench", "--command: __rand_int__ is sent as it is; write {key} for a random key");
+  }
+}
+
 Result<BenchPlan> plan_of(const BenchFlags& flags) {
-  BenchPlan plan{.addresses = flags.addresses,
-                 .records = flags.records,
+  BenchPlan plan{.records = flags.records,
                  .writes_records = !flags.no_fill && !flags.command,
                  .connections = flags.connections,
                  .threads = std::min(flags.threads, flags.connections),
@@ -66,11 +113,9 @@ Result<BenchPlan> plan_of(const BenchFlags& flags) {
     return Status::invalid(
         "--rate: out of range; it must be from 1 to 1000000000 requests a second");
   }
-  // What is meant by `ram bench 127.0.0.1:6379 ...`, or with a command alone.
-  std::string workload = flags.workload;
-  if (workload.find(':') != std::string::npos) {
-    plan.addresses.insert(plan.addresses.begin(), std::exchange(workload, ""));
-  }
+  const Result<std::string> named = sort_arguments(flags, plan.addresses);
+  if (!named.ok()) return named.status();
+  const std::string& workload = *named;
   if (plan.addresses.empty()) plan.addresses.emplace_back("127.0.0.1:6379");
   for (const std::string& address : plan.addresses) {
     if (Status good = check_client_address(address); !good.ok()) return good;
@@ -89,9 +134,10 @@ Result<BenchPlan> plan_of(const BenchFlags& flags) {
     plan.workload = *found;
   }
   plan.value_bytes = flags.value_bytes == 0 ? plan.workload.value_bytes : flags.value_bytes;
-  const auto duration = parse_duration(flags.duration);
+  const std::string duration_text = flags.duration.value_or(kDefaultDuration);
+  const auto duration = parse_duration(duration_text);
   if (!duration || *duration <= 0s) {
-    return Status::invalid("--duration: '" + flags.duration +
+    return Status::invalid("--duration: '" + duration_text +
                            "' is not a duration; write for example 10s or 5m");
   }
   plan.duration = flags.requests == 0 ? *duration : std::chrono::nanoseconds(24h * 365);
@@ -111,6 +157,7 @@ int run_bench_verb(const BenchFlags& flags) {
                     " open files, and this process is limited to " + std::to_string(most) +
                     "; raise ulimit -Hn, or lower --connections");
   }
+  warn_of_likely_mistakes(flags);
   catch_interrupts();
   Progress progress("bench");
   const Result<BenchResult> result =
@@ -149,16 +196,17 @@ Verb add_bench(CLI::App& ram) {
                   "a key and {value} for a value: 'APPEND {key} {value}'");
   app->add_option("--duration", flags->duration, "How long to run")
       ->type_name("DURATION")
-      ->capture_default_str();
-  app->add_option("--requests", flags->requests, "Send this many requests, however long it takes")
+      ->default_str(kDefaultDuration);
+  app->add_option("-n,--requests", flags->requests,
+                  "Send this many requests, however long it takes")
       ->check(CLI::Range(uint64_t{1}, kRequestsMax))
       ->type_name("N");
-  app->add_option("--connections", flags->connections,
+  app->add_option("-c,--connections", flags->connections,
                   "Connections, spread evenly over the servers")
       ->check(CLI::Range(size_t{1}, kConnectionsMax))
       ->type_name("N")
       ->capture_default_str();
-  app->add_option("--pipeline", flags->pipeline, "Requests in flight on each connection")
+  app->add_option("-P,--pipeline", flags->pipeline, "Requests in flight on each connection")
       ->check(CLI::Range(size_t{1}, kPipelineMax))
       ->type_name("N")
       ->capture_default_str();
@@ -176,11 +224,11 @@ Verb add_bench(CLI::App& ram) {
                   "from when each was due. Default: each connection sends\n"
                   "its next request after a reply (closed loop)")
       ->type_name("N");
-  app->add_option("--records", flags->records, "The number of keys")
+  app->add_option("-r,--records", flags->records, "The number of keys")
       ->check(CLI::Range(uint64_t{1}, kRecordsMax))
       ->type_name("N")
       ->capture_default_str();
-  app->add_option("--value-bytes", flags->value_bytes,
+  app->add_option("-d,--value-bytes", flags->value_bytes,
                   "The size of a value. Default: 100, or 1000 for YCSB")
       ->check(CLI::Range(size_t{1}, kValueBytesMax))
       ->type_name("N");

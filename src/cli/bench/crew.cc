@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "cli/client/resp_client.h"
 
 namespace ram::cli {
 namespace {
@@ -175,7 +176,18 @@ Status Crew::flush(Client& client) {
   client.out.clear();
   if (progress == Connection::Progress::kLate) watch(client, true);
   if (progress != Connection::Progress::kEnded) return {};
-  return Status::unavailable(client.member->address + " closed a connection");
+  // The server may have said why before it closed.
+  if (Status said = read(client); !said.ok()) return said;
+  return closed(client);
+}
+
+Status Crew::closed(const Client& client) {
+  const std::string& address = client.member->address;
+  if (Status failure = client.member->connection.tls_failure(address); !failure.ok())
+    return failure;
+  return Status::unavailable(address +
+                             " closed a connection; it may have stopped, or have reached its "
+                             "client limit (--max-clients)");
 }
 
 void Crew::watch(Client& client, bool is_full) {
@@ -198,14 +210,25 @@ Status Crew::read(Client& client) {
       case ReplyReader::Next::kMalformed:
         return Status::unavailable(client.member->address + " does not speak the Redis protocol");
       case ReplyReader::Next::kReply:
-        if (client.flights.empty()) {
-          return Status::unavailable(client.member->address + " answers what nobody asked");
+        if (client.flights.empty() || !client.reader.error().empty()) {
+          if (Status bad = check_unusual_reply(client); !bad.ok()) return bad;
         }
         landed(client, now);
     }
   }
   if (progress != Connection::Progress::kEnded) return {};
-  return Status::unavailable(client.member->address + " closed a connection");
+  return closed(client);
+}
+
+// For an error, or a reply that no request was waiting for.
+Status Crew::check_unusual_reply(const Client& client) {
+  const std::string& address = client.member->address;
+  const std::string& error = client.reader.error();
+  if (Status rejected = explain_rejection(address, error); !rejected.ok()) return rejected;
+  if (!client.flights.empty()) return {};
+  if (!error.empty()) return Status::unavailable(address + " answers: " + error);
+  return Status::unavailable(
+      address + " sent a reply without a request; use a --command that has exactly one reply");
 }
 
 void Crew::landed(Client& client, BenchTime now) {
@@ -240,7 +263,7 @@ void Crew::done(Client& client, const Flight& flight, BenchTime now) {
     if (tally_.first_error.empty()) tally_.first_error = client.reader.error();
   } else {
     tally_.latencies[static_cast<size_t>(flight.act)].add(now - flight.due);
-    if (flight.act == Act::kRead && client.reader.is_nothing()) ++tally_.misses;
+    if (flight.act == Act::kRead && client.reader.is_null()) ++tally_.misses;
   }
 }
 

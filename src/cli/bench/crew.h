@@ -22,9 +22,9 @@
 #include "base/random.h"
 #include "cli/bench/histogram.h"
 #include "cli/bench/popularity.h"
-#include "cli/bench/reply_reader.h"
 #include "cli/bench/workload.h"
 #include "cli/client/connection.h"
+#include "cli/client/reply_reader.h"
 #include "ram/status.h"
 
 namespace ram::cli {
@@ -90,7 +90,7 @@ class Crew {
   };
   struct Client {
     Member* member;
-    ReplyReader reader;
+    ReplyReader reader{ReplyReader::Mode::kSkipValues};
     std::deque<Flight> flights;
     std::vector<Flight> waiting;  // writes that were answered before their WAIT
     bool owes_wait = false;       // it follows what is in `out`
@@ -106,6 +106,8 @@ class Crew {
   void begin(Client& client, BenchTime due);
   Status flush(Client& client);
   Status read(Client& client);
+  static Status check_unusual_reply(const Client& client);
+  static Status closed(const Client& client);
   void landed(Client& client, BenchTime now);
   void done(Client& client, const Flight& flight, BenchTime now);
   Next after_write() const { return load_.wait.empty() ? Next::kNothing : Next::kWait; }

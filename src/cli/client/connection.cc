@@ -10,18 +10,18 @@
 #include "base/host.h"
 #include "base/log.h"
 #include "cli/client/dial.h"
+#include "resp/server.h"
 #include "tls/context.h"
 #include "tls/credentials.h"
 
 namespace ram::cli {
 
-Result<Connection> Connection::open(const std::string& address, const std::string& authorities,
+Result<Connection> Connection::open(const std::string& address, const tls::Files& files,
                                     Until until) {
   std::unique_ptr<tls::Session> session;
-  if (!authorities.empty()) {
+  if (!files.authorities.empty()) {
     NoLog log;
-    const Result<tls::Credentials> credentials =
-        tls::read_credentials({.authorities = authorities}, log);
+    const Result<tls::Credentials> credentials = tls::read_credentials(files, log);
     if (!credentials.ok()) return Status::invalid("--" + credentials.status().message());
     const Result<tls::Context> context = tls::Context::for_callers(*credentials);
     if (!context.ok()) return Status::invalid("--" + context.status().message());
@@ -52,12 +52,26 @@ Status Connection::shake_hands(const std::string& address, Until until) {
   Progress progress = send("", until);
   while (progress == Progress::kDone && !session_->established()) progress = receive(early, until);
   if (session_->established()) return {};
+  if (is_turned_away_) {
+    return Status::unavailable(
+        address + " has reached its client limit; close some connections, or raise --max-clients");
+  }
+  if (session_->certificate_was_refused()) return tls_failure(address);
   const std::string why = !session_->failure().empty()  ? session_->failure()
                           : progress == Progress::kLate ? "no answer in time"
                                                         : "it closed the connection";
   return Status::unavailable(
       "the TLS handshake with " + address + " failed: " + why +
       "; check that this is a node's --tls-listen, and that --tls-ca is the CA of its certificate");
+}
+
+Status Connection::tls_failure(const std::string& address) const {
+  if (session_ == nullptr || session_->failure().empty()) return {};
+  return Status::unavailable(
+      "the TLS connection to " + address + " failed: " + session_->failure() +
+      (session_->certificate_was_refused()
+           ? "; pass a valid client certificate with --tls-cert FILE and --tls-key FILE"
+           : "; its log may say why"));
 }
 
 Connection::Progress Connection::send(std::string_view bytes, Until until) {
@@ -113,6 +127,7 @@ Connection::Progress Connection::pull(std::string& input) {
     input += wire;
     return Progress::kDone;
   }
+  if (!session_->established()) is_turned_away_ = wire.substr(1).starts_with(resp::kTooManyClients);
   session_->receive(wire);
   char plain[16'384];
   const size_t before = input.size();

@@ -19,11 +19,9 @@ class Connection {
   using Until = std::chrono::steady_clock::time_point;
   enum class Progress { kDone, kLate, kEnded };
 
-  // With `authorities`, a PEM file, TLS is spoken, and who answers has to have a certificate of
-  // theirs for the host that was dialled. Errors, each a line that says what to do: kInvalid, the
-  // address or the file is none; kUnavailable.
-  static Result<Connection> open(const std::string& address, const std::string& authorities,
-                                 Until until);
+  // Speaks TLS if `files` name a CA: the server needs a certificate of that CA for the dialled
+  // host. Errors, each a line that says what to do: kInvalid, a bad address or file; kUnavailable.
+  static Result<Connection> open(const std::string& address, const tls::Files& files, Until until);
   Connection(Connection&& other) noexcept;
   Connection& operator=(Connection&&) = delete;
   ~Connection();
@@ -40,12 +38,17 @@ class Connection {
   // Appends what is there to `input`. kLate: nothing is.
   Progress pull(std::string& input);
 
+  // Why TLS failed, and what to do; OK if it has not. In TLS 1.3, a server rejects a client's
+  // certificate only after the client has finished its handshake.
+  Status tls_failure(const std::string& address) const;
+
  private:
   explicit Connection(int socket) : socket_(socket) {}
   Status shake_hands(const std::string& address, Until until);
 
   int socket_;
   std::string unsent_;
+  bool is_turned_away_ = false;  // the server was full, and said so instead of a TLS handshake
   std::unique_ptr<tls::Session> session_;  // none: without TLS
 };
 

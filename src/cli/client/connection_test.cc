@@ -66,8 +66,8 @@ TEST(Connection, WhatComesWithTheEndIsHeard) {
 
   const auto until = std::chrono::steady_clock::now() + std::chrono::seconds(30);
   {
-    Result<Connection> connection =
-        Connection::open("127.0.0.1:" + std::to_string(ntohs(address.sin_port)), path, until);
+    Result<Connection> connection = Connection::open(
+        "127.0.0.1:" + std::to_string(ntohs(address.sin_port)), {.authorities = path}, until);
     EXPECT_TRUE(connection.ok()) << connection.status().message();
     if (connection.ok()) {
       std::string heard;

@@ -10,7 +10,10 @@
 namespace ram::cli {
 
 Result<Credentials> CredentialFlags::read() const {
-  Credentials credentials{.user = user, .passwords = {}, .authorities = authorities};
+  Credentials credentials{.user = user, .passwords = {}, .tls = tls};
+  if (!tls.certificate.empty() && tls.authorities.empty()) {
+    return Status::invalid("--tls-cert: TLS also needs the nodes' CA; add --tls-ca FILE");
+  }
   if (!password_file.empty()) {
     Result<std::vector<std::string>> passwords = access::read_passwords(password_file);
     if (!passwords.ok()) {
@@ -36,11 +39,24 @@ void add_credentials(CLI::App& app, CredentialFlags& flags) {
       ->check(check_not_empty)
       ->envname("RAM_PASSWORD_FILE")
       ->type_name("FILE");
-  app.add_option("--tls-ca", flags.authorities,
+  app.add_option("--tls-ca", flags.tls.authorities,
                  "Connect with TLS (to a --tls-listen address), and trust\n"
                  "this CA")
       ->check(check_not_empty)
       ->type_name("FILE");
+  add_client_certificate(app, "--tls-", "the node", flags.tls);
+}
+
+void add_client_certificate(CLI::App& app, const std::string& prefix, const std::string& shown_to,
+                            tls::Files& files) {
+  const auto add = [&](const char* name, std::string& path, const std::string& help) {
+    return app.add_option(prefix + name, path, help)->check(check_not_empty)->type_name("FILE");
+  };
+  CLI::Option* const certificate =
+      add("cert", files.certificate, "A client certificate to present to " + shown_to);
+  add("key", files.key, "Its private key, if that is not in the same file")->needs(certificate);
+  add("key-password-file", files.key_password, "A file with the password of that key")
+      ->needs(certificate);
 }
 
 }  // namespace ram::cli

@@ -1,12 +1,13 @@
-// As whom the verbs ask a node, and how they know it: --tls-ca; --user and --password-file,
-// RAM_PASSWORD_FILE, and REDISCLI_AUTH as redis-cli has it. A password is never on the command
-// line, where all who are on the machine see it.
+// How a subcommand authenticates to a node, and the node to it: the --tls flags, --user,
+// --password-file, RAM_PASSWORD_FILE and REDISCLI_AUTH. A password is never on the command line,
+// where every user of the machine can see it.
 #pragma once
 
 #include <string>
 #include <vector>
 
 #include "ram/status.h"
+#include "tls/credentials.h"
 
 namespace CLI {
 class App;
@@ -18,19 +19,22 @@ struct Credentials {
   std::string user;  // empty: `default`
   // Of a file that is being changed: the first that the node takes.
   std::vector<std::string> passwords;
-  // Who issues the nodes' certificates, a PEM file; empty: TLS is not spoken.
-  std::string authorities;
+  tls::Files tls;  // without a CA, the connection is plain
 };
 
 struct CredentialFlags {
   std::string user;
   std::string password_file;
-  std::string authorities;
+  tls::Files tls;
 
   // Reads the file, or what the environment has. kInvalid: the file is not as it should be.
   Result<Credentials> read() const;
 };
 
 void add_credentials(CLI::App& app, CredentialFlags& flags);
+
+// The flags for a client certificate: PREFIXcert, PREFIXkey and PREFIXkey-password-file.
+void add_client_certificate(CLI::App& app, const std::string& prefix, const std::string& shown_to,
+                            tls::Files& files);
 
 }  // namespace ram::cli

@@ -1,9 +1,7 @@
 #include "cli/client/resp_client.h"
 
-#include <optional>
 #include <utility>
 
-#include "cli/client/resp_reader.h"
 #include "resp/protocol/dump_format.h"
 #include "resp/server.h"
 
@@ -12,31 +10,22 @@ namespace ram::cli {
 using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
-// Reads replies from the connection, and knows why there was none.
-class RespClient::Reply {
- public:
-  Reply(Connection& connection, steady_clock::time_point until)
-      : reader_([this, &connection, until](std::string& input) {
-          progress_ = connection.receive(input, until);
-          return progress_ == Connection::Progress::kDone;
-        }) {}
-  Reply(const Reply&) = delete;
-
-  // Nothing: the stream ended, was no RESP, or the time is over (timed_out()).
-  std::optional<RespValue> read() { return reader_.read(); }
-
-  bool timed_out() const { return progress_ == Connection::Progress::kLate; }
-  bool ended() const { return progress_ == Connection::Progress::kEnded; }
-
- private:
-  Connection::Progress progress_ = Connection::Progress::kDone;
-  RespReader reader_;
-};
+Status explain_rejection(const std::string& address, std::string_view error) {
+  if (error.starts_with(resp::kTooManyClients)) {
+    return Status::unavailable(address +
+                               " has reached its client limit; close some connections, raise "
+                               "--max-clients (maxclients in Redis), or use another node");
+  }
+  if (error.starts_with("ERR this port speaks TLS")) {
+    return Status::unavailable(address + " requires TLS; pass its CA with --tls-ca FILE");
+  }
+  return {};
+}
 
 Result<RespClient> RespClient::connect(const std::string& address, milliseconds timeout,
                                        const Credentials& credentials) {
   Result<Connection> connection =
-      Connection::open(address, credentials.authorities, steady_clock::now() + timeout);
+      Connection::open(address, credentials.tls, steady_clock::now() + timeout);
   if (!connection.ok()) return connection.status();
   RespClient client(std::move(*connection), address, timeout);
   if (Status refused = client.log_in(credentials); !refused.ok()) return refused;
@@ -61,12 +50,24 @@ Result<std::vector<RespValue>> RespClient::call_all(std::string_view requests, s
   const auto until = steady_clock::now() + timeout_;
   // One that has closed may have said why.
   if (connection_.send(requests, until) == Connection::Progress::kLate) return closed();
-  Reply reply(connection_, until);
+  ReplyReader reader(ReplyReader::Mode::kBuildValues);
   std::vector<RespValue> values;
+  std::string received;
+  std::string_view unread;
   while (values.size() < count) {
-    std::optional<RespValue> value = reply.read();
-    if (!value) return no_answer(reply);
-    values.push_back(std::move(*value));
+    if (unread.empty()) {
+      received.clear();
+      const Connection::Progress progress = connection_.receive(received, until);
+      if (progress != Connection::Progress::kDone) return no_answer(progress);
+      unread = received;
+    }
+    const ReplyReader::Next next = reader.next(unread);
+    if (next == ReplyReader::Next::kMalformed) return no_answer(Connection::Progress::kDone);
+    if (next == ReplyReader::Next::kMore) continue;
+    if (Status rejected = explain_rejection(address_, reader.error()); !rejected.ok()) {
+      return rejected;
+    }
+    values.push_back(reader.take_value());
   }
   return values;
 }
@@ -77,11 +78,6 @@ Result<RespValue> RespClient::call(const std::vector<std::string_view>& words) {
   Result<std::vector<RespValue>> replies = call_all(request, 1);
   if (!replies.ok()) return replies.status();
   RespValue& value = replies->front();
-  if (value.kind == RespValue::Kind::kError && value.text == resp::kTooManyClients) {
-    return Status::unavailable(address_ +
-                               " has as many clients as it takes (maxclients in INFO); close some, "
-                               "or ask another node");
-  }
   if (value.kind == RespValue::Kind::kError && value.text.starts_with("NOAUTH")) {
     return Status::unavailable(address_ +
                                " requires a password (NOAUTH); pass it with --password-file FILE");
@@ -93,20 +89,21 @@ Result<RespValue> RespClient::call(const std::vector<std::string_view>& words) {
   return std::move(value);
 }
 
-Status RespClient::no_answer(const Reply& reply) const {
-  if (reply.timed_out()) {
+Status RespClient::no_answer(Connection::Progress progress) const {
+  if (progress == Connection::Progress::kLate) {
     return Status::unavailable(
         "no answer from " + address_ + " within " + std::to_string(timeout_.count()) +
         " ms; it may be stopped or overloaded" +
         (answered_ ? "" : ", or not a ram node's client address (--listen)"));
   }
-  if (reply.ended()) return closed();
+  if (progress == Connection::Progress::kEnded) return closed();
   return Status::unavailable("what listens at " + address_ +
                              " does not speak the Redis protocol; is it a ram node's client "
                              "address (--listen)?");
 }
 
 Status RespClient::closed() const {
+  if (Status failure = connection_.tls_failure(address_); !failure.ok()) return failure;
   return Status::unavailable(
       address_ + (answered_
                       ? " closed the connection and did not answer; its log may say why"

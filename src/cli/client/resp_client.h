@@ -13,17 +13,13 @@
 
 #include "cli/client/connection.h"
 #include "cli/client/credentials.h"
+#include "cli/client/reply_reader.h"
 #include "ram/status.h"
 
 namespace ram::cli {
 
-struct RespValue {
-  enum class Kind : uint8_t { kText, kError, kInteger, kNull, kArray };
-  Kind kind = Kind::kNull;
-  std::string text;  // kText, kError
-  int64_t integer = 0;
-  std::vector<RespValue> items;
-};
+// If `error` is how a server turns a connection away: why, and what to do. Otherwise OK.
+Status explain_rejection(const std::string& address, std::string_view error);
 
 class RespClient {
  public:
@@ -46,11 +42,10 @@ class RespClient {
   RespClient(Connection connection, std::string address, std::chrono::milliseconds timeout)
       : connection_(std::move(connection)), address_(std::move(address)), timeout_(timeout) {}
 
-  class Reply;
   Status log_in(const Credentials& credentials);
   Status closed() const;
   // Why there was no reply.
-  Status no_answer(const Reply& reply) const;
+  Status no_answer(Connection::Progress progress) const;
 
   Connection connection_;
   std::string address_;

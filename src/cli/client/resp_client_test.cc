@@ -83,8 +83,8 @@ TEST(RespClient, AnErrorReplyIsAFailure) {
 TEST(RespClient, ANodeThatTakesNoMoreClientsIsNamedAsSuch) {
   const Result<RespValue> told = ask("-ERR max number of clients reached\r\n");
   ASSERT_FALSE(told.ok());
-  EXPECT_THAT(told.status().message(), HasSubstr("has as many clients as it takes"));
-  EXPECT_THAT(told.status().message(), HasSubstr("ask another node"));
+  EXPECT_THAT(told.status().message(), HasSubstr("has reached its client limit"));
+  EXPECT_THAT(told.status().message(), HasSubstr("use another node"));
   const Result<RespValue> closed = ask("+");
   ASSERT_FALSE(closed.ok());
   EXPECT_THAT(closed.status().message(), HasSubstr("may have reached its client limit"));

@@ -11,7 +11,12 @@
 namespace ram::cli {
 
 // Of every verb. Standard error has one line that says what was wrong and what to do.
-enum ExitCode : int { kDone = 0, kFailed = 1, kWrongUsage = 2 };
+enum ExitCode : int {
+  kDone = 0,
+  kFailed = 1,
+  kWrongUsage = 2,
+  kTryAgain = 75,  // EX_TEMPFAIL; only for systemd, as scripts expect kFailed
+};
 
 // "ram VERB: MESSAGE", with its newline, in the log format of the process (base/log_format.h).
 std::string failure_line(std::string_view verb, std::string_view message);

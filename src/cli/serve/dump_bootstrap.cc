@@ -8,6 +8,7 @@
 #include "base/ascii.h"
 #include "base/limits.h"
 #include "cli/backup/load_survey.h"
+#include "cli/backup/load_users.h"
 #include "resp/protocol/dump_format.h"
 #include "resp/protocol/numbers.h"
 #include "resp/registry/access_request.h"
@@ -308,6 +309,12 @@ DumpBootstrap::Step DumpBootstrap::load(uint64_t revision) {
         say(Severity::kWarning, options_.path +
                                     " was dumped without the cluster's users, so 'default' has all "
                                     "rights; create the users again with ACL SETUSER");
+      }
+      if (is_doubtful_nopass(commands->words())) {
+        say(Severity::kWarning,
+            "version 0.2.0 wrote " + options_.path +
+                ", which does not show whether 'default' needed a password; it needs none on a "
+                "node without --password-file, so give that flag to all nodes if it did");
       }
       if (is_word(words[0], "ECHO") || is_word(words[0], "SELECT")) continue;
       if (!add(place.table(), words, edits).empty()) return changed();

@@ -42,6 +42,17 @@ bool overlap(const HostPort& a, const HostPort& b) {
   return false;
 }
 
+// 0, or the errno of a socket that is bound there.
+int bind_error(const addrinfo& at) {
+  const int fd = socket(at.ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  if (fd < 0) return errno;
+  const int yes = 1;
+  (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+  const int error = bind(fd, at.ai_addr, at.ai_addrlen) == 0 ? 0 : errno;
+  close(fd);
+  return error;
+}
+
 bool is_one_port(const std::string& a, const std::string& b) {
   const std::optional<HostPort> one = split_host_port(a);
   const std::optional<HostPort> other = split_host_port(b);
@@ -62,18 +73,28 @@ Status check_ports_differ(const std::vector<Listening>& parts) {
   return {};
 }
 
+Status check_address_is_here(const Listening& part) {
+  const std::optional<HostPort> at = split_host_port(part.address);
+  if (!at || is_loopback(at->host)) return {};
+  const std::string where = "--" + std::string(part.option) + ": " + part.address;
+  const AddressInfo found = look_up(at->host, at->port);
+  if (found == nullptr) {
+    return Status::unavailable(where + " cannot be resolved; name an address of this machine");
+  }
+  for (const addrinfo* one = found.get(); one != nullptr; one = one->ai_next) {
+    const int error = bind_error(*one);
+    if (error != EADDRNOTAVAIL && error != EAFNOSUPPORT) return {};
+  }
+  return Status::unavailable(
+      where + " is not an address of this machine; name one that it has, or 0.0.0.0 for all");
+}
+
 Status check_port_is_free(const Listening& part) {
   const std::optional<HostPort> at = split_host_port(part.address);
   if (!at) return {};
   const AddressInfo found = look_up(at->host, at->port);
   for (const addrinfo* one = found.get(); one != nullptr; one = one->ai_next) {
-    const int fd = socket(one->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (fd < 0) continue;
-    const int yes = 1;
-    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
-    const bool in_use = bind(fd, one->ai_addr, one->ai_addrlen) != 0 && errno == EADDRINUSE;
-    close(fd);
-    if (in_use) {
+    if (bind_error(*one) == EADDRINUSE) {
       return Status::unavailable("--" + std::string(part.option) + ": " + part.address +
                                  " is in use by another process; name a free port");
     }

@@ -22,6 +22,10 @@ struct Listening {
 // one that the port is in use by. OK if they are no HOST:PORTs.
 Status check_ports_differ(const std::vector<Listening>& parts);
 
+// kUnavailable, with a line, if the host does not resolve or this machine has none of its
+// addresses. Both can change while the machine boots.
+Status check_address_is_here(const Listening& part);
+
 // kUnavailable, with a line, if that port is in use. OK in all other cases: who listens there will
 // say what is wrong.
 Status check_port_is_free(const Listening& part);

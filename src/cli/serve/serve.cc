@@ -7,10 +7,12 @@
 #include <atomic>
 #include <chrono>
 #include <cstdlib>
+#include <filesystem>
 #include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -34,11 +36,13 @@
 #include "cli/serve/port_check.h"
 #include "cli/serve/serve_flags.h"
 #include "cli/serve/stop_signals.h"
+#include "cli/serve/systemd.h"
 #include "http/server.h"
 #include "options/option_table.h"
 #include "ram/ram.h"
 #include "resp/registry/access_request.h"
 #include "resp/server.h"
+#include "tls/context.h"
 
 namespace ram::cli {
 namespace {
@@ -99,7 +103,8 @@ resp::ServerOptions front_of(const ServeOptions& options) {
   front.tls = {.certificate = options.tls_cert,
                .key = options.tls_key,
                .authorities = options.tls_ca,
-               .secrets = {}};
+               .key_password = options.tls_key_password_file,
+               .requires_client_certificates = options.tls_auth_clients};
   tls::Files of_peers = front.tls;
   of_peers.secrets = options.cluster_secret_file;
   front.node_tells_of_tls = tls::peers_show_certificates(of_peers, options.cluster_secret_optional);
@@ -185,16 +190,41 @@ Status read_files(Plan& plan) {
   return {};
 }
 
+// The RESP server reads these files only after the node has joined its cluster.
+Status check_tls(const resp::ServerOptions& front) {
+  const tls::Files& files = front.tls;
+  if (files.requires_client_certificates &&
+      (front.tls_listen.empty() || files.authorities.empty())) {
+    return Status::invalid(
+        "--tls-auth-clients: client certificates need a TLS port and a CA; add --tls-listen and "
+        "--tls-ca");
+  }
+  if (files.certificate.empty()) return {};
+  for (const std::string& path :
+       {files.certificate, files.key, files.authorities, files.key_password}) {
+    std::error_code missing;
+    if (std::filesystem::is_fifo(path, missing)) return {};  // it can be read only once
+  }
+  NoLog log;
+  const Result<tls::Credentials> credentials = tls::read_credentials(files, log);
+  return credentials.ok() ? tls::Context::for_clients(*credentials).status() : credentials.status();
+}
+
+std::vector<Listening> listeners_of(const ServeOptions& options) {
+  return {{"cluster-listen", options.cluster_listen},
+          {"listen", options.listen},
+          {"tls-listen", options.tls_listen},
+          {"http-listen", options.http_listen}};
+}
+
 // What would be found too late once the node has started: it joins its cluster at once.
 Status check(const Plan& plan) {
   if (Status bad = resp::Server::check(plan.front); !bad.ok()) return bad;
+  if (Status bad = check_tls(plan.front); !bad.ok()) return bad;
   if (!plan.page.listen.empty()) {
     if (Status bad = http::Server::check(plan.page); !bad.ok()) return bad;
   }
-  const std::vector<Listening> parts = {{"cluster-listen", plan.options.cluster_listen},
-                                        {"listen", plan.options.listen},
-                                        {"tls-listen", plan.options.tls_listen},
-                                        {"http-listen", plan.options.http_listen}};
+  const std::vector<Listening> parts = listeners_of(plan.options);
   if (Status same = check_ports_differ(parts); !same.ok()) return same;
   for (const Listening& part : parts) {
     if (Status taken = check_port_is_free(part); !taken.ok()) return taken;
@@ -285,6 +315,10 @@ int run(Plan plan, const OptionSources& sources, const std::vector<std::string>&
   });
 
   announce(**node, **front, options);
+  // Not only once the node has a quorum: the other nodes may be started after this one.
+  if (const Status sent = notify_systemd("READY=1"); !sent.ok()) {
+    options.log(Severity::kWarning, sent.message());
+  }
   if (!unknown.empty()) {
     options.log(Severity::kWarning,
                 "ignored unknown environment variables: " + CLI::detail::join(unknown, ", ") +
@@ -292,6 +326,7 @@ int run(Plan plan, const OptionSources& sources, const std::vector<std::string>&
   }
 
   options.log(Severity::kInfo, "stopping " + signals.wait());
+  (void)notify_systemd("STOPPING=1");
   const Status left = (*node)->stop();
   founding.reset();
   leave_requests.answer(outcome_of_leaving(left, options));
@@ -314,6 +349,14 @@ int run_serve(const OptionSources& sources, const std::vector<std::string>& unkn
   Plan plan = plan_of(sources, room, allocator);
   if (Status bad = read_files(plan); !bad.ok()) return fail_to_start(bad, sources);
   if (Status bad = check(plan); !bad.ok()) return fail_to_start(bad, sources);
+  for (const Listening& part : listeners_of(plan.options)) {
+    // The node checks its own address, after its other options and before it joins.
+    if (part.option == "cluster-listen" && !is_systemd_service()) continue;
+    const Status missing = check_address_is_here(part);
+    if (missing.ok()) continue;
+    return fail_within(is_systemd_service() ? kTryAgain : kFailed,
+                       sources.attributed(missing.message()));
+  }
   return run(std::move(plan), sources, unknown, signals);
 }
 

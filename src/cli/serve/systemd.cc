@@ -1,0 +1,56 @@
+#include "cli/serve/systemd.h"
+
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <cstddef>
+#include <cstdlib>
+#include <cstring>
+#include <string>
+
+namespace ram::cli {
+namespace {
+
+std::string_view environment_value(const char* name) {
+  const char* const value = std::getenv(name);
+  return value == nullptr ? "" : value;
+}
+
+// Returns 0 or an errno. A `path` that begins with @ is in the abstract namespace.
+int send_datagram(std::string_view path, std::string_view text) {
+  sockaddr_un address{};
+  if (path.size() >= sizeof address.sun_path) return ENAMETOOLONG;
+  address.sun_family = AF_UNIX;
+  path.copy(address.sun_path, path.size());
+  if (path.starts_with('@')) address.sun_path[0] = '\0';
+  const auto size = static_cast<socklen_t>(offsetof(sockaddr_un, sun_path) + path.size());
+
+  const int sender = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+  if (sender < 0) return errno;
+  const timeval limit{.tv_sec = 5, .tv_usec = 0};  // for a receiver whose queue is full
+  (void)setsockopt(sender, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
+  const ssize_t sent = sendto(sender, text.data(), text.size(), MSG_NOSIGNAL,
+                              reinterpret_cast<const sockaddr*>(&address), size);
+  const int error = sent < 0 ? errno : 0;
+  close(sender);
+  return error;
+}
+
+}  // namespace
+
+Status notify_systemd(std::string_view state) {
+  const std::string_view path = environment_value("NOTIFY_SOCKET");
+  const int error = path.empty() ? 0 : send_datagram(path, state);
+  if (error == 0) return {};
+  return Status::unavailable("cannot notify systemd at " + std::string(path) + ": " +
+                             std::strerror(error) + "; check NOTIFY_SOCKET, or unset it");
+}
+
+bool is_systemd_service() {
+  return !environment_value("NOTIFY_SOCKET").empty() &&
+         environment_value("SYSTEMD_EXEC_PID") == std::to_string(getpid());
+}
+
+}  // namespace ram::cli

@@ -1,0 +1,21 @@
+// What a service of Type=notify owes systemd: the readiness protocol of sd_notify(3). It is one
+// datagram, so libsystemd is not linked.
+//
+// Main thread only.
+#pragma once
+
+#include <string_view>
+
+#include "ram/status.h"
+
+namespace ram::cli {
+
+// Sends `state`, such as "READY=1", to $NOTIFY_SOCKET. Does nothing if that is not set.
+// Errors: kUnavailable.
+Status notify_systemd(std::string_view state);
+
+// Whether systemd started this very process as a service of Type=notify. If so, no script sees its
+// exit code. Needs systemd 248, which sets $SYSTEMD_EXEC_PID.
+bool is_systemd_service();
+
+}  // namespace ram::cli
