@@ -1,0 +1,83 @@
+"""What the systemd unit relies on, with this test in systemd's place."""
+
+import configparser
+import os
+import pathlib
+import shlex
+import signal
+import socket
+import subprocess
+import unittest
+import unittest.mock
+
+import nodes
+
+UNIT = pathlib.Path(__file__).resolve().parents[2] / "packaging/debian/ram.service"
+FAILED = 1
+NOT_HERE = "192.0.2.1"  # reserved for documentation; only bind() sees it
+
+
+class Service(unittest.TestCase):
+    def setUp(self):
+        self.nodes = self.enterContext(nodes.Nodes())
+        unit = configparser.ConfigParser(interpolation=None)
+        unit.read(UNIT)
+        self.unit = unit["Service"]
+
+    def listen(self, name):
+        manager = self.enterContext(socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM))
+        manager.bind(name.replace("@", "\0"))
+        manager.settimeout(nodes.PATIENCE)
+        self.enterContext(unittest.mock.patch.dict(nodes.ENVIRONMENT, NOTIFY_SOCKET=name))
+        return manager
+
+    def test_a_node_is_ready_once_it_listens_even_without_its_peers(self):
+        self.assertEqual(self.unit["Type"], "notify")
+        for name in (str(self.nodes.directory / "notify"), f"@ram-test-{os.getpid()}"):
+            manager = self.listen(name)
+            client, peer, absent = nodes.free_ports(3)
+            node = self.nodes.add("n1", client, peer, [f"127.0.0.1:{absent}"]).start()
+            self.assertEqual(manager.recv(100), b"READY=1")
+            self.assertEqual(node.status()["state"], "joining")
+            self.assertEqual(node.kill(signal.SIGTERM), 0)
+            self.assertEqual(manager.recv(100), b"STOPPING=1")
+
+    def test_reload_rereads_the_files_and_warns_of_a_password_that_is_a_comment(self):
+        passwords = self.nodes.directory / "passwords"
+        passwords.write_text("#new\nold\n")
+        manager = self.listen(str(self.nodes.directory / "notify"))
+        node = self.nodes.add("n1", *nodes.free_ports(2), (), ("--password-file", passwords))
+        node.start()
+        manager.recv(100)
+        subprocess.run(shlex.split(self.unit["ExecReload"].replace("$$", "$")), check=True,
+                       env={"MAINPID": str(node.process.pid)})
+        nodes.wait_until(lambda: "reloaded --password-file" in node.log(), "it has reloaded")
+        self.assertEqual(node.log().count("line 1 is ignored, because it begins with #"), 2)
+
+    def test_only_systemd_is_told_to_retry_and_only_for_a_missing_address(self):
+        manager = self.listen(str(self.nodes.directory / "notify"))
+        busy = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+        flags = dict(zip(("--listen", "--cluster-listen", "--http-listen"),
+                         (f"127.0.0.1:{port}" for port in nodes.free_ports(3))))
+
+        def exit_code(flag, address, service_pid):
+            words = [word for pair in {**flags, flag: address}.items() for word in pair]
+            done = subprocess.run(
+                ["sh", "-c", f'SYSTEMD_EXEC_PID={service_pid} exec "$@"', "sh", nodes.BINARY,
+                 "serve", "--insecure", *words], env=nodes.ENVIRONMENT, capture_output=True,
+                text=True, timeout=nodes.PATIENCE, check=False)
+            self.assertRegex(done.stderr, f"^ram serve: {flag}: [^\n]*\n$")
+            return done.returncode
+
+        for flag in flags:
+            self.assertEqual(exit_code(flag, f"{NOT_HERE}:7000", "$$"),
+                             self.unit.getint("RestartForceExitStatus"))
+            # A script that itself runs as a service.
+            self.assertEqual(exit_code(flag, f"{NOT_HERE}:7000", "$PPID"), FAILED)
+            self.assertEqual(exit_code(flag, f"127.0.0.1:{busy}", "$$"), FAILED)
+        manager.setblocking(False)
+        self.assertRaises(BlockingIOError, manager.recv, 100)  # none of them was ready
+
+
+if __name__ == "__main__":
+    unittest.main()
