@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <sstream>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/common/output.h"
@@ -44,12 +45,20 @@ int run(int argc, char** argv) {
   CLI::App ram(kAbout, "ram");
   ram.footer(kExamples);
   ram.require_subcommand(1);
-  ram.set_version_flag("--version", "ram " + std::string(kVersion));
+  ram.set_version_flag("-v,--version", "ram " + std::string(kVersion));
   const std::vector<Verb> verbs = {add_serve(ram),   add_status(ram),   add_leave(ram),
                                    add_evict(ram),   add_transfer(ram), add_raise(ram),
                                    add_recover(ram), add_dump(ram),     add_load(ram),
                                    add_bench(ram),   add_version(ram)};
 
+  // `ram help [SUBCOMMAND]` is `ram [SUBCOMMAND] --help`.
+  std::string help_flag = "--help";
+  if (argc > 1 && std::string_view(argv[1]) == "help") {
+    const bool has_topic = argc > 2 && std::string_view(argv[2]) != "help";
+    if (has_topic) argv[1] = argv[2];
+    argc = has_topic ? 3 : 2;
+    argv[argc - 1] = help_flag.data();
+  }
   // CLI11 would say that a verb is missing.
   const std::string word = argc > 1 ? argv[1] : "--help";
   std::vector<std::string> names;

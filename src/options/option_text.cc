@@ -12,6 +12,25 @@
 namespace ram {
 namespace {
 
+// How TOML, redis.conf and logging libraries spell the words of a choice.
+struct Alias {
+  std::string_view spelling;
+  std::string_view word;
+};
+constexpr Alias kAliases[] = {{"true", "on"},
+                              {"yes", "on"},
+                              {"false", "off"},
+                              {"no", "off"},
+                              {"true", "required"},
+                              {"yes", "required"},
+                              {"trace", "debug"},
+                              {"verbose", "debug"},
+                              {"notice", "info"},
+                              {"warn", "warning"},
+                              {"err", "error"},
+                              {"noeviction", "refuse"},
+                              {"volatile-ttl", "expire-first"}};
+
 bool is_number(std::string_view text) {
   return !text.empty() && std::ranges::all_of(text, [](char c) { return c >= '0' && c <= '9'; });
 }
@@ -108,12 +127,14 @@ struct Reader {
                 "is not a size; write for example 512MiB or 4GiB");
   }
   std::string operator()(const ChoiceField& field) const {
-    std::string_view word = typed;
-    if (typed == "true") word = "on";  // as TOML has it
-    if (typed == "false") word = "off";
-    for (size_t i = 0; i < field.words.size(); ++i) {
-      if (!is_word(word, field.words[i])) continue;
-      field.set(options, i);
+    const auto is_meant = [this](std::string_view word) {
+      return is_word(typed, word) || std::ranges::any_of(kAliases, [&](const Alias& alias) {
+               return alias.word == word && is_word(typed, alias.spelling);
+             });
+    };
+    const auto found = std::ranges::find_if(field.words, is_meant);
+    if (found != field.words.end()) {
+      field.set(options, static_cast<size_t>(found - field.words.begin()));
       return {};
     }
     return wrong("is not a valid value; write " + joined(field.words, " or "));

@@ -23,6 +23,9 @@ TEST(OptionText, ReadsWhatPeopleWrite) {
   EXPECT_EQ(read("max-voters", "007"), "7");
   EXPECT_EQ(read("hold-level", "0"), "0");
   EXPECT_EQ(read("log-level", "WARNING"), "warning");
+  EXPECT_EQ(read("log-level", "warn"), "warning");
+  EXPECT_EQ(read("log-level", "notice"), "info");
+  EXPECT_EQ(read("when-full", "volatile-ttl"), "expire-first");
   EXPECT_EQ(read("leases", "Off"), "off");
   EXPECT_EQ(read("leases", "false"), "off");
   EXPECT_EQ(read("leases", "true"), "on");
@@ -32,9 +35,9 @@ TEST(OptionText, ReadsWhatPeopleWrite) {
 
 TEST(OptionText, SaysWhatToWriteInstead) {
   const std::pair<const char*, const char*> wrong[] = {
-      {"max-memory", "4g"},    {"failover-after", "5"}, {"clock-drift", "0,2"},
+      {"max-memory", "4gig"},  {"failover-after", "5"}, {"clock-drift", "0,2"},
       {"max-voters", "three"}, {"expect", "0"},         {"expect", "99999999999999999999"},
-      {"hold-level", "5e9"},   {"reads", "stale"},      {"leases", "yes"},
+      {"hold-level", "5e9"},   {"reads", "stale"},      {"leases", "maybe"},
       {"insecure", "perhaps"}};
   for (const auto& [name, typed] : wrong) {
     EXPECT_TRUE(read(name, typed).starts_with("'" + std::string(typed) + "' is ")) << name;

@@ -7,11 +7,11 @@
 namespace ram {
 namespace {
 
-// What else is called so elsewhere.
+// What other programs, above all Redis, call an option.
 struct Synonym {
   std::string_view word;
   std::string_view option;
-  std::string_view value;
+  std::string_view value;  // empty: the same as there
 };
 constexpr Synonym kSynonyms[] = {
     {"port", "listen", "127.0.0.1:PORT"},
@@ -35,6 +35,48 @@ constexpr Synonym kSynonyms[] = {
     {"username", "user", "NAME"},
     {"secret", "cluster-secret-file", "FILE"},
     {"clustersecret", "cluster-secret-file", "FILE"},
+    {"masterauth", "cluster-secret-file", "PATH"},
+    {"replicaof", "join", "HOST:PORT,..."},
+    {"slaveof", "join", "HOST:PORT,..."},
+    {"replicaannounceip", "advertise-client", "HOST:PORT"},
+    {"replicaannounceport", "advertise-client", "HOST:PORT"},
+    {"maxmemory", "max-memory", ""},
+    {"maxmemorypolicy", "when-full", ""},
+    {"maxclients", "max-clients", ""},
+    {"loglevel", "log-level", ""},
+    {"luatimelimit", "request-timeout", "DURATION"},
+    {"busyreplythreshold", "request-timeout", "DURATION"},
+    {"tlsport", "tls-listen", "127.0.0.1:PORT"},
+    {"tlscertfile", "tls-cert", ""},
+    {"tlskeyfile", "tls-key", ""},
+    {"tlskeyfilepass", "tls-key-password-file", "PATH"},
+    {"tlscacertfile", "tls-ca", ""},
+    {"cacert", "tls-ca", ""},
+    {"cert", "tls-cert", ""},
+    {"key", "tls-key", ""},
+    {"tls", "tls-ca", "PATH"},
+    {"clients", "connections", ""},
+};
+
+// Settings of redis.conf that have no option here.
+struct Absent {
+  std::string_view words;  // each between spaces
+  std::string_view why;
+};
+constexpr Absent kAbsent[] = {
+    {" save appendonly appendfsync appendfilename appenddirname dir dbfilename rdbcompression "
+     "rdbchecksum ",
+     "ram keeps no data on disk, so remove it and back up with ram dump"},
+    {" daemonize pidfile supervised ", "ram runs in the foreground, so remove it"},
+    {" logfile syslogenabled ", "ram logs to standard error, so remove it"},
+    {" databases ", "SELECT takes any table name, so remove it"},
+    {" timeout tcpkeepalive ", "idle clients stay connected, so remove it"},
+    {" protectedmode ", "remove it, and give clients on other machines a password-file"},
+    {" user aclfile ", "users are part of the data, so use ACL SETUSER or ram load --users"},
+    {" notifykeyspaceevents slowloglogslowerthan slowlogmaxlen trackingtablemaxkeys ",
+     "set it with CONFIG SET"},
+    {" clusterenabled minreplicastowrite ",
+     "every node has all the data and every write waits for a majority, so remove it"},
 };
 
 std::string bare(std::string_view word) {
@@ -72,11 +114,22 @@ std::optional<Meant> meant_by(std::string_view word, std::string_view value) {
   const std::string wanted = bare(word);
   for (const Synonym& synonym : kSynonyms) {
     if (wanted != synonym.word) continue;
+    // For Redis, 1GB is what ram calls 1gb.
+    if (word.ends_with("maxmemory")) return Meant{synonym.option, to_lower(value)};
+    if (synonym.value.empty()) return Meant{synonym.option, std::string(value)};
     const bool port = synonym.value.ends_with(":PORT") && is_port(value);
     return Meant{synonym.option,
                  port ? "127.0.0.1:" + std::string(value) : std::string(synonym.value)};
   }
   return std::nullopt;
+}
+
+std::string_view why_no_option(std::string_view word) {
+  const std::string wanted = " " + bare(word) + " ";
+  for (const Absent& absent : kAbsent) {
+    if (absent.words.find(wanted) != std::string_view::npos) return absent.why;
+  }
+  return {};
 }
 
 std::string nearest(std::string_view word, const std::vector<std::string>& names) {

@@ -21,4 +21,7 @@ struct Meant {
 };
 std::optional<Meant> meant_by(std::string_view word, std::string_view value);
 
+// For a setting of redis.conf that ram has no option for: why, and what to do. Otherwise empty.
+std::string_view why_no_option(std::string_view word);
+
 }  // namespace ram

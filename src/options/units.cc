@@ -63,21 +63,18 @@ std::optional<std::chrono::nanoseconds> parse_duration(std::string_view text) {
 }
 
 std::optional<size_t> parse_size(std::string_view text) {
-  // 4g and 4gb are powers of 1000 to some programs, and of 1024 to others.
-  static constexpr Unit kUnits[] = {{"", 1},
-                                    {"B", 1},
-                                    {"KiB", 0x1p10},
-                                    {"MiB", 0x1p20},
-                                    {"GiB", 0x1p30},
-                                    {"TiB", 0x1p40},
-                                    {"Ki", 0x1p10},
-                                    {"Mi", 0x1p20},
-                                    {"Gi", 0x1p30},
-                                    {"Ti", 0x1p40},
-                                    {"kB", 1e3, false},
-                                    {"MB", 1e6, false},
-                                    {"GB", 1e9, false},
-                                    {"TB", 1e12, false}};
+  // The first match counts. A final B is a power of 1000, as in SI. The units without it mean what
+  // they mean in redis.conf: gb is a power of 1024, and g a power of 1000.
+  // clang-format off
+  static constexpr Unit kUnits[] = {
+      {"", 1},             {"B", 1},
+      {"KiB", 0x1p10},     {"MiB", 0x1p20},    {"GiB", 0x1p30},    {"TiB", 0x1p40},
+      {"Ki", 0x1p10},      {"Mi", 0x1p20},     {"Gi", 0x1p30},     {"Ti", 0x1p40},
+      {"kB", 1e3, false},  {"mB", 1e6, false}, {"gB", 1e9, false}, {"tB", 1e12, false},
+      {"KB", 1e3, false},  {"MB", 1e6, false}, {"GB", 1e9, false}, {"TB", 1e12, false},
+      {"kb", 0x1p10},      {"mb", 0x1p20},     {"gb", 0x1p30},     {"tb", 0x1p40},
+      {"k", 1e3},          {"m", 1e6},         {"g", 1e9},         {"t", 1e12}};
+  // clang-format on
   const std::optional<double> bytes = parse_with_unit(text, kUnits);
   if (!bytes || !(*bytes < 0x1p63)) return std::nullopt;
   return static_cast<size_t>(*bytes);

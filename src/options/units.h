@@ -16,8 +16,8 @@ namespace ram {
 // it is no such text, or beyond 292 years.
 std::optional<std::chrono::nanoseconds> parse_duration(std::string_view text);
 
-// A number and one of B KiB MiB GiB TiB (or Ki Mi Gi Ti), or kB MB GB TB (powers of 1000), or
-// nothing: bytes.
+// A number of bytes, or a number and a unit. GiB, Gi and gb are powers of 1024; GB and g are powers
+// of 1000. The same holds for k, M and T.
 std::optional<size_t> parse_size(std::string_view text);
 
 // 0.2, or 20%.

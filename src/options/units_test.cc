@@ -43,8 +43,20 @@ TEST(Units, SizesAsPeopleWriteThem) {
   EXPECT_EQ(parse_size("4 GB"), 4'000'000'000);
 }
 
+TEST(Units, SizesOfRedisConfMeanWhatTheyMeanThere) {
+  EXPECT_EQ(parse_size("1kb"), 1024);
+  EXPECT_EQ(parse_size("512mb"), size_t{512} << 20);
+  EXPECT_EQ(parse_size("1gb"), size_t{1} << 30);
+  EXPECT_EQ(parse_size("1Gb"), size_t{1} << 30);
+  EXPECT_EQ(parse_size("1k"), 1000);
+  EXPECT_EQ(parse_size("512m"), 512'000'000);
+  for (const char* text : {"1g", "1G", "1GB", "1000MB", "1000000kB", "1000000KB"}) {
+    EXPECT_EQ(parse_size(text), 1'000'000'000) << text;
+  }
+}
+
 TEST(Units, WhatIsNoSizeIsNothing) {
-  for (const char* text : {"", "GiB", "-1GiB", "4G", "4g", "4gb", "99999999TiB", "nan", "50%"}) {
+  for (const char* text : {"", "GiB", "-1GiB", "4GG", "4gbit", "99999999TiB", "nan", "50%"}) {
     EXPECT_EQ(parse_size(text), std::nullopt) << text;
   }
 }

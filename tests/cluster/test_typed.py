@@ -48,15 +48,33 @@ class Lines(unittest.TestCase):
         self.assert_says(["serve", "--join", "http://a:1"], "--join: ", "write a:1")
         self.assert_says(["serve", "--join", "a:1,"], "--join: ", "an item of the list is empty")
         self.assert_says(["serve", "--join", "a:1", "b:2"], "'b:2'", "commas")
-        self.assert_says(["serve", "--max-memory", "4g"], "--max-memory: ", "4GiB")
+        self.assert_says(["serve", "--max-memory", "4gig"], "--max-memory: ", "4GiB")
         self.assert_says(["serve", "--clock-drift", "0,2"], "--clock-drift: ", "0.2 or 20%")
         self.assert_says(["serve", "--expect", "9" * 30], "--expect: ", "too large")
         self.assert_says(["serve", "--insecure=perhaps"], "--insecure: ", "true or false")
-        self.assert_says(["serve", "--log-level", "warn"], "--log-level: ", "warning")
+        self.assert_says(["serve", "--log-level", "loud"], "--log-level: ", "warning")
         self.assert_says(["serve", "--name", "a", "--name", "b"], "--name: ", "once")
         self.assert_says(["serve", "--name"], "--name: ", "missing")
         self.assert_says(["serve", "--name", "--insecure"], "--name: ", "missing")
         self.assert_says(["transfer", "n1", "127.0.0.1:1"], "one word too many", "--to")
+
+    def test_a_stray_word_gets_the_advice_that_fits_it(self):
+        self.assert_says(["serve", "ram.toml"], "write --config ram.toml")
+        self.assert_says(["serve", "127.0.0.1:6380"], "write --listen or --join")
+        self.assert_says(["serve", "--name", "two", "words"], "quotes")
+        self.assert_says(["dump", "127.0.0.1:1", "backup.ram"], "write --output backup.ram")
+
+    def test_flags_of_redis_programs_are_translated(self):
+        self.assert_says(["serve", "--maxmemory", "1GB"], "write --max-memory 1gb")
+        self.assert_says(["serve", "--appendonly", "yes"], "ram dump")
+        self.assert_says(["status", "--cacert", "ca.pem"], "write --tls-ca ca.pem")
+        self.assert_says(["bench", "-p", "6380"], "write ram bench 127.0.0.1:")
+
+    def test_help_is_also_a_subcommand(self):
+        self.assertEqual(nodes.run("help"), nodes.run("--help"))
+        self.assertEqual(nodes.run("help", "dump"), nodes.run("dump", "--help"))
+        self.assert_says(["help", "stauts"], "write ram status")
+        self.assertIn("--request-timeout DURATION=1800ms", nodes.run("help", "serve")[1])
 
     def test_nothing_typed_reaches_the_terminal_raw(self):
         for arguments in (["\x1b[2J"], ["serve", "--\x1b[2J"], ["status", "\x1b[2J"]):

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "cli/common/flags.h"
 #include "options/spelling.h"
 
 namespace ram::cli {
@@ -16,31 +17,48 @@ std::vector<std::string> flags_of(const CLI::App& app) {
   return flags;
 }
 
-// What to write in the place of `flag`, which `app` does not have and `value` follows; or nothing.
+// What to do instead of `flag`, which `app` does not have and which `value` follows. Or nothing.
 std::string instead_of(const std::string& flag, const std::string& value, const CLI::App& app) {
   if (const std::optional<Meant> meant = meant_by(flag, value)) {
     const std::string option = "--" + std::string(meant->option);
-    if (app.get_option_no_throw(option) != nullptr) return option + " " + meant->value;
-    if (meant->option == "listen" && app.get_option_no_throw("address") != nullptr) {
-      return "ram " + app.get_name() + " " + meant->value;
+    if (app.get_option_no_throw(option) != nullptr) {
+      return "write " + option + (meant->value.empty() ? "" : " " + meant->value);
+    }
+    if (meant->option == "listen" && app.get_name() != "ram") {
+      return "write ram " + app.get_name() + " " + meant->value;
     }
   }
-  return nearest(flag, flags_of(app));
+  const std::string_view why = why_no_option(flag);
+  if (!why.empty() && app.get_name() == "serve") return std::string(why);
+  const std::string near = nearest(flag, flags_of(app));
+  return near.empty() ? "" : "write " + near;
 }
 
-// `words`, not empty, are those that `app` could do nothing with.
+// `word` is no flag, and no flag or positional argument took it.
+std::string explain_extra_word(const std::string& word, const CLI::App& app) {
+  const CLI::Option* const join = app.get_option_no_throw("--join");
+  if (join == nullptr) {
+    const std::string what = "'" + word + "' is one word too many";
+    if (app.get_option_no_throw("--output") != nullptr) return what + "; write --output " + word;
+    if (app.get_option_no_throw("--to") != nullptr)
+      return what + "; write --to before a node's name";
+    return what;
+  }
+  const std::string what = "'" + word + "' belongs to no flag; ";
+  if (word.ends_with(".toml") || word.ends_with(".conf") || word.find('/') != std::string::npos) {
+    return what + "for a configuration file, write --config " + shell_word(word);
+  }
+  if (word.find(':') == std::string::npos)
+    return what + "put quotes around a value that has spaces";
+  if (join->count() == 0) return what + "write --listen or --join before an address";
+  return what + "put commas, and no spaces, between the addresses of --join";
+}
+
+// `words`, not empty, are those that `app` could not parse.
 std::string explain_unknown(const std::vector<std::string>& words, const CLI::App& app) {
   const auto flag =
       std::ranges::find_if(words, [](const auto& word) { return word.starts_with('-'); });
-  if (flag == words.end() && app.get_option_no_throw("--join") == nullptr) {
-    return "'" + words.front() + "' is one word too many" +
-           (app.get_option_no_throw("--to") == nullptr ? "" : "; write --to before a node's name");
-  }
-  if (flag == words.end()) {
-    return "'" + words.front() +
-           "' belongs to no flag; put commas, and no spaces, between the items of a list, and "
-           "quotes around a value that has spaces";
-  }
+  if (flag == words.end()) return explain_extra_word(words.front(), app);
   const size_t equals = flag->find('=');
   const std::string name = flag->substr(0, equals);
   std::string value;
@@ -55,7 +73,7 @@ std::string explain_unknown(const std::vector<std::string>& words, const CLI::Ap
   const std::string instead = instead_of(name, value, app);
   std::string what = name + ": there is no such flag";
   if (instead.empty()) return what;
-  return what + "; write " + instead + " (ram " + app.get_name() + " --help lists all)";
+  return what + "; " + instead + " (ram " + app.get_name() + " --help lists all)";
 }
 
 bool is(const CLI::Error& error, CLI::ExitCodes kind) {

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <charconv>
+#include <initializer_list>
 #include <optional>
 #include <tuple>
 #include <utility>
 #include <vector>
 
+#include "base/ascii.h"
 #include "base/saved_text.h"
 #include "base/text.h"
 #include "options/option_text.h"
@@ -23,8 +25,30 @@ constexpr size_t kFileBytesMax = size_t{64} << 10;
 constexpr size_t kLineBytesMax = size_t{4} << 10;
 
 std::string assignment(std::string_view name, const std::string& value) {
-  const char* const quote = value.find_first_of("\"\\") == std::string::npos ? "\"" : "'";
-  return std::string(name) + " = " + quote + value + quote;
+  std::string line = std::string(name) + " = \"";
+  for (const char letter : value) {
+    if (letter == '"' || letter == '\\') line += '\\';
+    line += letter;
+  }
+  return line + '"';
+}
+
+// What to do about `name`, which is no option, with its `value`. Empty: no advice.
+std::string advice_for_unknown(std::string_view name, const std::string& value) {
+  const std::optional<Meant> meant = meant_by(name, value);
+  const OptionRow* const row = meant ? find_option(meant->option) : nullptr;
+  if (row == nullptr) {
+    if (const std::string_view why = why_no_option(name); !why.empty()) return std::string(why);
+    const std::string near = nearest(name, option_names());
+    return near.empty() ? "" : "write " + near;
+  }
+  // Placeholders such as DURATION are no valid values.
+  const bool is_placeholder = meant->value != value && meant->value != to_lower(value);
+  ServeOptions options;
+  std::string wrong = is_placeholder ? "" : read_option(*row, meant->value, options);
+  if (wrong.empty() && options.memory_bytes_max == 0) wrong = "it cannot be 0; leave it out";
+  if (wrong.empty()) return "write " + assignment(row->name, meant->value);
+  return "the option is " + std::string(row->name) + ", but " + wrong;
 }
 
 // ---- what is no TOML ----
@@ -56,29 +80,69 @@ size_t line_before(std::string_view text, size_t number) {
   return 0;
 }
 
-// Those of word processors, too, as a shell or TOML has them.
-std::string with_plain_quotes(std::string text) {
-  for (const std::string_view quote :
-       {"\u201C", "\u201D", "\u201E", "\u2018", "\u2019", "\u201A"}) {
-    for (size_t at = 0; (at = text.find(quote, at)) != std::string::npos;) {
-      text.replace(at, quote.size(), "\"");
+// Replaces the quotes and spaces of word processors and web pages with those that TOML has.
+std::string with_plain_punctuation(std::string text) {
+  const auto replace = [&text](std::initializer_list<std::string_view> signs, const char* plain) {
+    for (const std::string_view sign : signs) {
+      for (size_t at = 0; (at = text.find(sign, at)) != std::string::npos;) {
+        text.replace(at, sign.size(), plain);
+      }
     }
-  }
+  };
+  replace({"\u201C", "\u201D", "\u201E", "\u2018", "\u2019", "\u201A", "\u00AB", "\u00BB"}, "\"");
+  replace({"\u00A0", "\u2002", "\u2003", "\u2007", "\u2009", "\u202F", "\u3000"}, " ");
+  replace({"\u00AD", "\u200B", "\u2060", "\uFEFF"}, "");
+  replace({"\u2010", "\u2011", "\u2013"}, "-");
+  replace({"\uFF1D"}, "=");
   return text;
 }
 
-// How `typed_line` would be right: an option, and its value as it is typed for a flag. Or nothing.
-std::string repaired(std::string_view typed_line) {
-  const std::string plain = with_plain_quotes(std::string(typed_line));
-  const std::string_view line = trimmed(plain, " \t\r");
-  const std::string_view name = name_in(line);
-  const OptionRow* row = find_option(name);
-  if (row == nullptr) return "";
-  std::string_view value = line.substr(name.size());
-  value = trimmed(value.substr(0, value.find(" #")), " \t=:\"'[]");
+// The value in `rest`, which follows the name in a line, as it would be typed for a flag.
+// Nothing: it is unclear where the value ends.
+std::optional<std::string> value_in(std::string_view rest, bool is_list) {
+  rest = trimmed(rest, " \t");
+  if (rest.starts_with('=') || rest.starts_with(':')) rest.remove_prefix(1);
+  const size_t last_quote = rest.find_last_of("\"'");
+  const size_t comment = rest.find(" #");
+  // A # between quotes may belong to the value.
+  if (comment != std::string_view::npos && last_quote != std::string_view::npos &&
+      rest.find_first_of("\"'") < comment && comment < last_quote) {
+    return std::nullopt;
+  }
+  rest = trimmed(rest.substr(0, comment), " \t,;");
+  // Brackets also enclose the host in an IPv6 address.
+  if (rest.starts_with('[') && rest.ends_with(']')) rest = rest.substr(1, rest.size() - 2);
+  std::string value(trimmed(rest, " \t\"'"));
+  if (is_list) {
+    if (value.starts_with("[\"") || value.starts_with("['")) value.erase(0, 1);
+    std::erase_if(value, [](char letter) { return letter == '"' || letter == '\''; });
+  }
+  if (value.find('"') != std::string::npos || has_controls(value)) return std::nullopt;
+  return value;
+}
+
+// Explains a line that is not TOML by the setting that it was meant to be. Empty: it is none.
+std::string explain_setting(std::string_view typed_line) {
+  const std::string plain = with_plain_punctuation(std::string(typed_line));
+  std::string_view line = trimmed(plain, " \t\r");
+  if (line.starts_with("--")) line.remove_prefix(2);
+  const std::string name(name_in(line));
+  const OptionRow* const row = find_option(name);
+  const bool is_list = row != nullptr && std::holds_alternative<ListField>(row->field);
+  std::optional<std::string> value = value_in(line.substr(name.size()), is_list);
+  if (row == nullptr) {
+    const std::string advice = advice_for_unknown(name, value.value_or(""));
+    return advice.empty() ? "" : name + ": there is no such option; " + advice;
+  }
+  if (!value) return "";
+  if (value->empty() && std::holds_alternative<SwitchField>(row->field)) value = "true";
   ServeOptions unused;
-  const std::string typed(value);
-  return read_option(*row, typed, unused).empty() ? assignment(name, typed) : "";
+  if (const std::string wrong = read_option(*row, *value, unused); !wrong.empty()) {
+    return name + ": " + wrong;
+  }
+  return (plain == typed_line ? "it is not valid TOML; write "
+                              : "it has a typographic space, quote or dash; type it again as ") +
+         assignment(name, *value);
 }
 
 std::string explain(const toml::parse_error& error, std::string_view text, size_t line) {
@@ -86,9 +150,8 @@ std::string explain(const toml::parse_error& error, std::string_view text, size_
     return std::string(name_in(line_of(text, line))) + " is also set in line " +
            std::to_string(before) + "; remove one of them";
   }
-  const std::string better = repaired(line_of(text, line));
-  if (!better.empty()) return "it cannot be understood; write " + better;
-  return "it cannot be understood: " + std::string(error.description()) +
+  if (std::string why = explain_setting(line_of(text, line)); !why.empty()) return why;
+  return "it is not valid TOML: " + std::string(error.description()) +
          "; a line is NAME = \"VALUE\"";
 }
 
@@ -101,13 +164,9 @@ std::string explain_unknown(const std::string& name, const toml::node& node) {
   }
   const std::string value = node.value<std::string>().value_or(
       node.is_integer() ? std::to_string(node.value_or(int64_t{0})) : "");
-  if (const std::optional<Meant> meant = meant_by(name, value);
-      meant && find_option(meant->option) != nullptr) {
-    return what + "; write " + assignment(meant->option, meant->value);
-  }
-  const std::string near = nearest(name, option_names());
+  const std::string advice = advice_for_unknown(name, value);
   return what + "; " +
-         (near.empty() ? "ram serve --help lists all, without their dashes" : "write " + near);
+         (advice.empty() ? "ram serve --help lists all, without their dashes" : advice);
 }
 
 // ---- values ----

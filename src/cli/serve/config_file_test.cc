@@ -60,7 +60,7 @@ TEST(ConfigFile, FlagsWinOverTheEnvironmentAndThatOverTheFile) {
 
 TEST(ConfigFile, AWrongNameIsToldWithItsLineAndTheRightOne) {
   EXPECT_EQ(wrong_in("name = 'n1'\nmax_memory = '4GiB'"),
-            "ram.toml, line 2: max_memory: there is no such option; write max-memory");
+            "ram.toml, line 2: max_memory: there is no such option; write max-memory = \"4GiB\"");
   EXPECT_EQ(wrong_in("port = 6380"),
             "ram.toml, line 1: port: there is no such option; write listen = \"127.0.0.1:6380\"");
   EXPECT_EQ(wrong_in("\n\nrequire = 'secret'"),
@@ -72,8 +72,8 @@ TEST(ConfigFile, AWrongNameIsToldWithItsLineAndTheRightOne) {
 }
 
 TEST(ConfigFile, AWrongValueIsToldWithItsLineAndARightOne) {
-  EXPECT_EQ(wrong_in("# mine\nmax-memory = '4g'"),
-            "ram.toml, line 2: max-memory: '4g' is not a size; write for example 512MiB or 4GiB");
+  EXPECT_EQ(wrong_in("# mine\nmax-memory = '4gig'"),
+            "ram.toml, line 2: max-memory: '4gig' is not a size; write for example 512MiB or 4GiB");
   EXPECT_EQ(wrong_in("name = 1.10"),
             "ram.toml, line 1: name: it must be a string; write name = \"...\"");
   EXPECT_NE(wrong_in("max-memory = ['4GiB']").find("it must be a string"), std::string::npos);
@@ -89,17 +89,61 @@ TEST(ConfigFile, WhatIsNoTomlIsWrittenAsItWouldBe) {
       {"listen: 127.0.0.1:6380", "listen = \"127.0.0.1:6380\""},
       {"join = [a:1, b:2]", "join = \"a:1, b:2\""},
       {"leases = off", "leases = \"off\""},
-      {"listen = \u201C127.0.0.1:6380\u201D", "listen = \"127.0.0.1:6380\""},
-      {"listen = \u201E127.0.0.1:6380\u2019", "listen = \"127.0.0.1:6380\""},
+      {"listen = [::1]:6380", "listen = \"[::1]:6380\""},
+      {R"(join = "a:1", "b:2")", "join = \"a:1, b:2\""},
+      {"--max-voters 3", "max-voters = \"3\""},
+      {"insecure", "insecure = \"true\""},
+      {R"(tls-ca = "ca.pem";)", R"(tls-ca = "ca.pem")"},
+      {R"(tls-ca = "a\q's")", R"(tls-ca = "a\\q's")"},
   };
   for (const auto& [line, right] : lines) {
     EXPECT_EQ(wrong_in("name = 'n1'\r\n" + std::string(line) + "\r\nexpect = 3\r\n"),
-              "ram.toml, line 2: it cannot be understood; write " + std::string(right));
+              "ram.toml, line 2: it is not valid TOML; write " + std::string(right));
     EXPECT_EQ(wrong_in(right), "");
   }
-  EXPECT_NE(wrong_in("<xml>").find("line 1: it cannot be understood: "), std::string::npos);
+  EXPECT_NE(wrong_in("<xml>").find("line 1: it is not valid TOML: "), std::string::npos);
   EXPECT_EQ(wrong_in("\nname = 'a'\nexpect = 3\nname = 'b'\n"),
             "ram.toml, line 4: name is also set in line 2; remove one of them");
+}
+
+TEST(ConfigFile, TypographicSignsAreNamedAndLeftOutOfTheAdvice) {
+  for (const char* line : {"name = \u00A0\"shop-one\"", "name\u00A0= \"shop-one\"",
+                           "\u200Bname = \"shop-one\"", "name = \u201Cshop-one\u201D",
+                           "name = \u201Eshop-one\u2019", "name = \"shop-one\"\u3000"}) {
+    EXPECT_EQ(wrong_in(line),
+              "ram.toml, line 1: it has a typographic space, quote or dash; type it again as "
+              "name = \"shop-one\"");
+  }
+}
+
+TEST(ConfigFile, GivesNoAdviceWhereTheValueIsUnclear) {
+  for (const char* line : {R"(name = "shop" one)", R"(name: "a #b")"}) {
+    EXPECT_TRUE(wrong_in(line).ends_with("a line is NAME = \"VALUE\"")) << wrong_in(line);
+  }
+}
+
+TEST(ConfigFile, TranslatesTheLinesOfRedisConf) {
+  const std::pair<const char*, const char*> lines[] = {
+      {"maxmemory 100mb", R"(write max-memory = "100mb")"},
+      {"maxmemory 1GB", R"(write max-memory = "1gb")"},  // a power of 1024 in Redis
+      {"maxmemory 0", "it cannot be 0; leave it out"},
+      {"maxmemory-policy volatile-ttl", R"(write when-full = "volatile-ttl")"},
+      {"maxmemory-policy allkeys-lru", "write refuse or expire-first"},
+      {"port 6380", R"(write listen = "127.0.0.1:6380")"},
+      {"bind 127.0.0.1 -::1", R"(write listen = "HOST:PORT")"},
+      {"requirepass hunter2", R"(write password-file = "FILE")"},
+      {"loglevel notice", R"(write log-level = "notice")"},
+      {"tls-cert-file /etc/r.pem", R"(write tls-cert = "/etc/r.pem")"},
+      {"tls-auth-clients yes", R"(write tls-auth-clients = "yes")"},
+      {"save 3600 1", "back up with ram dump"},
+      {"appendonly = true", "back up with ram dump"}};
+  for (const auto& [line, advice] : lines) {
+    EXPECT_TRUE(wrong_in(line).ends_with(advice)) << wrong_in(line);
+    const std::string_view text = advice;
+    if (text.ends_with('"')) {
+      EXPECT_EQ(wrong_in(text.substr(text.find(' '))), "");
+    }
+  }
 }
 
 TEST(ConfigFile, IsTakenAsEditorsSaveIt) {

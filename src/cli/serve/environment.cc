@@ -49,7 +49,7 @@ Status read_environment(const char* const* variables, OptionSources& sources,
     }
     if (is_of_kubernetes(name, value) || name == kOfVerbs || is_build_setting(name)) continue;
     if (const auto secret = meant_by(name.substr(kPrefix.size()), value);
-        secret && secret->value == "FILE") {
+        secret && secret->value == "FILE" && find_option(secret->option) != nullptr) {
       return Status::invalid(name + ": secrets are read from files; set " +
                              variable_of(*find_option(secret->option)) + " to the file's path");
     }

@@ -28,7 +28,7 @@ TEST(Environment, HasEveryOptionUnderTheNameOfItsFlag) {
 
 TEST(Environment, AWrongValueIsToldWithItsVariable) {
   EXPECT_TRUE(
-      Read({"RAM_MAX_MEMORY=4g"}).wrong.starts_with("RAM_MAX_MEMORY: '4g' is not a size; "));
+      Read({"RAM_MAX_MEMORY=4gig"}).wrong.starts_with("RAM_MAX_MEMORY: '4gig' is not a size; "));
   // Else a node whose list was not set would be a cluster of one.
   EXPECT_TRUE(Read({"RAM_JOIN="}).wrong.starts_with("RAM_JOIN: '' is empty; "));
 }

@@ -4,6 +4,7 @@
 
 #include "cli/common/flags.h"
 #include "options/option_text.h"
+#include "resp/session/options.h"
 
 namespace ram::cli {
 namespace {
@@ -39,7 +40,9 @@ void add(CLI::App& serve, const OptionRow& row, OptionSources& sources) {
       return tell(CLI::detail::join(words, " "));
     };
     added = serve.add_option(flag, read, help)->type_name(value_name(row));
-    added->default_str(option_text(row, ServeOptions()));
+    ServeOptions defaults;
+    defaults.request_timeout = resp::kClientPatience;  // what Redis clients get
+    added->default_str(option_text(row, defaults));
   }
   added->check([&row](const std::string& word) {
     ServeOptions unused;
