@@ -54,7 +54,6 @@ constexpr Synonym kSynonyms[] = {
     {"cacert", "tls-ca", ""},
     {"cert", "tls-cert", ""},
     {"key", "tls-key", ""},
-    {"tls", "tls-ca", "PATH"},
     {"clients", "connections", ""},
 };
 

@@ -138,6 +138,8 @@ class Tls(unittest.TestCase):
             code, _, error = nodes.run(*words, self.address)
             self.assertEqual(code, FAILED)
             self.assertIn("requires TLS; pass its CA with --tls-ca FILE", error)
+        _, _, error = nodes.run("load", f"redis://{self.address}", self.address)
+        self.assertIn("with rediss://", error)
 
     def test_a_revoked_certificate_is_refused(self):
         self.shell(commands_of_manual("/CN=alice").replace("alice", "bob") + "cp ca.pem trust.pem")

@@ -68,6 +68,9 @@ class Lines(unittest.TestCase):
         self.assert_says(["serve", "--maxmemory", "1GB"], "write --max-memory 1gb")
         self.assert_says(["serve", "--appendonly", "yes"], "ram dump")
         self.assert_says(["status", "--cacert", "ca.pem"], "write --tls-ca ca.pem")
+        self.assert_says(["status", "--tls"], "write --tls-ca FILE")
+        self.assert_says(["serve", "--tls"], "write --tls-listen HOST:PORT")
+        self.assert_says(["bench", "-t", "get"], "name a workload")
         self.assert_says(["bench", "-p", "6380"], "write ram bench 127.0.0.1:")
 
     def test_help_is_also_a_subcommand(self):

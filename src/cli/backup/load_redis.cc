@@ -82,6 +82,7 @@ Result<std::string> system_authorities() {
 // Rewords the failure to connect, whose advice is meant for a ram node.
 Status of_source(const Status& failure) {
   std::string why = failure.message();
+  if (why.find("client limit;") != std::string::npos) return failure;
   const bool names_its_flags =
       why.starts_with("--tls-") || why.find("--tls-cert") != std::string::npos;
   if (names_its_flags) {
@@ -90,10 +91,11 @@ Status of_source(const Status& failure) {
     }
     return {failure.code(), why};
   }
-  return {failure.code(), why.substr(0, why.find("; ")) +
-                              (why.starts_with("the TLS handshake")
-                                   ? "; name the TLS port, and the CA with --source-tls-ca FILE"
-                                   : "; give the address of a running Redis")};
+  return {failure.code(),
+          why.substr(0, why.find("; ")) +
+              (why.starts_with("the TLS handshake")
+                   ? "; name the TLS port, and the CA with --source-tls-ca FILE"
+                   : "; give the address of a running Redis, with rediss:// if it needs TLS")};
 }
 
 }  // namespace
@@ -137,12 +139,11 @@ Result<RespClient> connect_to_redis(const RedisUrl& url, const std::string& pass
   }
   Result<RespClient> redis = RespClient::connect(url.address, patience, trust);
   if (!redis.ok()) return of_source(redis.status());
-  if (url.uses_tls) {
-    // A TLS 1.3 server rejects a client's certificate only now. Any reply means that it did not.
-    std::string ping;
-    resp::append_command(ping, {"PING"});
-    if (const auto reply = redis->call_all(ping, 1); !reply.ok()) return of_source(reply.status());
-  }
+  // Only a request shows that the port needs TLS, or that a TLS 1.3 server rejects our certificate.
+  // An error reply such as NOAUTH will do.
+  std::string ping;
+  resp::append_command(ping, {"PING"});
+  if (const auto reply = redis->call_all(ping, 1); !reply.ok()) return of_source(reply.status());
   if (password->empty()) return redis;
   std::vector<std::string_view> words = {"AUTH", *password};
   if (!url.user.empty()) words.insert(words.begin() + 1, url.user);

@@ -40,20 +40,22 @@ ReplyReader::Next ReplyReader::next(std::string_view& input) {
     if (elements_left_ == 0) return Next::kReply;
 
     const size_t end = input.find('\n');
-    line_ += input.substr(0, end);
-    if (line_.size() > kReplyLineBytesMax) return Next::kMalformed;
+    std::string_view line = input.substr(0, end);
+    // Only a line that spans two pieces of input is copied.
+    if (end == std::string_view::npos || !line_.empty()) line = line_.append(line);
+    if (line.size() > kReplyLineBytesMax) return Next::kMalformed;
     input.remove_prefix(end == std::string_view::npos ? input.size() : end + 1);
     if (end == std::string_view::npos) return Next::kMore;
-    if (!read_header()) return Next::kMalformed;
+    if (!read_header(line)) return Next::kMalformed;
     line_.clear();
   }
 }
 
-// line_ is the header of the next element, without its line feed.
-bool ReplyReader::read_header() {
-  if (line_.size() < 2 || line_.back() != '\r') return false;
-  const char type = line_.front();
-  const std::string_view text = std::string_view(line_).substr(1, line_.size() - 2);
+// `line` is the header of the next element, without its line feed.
+bool ReplyReader::read_header(std::string_view line) {
+  if (line.size() < 2 || line.back() != '\r') return false;
+  const char type = line.front();
+  const std::string_view text = line.substr(1, line.size() - 2);
   // An error inside an array, as EXEC has them, does not make the reply an error.
   if (std::exchange(is_first_, false)) {
     if (type == '-') error_ = text;
@@ -79,7 +81,7 @@ bool ReplyReader::read_header() {
 // Adds the element with this header to value_.
 bool ReplyReader::build(char type, std::string_view text, int64_t count) {
   using Kind = RespValue::Kind;
-  value_bytes_ += line_.size() + bulk_bytes_left_;
+  value_bytes_ += text.size() + 3 + bulk_bytes_left_;
   while (!items_left_.empty() && items_left_.back() == 0) items_left_.pop_back();
   if (value_bytes_ > kReplyBytesMax || items_left_.size() > kDepthMax) return false;
 

@@ -41,7 +41,7 @@ class ReplyReader {
   RespValue take_value() { return std::move(value_); }
 
  private:
-  bool read_header();
+  bool read_header(std::string_view line);
   bool build(char type, std::string_view text, int64_t count);
   RespValue& last_element();
 

@@ -28,6 +28,10 @@ std::string instead_of(const std::string& flag, const std::string& value, const 
       return "write ram " + app.get_name() + " " + meant->value;
     }
   }
+  if (flag == "--tls") {  // of redis-cli
+    return app.get_name() == "serve" ? "write --tls-listen HOST:PORT" : "write --tls-ca FILE";
+  }
+  if (flag == "-t" && app.get_name() == "bench") return "name a workload, as in ram bench get";
   const std::string_view why = why_no_option(flag);
   if (!why.empty() && app.get_name() == "serve") return std::string(why);
   const std::string near = nearest(flag, flags_of(app));
