@@ -34,7 +34,8 @@ endfunction()
 
 foreach(part IN ITEMS
     misuse crowd addresses names recovery faults leaving splits hand_off
-    operating signals memory output typed probe scans dump load settings bench measures owned)
+    operating signals memory output typed probe scans dump load settings bench measures owned
+    tls systemd)
   ram_cluster_test(${part})
 endforeach()
 # These two run the last released version, which is built first.
