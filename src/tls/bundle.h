@@ -4,24 +4,26 @@
 // Pure functions. Error messages continue a sentence that begins with the file's name.
 #pragma once
 
-#include <openssl/types.h>
-
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "ram/status.h"
 
+struct X509_crl_st;
+struct evp_pkey_st;
+struct x509_st;
+
 namespace ram::tls {
 
 struct OpenSslFree {
-  void operator()(X509* certificate) const;
-  void operator()(X509_CRL* list) const;
-  void operator()(EVP_PKEY* key) const;
+  void operator()(x509_st* certificate) const;
+  void operator()(X509_crl_st* list) const;
+  void operator()(evp_pkey_st* key) const;
 };
-using Certificate = std::unique_ptr<X509, OpenSslFree>;
-using RevocationList = std::unique_ptr<X509_CRL, OpenSslFree>;
-using PrivateKey = std::unique_ptr<EVP_PKEY, OpenSslFree>;
+using Certificate = std::unique_ptr<x509_st, OpenSslFree>;
+using RevocationList = std::unique_ptr<X509_crl_st, OpenSslFree>;
+using PrivateKey = std::unique_ptr<evp_pkey_st, OpenSslFree>;
 
 struct Bundle {
   std::vector<Certificate> certificates;  // at least one
@@ -34,6 +36,6 @@ Result<PrivateKey> read_private_key(const std::string& bytes, const std::string&
 
 // Moves the first certificate of `key` to the front, and puts each issuer after the certificate
 // that it signed, as TLS 1.2 requires. Returns false if no certificate belongs to `key`.
-bool order_chain(std::vector<Certificate>& certificates, const EVP_PKEY* key);
+bool order_chain(std::vector<Certificate>& certificates, const evp_pkey_st* key);
 
 }  // namespace ram::tls
