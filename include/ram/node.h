@@ -126,6 +126,13 @@ struct NodeStatus {
   uint64_t evicted_keys = 0;  // by this node, to make room for its writers (NodeOptions::when_full)
   // What is wrong or waited for, one line for people; empty: nothing.
   std::string waiting_for;
+  // System data, which is part of memory_bytes: the replies that RAM.ONCE keeps, with their bound,
+  // and the scripts that all nodes know, of which those from SCRIPT LOAD are never evicted.
+  uint64_t once_bytes = 0;
+  uint64_t once_bytes_max = 0;
+  uint64_t script_bytes = 0;
+  uint64_t scripts = 0;
+  uint64_t scripts_loaded = 0;
 };
 
 enum class MemberState : uint8_t {
@@ -362,6 +369,14 @@ class RAM_EXPORT Node {
   // Ends at `wanted`, or at the timeout, with the number reached.
   void wait_for_copies(size_t wanted, std::chrono::nanoseconds timeout,
                        Callback<Result<size_t>> callback) const;
+
+  // Replaces NodeOptions::memory_bytes_max of this node until it stops; SIZE_MAX means no limit.
+  // The lowest limit of all members applies to the cluster.
+  //
+  // Blocks; not to be called from a callback. Cost: as a write.
+  // Errors: kInvalid, less than 1 MiB; the others as commit().
+  Status set_memory_limit(size_t bytes, WriteOptions options = {});
+  void set_memory_limit(size_t bytes, WriteOptions options, Callback<Status> callback);
 
   // Takes the member called `name` out of the cluster: one that is dead, and will not come back.
   // (If it does, it joins anew.) It happens by itself after NodeOptions::evict_after.

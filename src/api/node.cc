@@ -51,22 +51,25 @@ Status Node::Inside::may_block() const {
 
 Result<BatchResult> Node::Inside::commit(Batch batch, Instant deadline) {
   const BatchAccess::Expected expected = BatchAccess::expected_of(batch, runtime->audience());
+  const bool allow_oom = BatchAccess::allows_oom(batch);
   Result<Parcel> transaction = BatchAccess::take(std::move(batch));
   if (!transaction.ok()) return transaction.status();
   Waiter<Result<BatchResult>> waiter;
   runtime->submit({std::move(*transaction), deadline,
                    [&waiter, &expected](const Status& status, const value::Reply* reply) {
                      waiter.set(result_of(status, reply, expected));
-                   }});
+                   },
+                   allow_oom});
   return waiter.wait();
 }
 
 void Node::Inside::commit(Batch batch, Instant deadline, Callback<Result<BatchResult>> callback) {
   BatchAccess::Expected expected = BatchAccess::expected_of(batch, runtime->audience());
+  const bool allow_oom = BatchAccess::allows_oom(batch);
   Result<Parcel> transaction = BatchAccess::take(std::move(batch));
   if (!transaction.ok()) return callback(transaction.status());
-  runtime->submit(
-      {std::move(*transaction), deadline, write_done(std::move(expected), std::move(callback))});
+  runtime->submit({std::move(*transaction), deadline,
+                   write_done(std::move(expected), std::move(callback)), allow_oom});
 }
 
 // ---- life ----
@@ -165,13 +168,14 @@ void Node::commit(std::vector<Call> calls, WriteOptions options) {
     }
     BatchAccess::Expected expected =
         BatchAccess::expected_of(call.batch, inside_->runtime->audience());
+    const bool allow_oom = BatchAccess::allows_oom(call.batch);
     Result<Parcel> transaction = BatchAccess::take(std::move(call.batch));
     if (!transaction.ok()) {
       call.callback(transaction.status());
       continue;
     }
     writes.push_back({std::move(*transaction), deadline,
-                      write_done(std::move(expected), std::move(call.callback))});
+                      write_done(std::move(expected), std::move(call.callback)), allow_oom});
   }
   inside_->runtime->submit(std::move(writes));
 }

@@ -7,7 +7,7 @@ ram_layer(NAME node
           membership/admission.cc membership/errands.cc membership/founding.cc
           membership/founding_report.cc membership/hand_over.cc membership/joining.cc
           membership/levels.cc membership/other_clusters.cc membership/recovery.cc
-          memory/memory_budget.cc memory/memory_limit.cc
+          memory/growth.cc memory/memory_budget.cc memory/memory_gate.cc memory/memory_limit.cc
           owned/owned_keys.cc owned/sweep.cc
           peer/member_description.cc peer/membership_codec.cc peer/peer_message.cc peer/peers.cc
           peer/wire_fields.cc
@@ -28,6 +28,6 @@ ram_test(NAME node
           peer/peer_message_test.cc reads/fences_test.cc reads/read_gate_test.cc
           report/event_watch_test.cc report/state_times_test.cc states/log_claims_test.cc
           states/remains_test.cc states/state_transfer_test.cc writes/copies_test.cc
-          writes/own_records_test.cc
+          memory/memory_gate_test.cc writes/own_records_test.cc
   OPTIMISED core_states_test.cc membership/founding_test.cc
   DEPENDS node TIMEOUT 180)

@@ -77,7 +77,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void receive(Instant now, const Peer& from, SharedBytes frame);
   void link_up(Instant now, const std::string& address);
   void resolved(Instant now, const std::string& name, std::vector<std::string> addresses);
-  void submit(Instant now, Parcel transaction, Instant deadline, WriteDone done);
+  void submit(Instant now, Parcel transaction, Instant deadline, WriteDone done, bool allow_oom);
   void fence(Instant now, Instant deadline, Trust trust, FenceDone done);
   void wait_applied(Instant now, LogIndex index, Instant deadline, FenceDone done);
   void look_at_clocks(const ClockReading& reading);
@@ -141,8 +141,7 @@ class NodeCore::Inside final : public consensus::Transport,
   // ---- passes (core_pass.cc) ----
   void follow_leadership(Instant now);
   void send_own_records(Instant now);
-  // True: keys of a cache are on their way out, and the writes that wait go on waiting.
-  bool makes_room(Instant now, const OwnRecords::Send& carry);
+  void evict_keys(Instant now, const OwnRecords::Send& carry);
   void carry_record(Instant now, SharedBytes& record);
   // The writes of `origin` up to this number are applied, or stand in the log so that they will be.
   Sequence logged(NodeId origin) const;

@@ -18,7 +18,7 @@ void NodeCore::Inside::heartbeat(Instant now) {
   slot_.current().seal_if_idle();
   owned_.beat();
   look_at_members(now);
-  memory_.look(replica_->latest(), state_bytes(), log_);
+  memory_.look(replica_->latest(), slot_.current(), log_);
   source_.on_time(now, state_bytes(), to_receivers());
   report_transfers(now);
   pacing_.beat(context(now));

@@ -106,6 +106,7 @@ TEST_F(Memory, WhatEndsFirstMakesRoom) {
         write(i % 3, Transaction().put_for("k" + std::to_string(i), value, ttl_ms));
     ASSERT_TRUE(status.ok()) << i << ": " << status.message();
   }
+  village.run(1s);
   EXPECT_EQ(village.read(1, "stays"), value);
   EXPECT_EQ(village.read(1, "k0"), "(absent)");
   EXPECT_EQ(village.read(1, "k" + std::to_string(kWrites - 1)), value);
@@ -129,15 +130,15 @@ TEST(Eviction, NamesTheKeysThatEndNextOnceEachAndNoMoreThanItNeeds) {
   size_t each = 0;
   for (size_t i = 0; i < kKeys; ++i) {
     const End end{.at = ElapsedMs(static_cast<int64_t>(1 + i))};
-    each = store.put(table, store.key(name(i)), "v", Revision(1), 0, end).bytes();
+    each = store.put(table, store.key(name(i)), "v", Revision(1), 0, end).cost();
   }
   store.publish(Revision(1), LogIndex(1));
   while (store.tick(1'000)) {
   }
   for (const size_t needed : {1U, 4U, 5U, 100U, 999U, 5'000U}) {
-    MemoryBudget budget(store.memory_bytes(), WhenFull::kExpireFirst);
-    ASSERT_TRUE(budget.admits(store, put("k", "v")));
-    const std::string eviction = budget.next_eviction(store, store.memory_bytes() + needed * each);
+    const size_t excess = std::min(needed, kKeys) * each;
+    MemoryBudget budget(NodeId(1), store.memory_bytes() - excess, WhenFull::kExpireFirst);
+    const std::string eviction = budget.next_eviction(store, {.are_in_flight = true});
     value::TransactionReader reader(eviction);
     size_t named = 0;
     for (value::Operation one; reader.next(one);) ASSERT_EQ(one.key, name(named++));
@@ -176,6 +177,7 @@ TEST_F(Memory, NothingGoesForWritesThatFailed) {
   for (size_t i = 0; i < 600; ++i) {
     ASSERT_TRUE(write(0, Transaction().put_for("k" + std::to_string(i), value, 1'000'000)).ok());
   }
+  village.run(1s);  // for the eviction that follows the last write
   const size_t at = (village.leader() + 1) % 3;
   const size_t ending = village.ending(at);
   village.cut_off(at, true);

@@ -169,21 +169,24 @@ void NodeCore::Inside::send_own_records(Instant now) {
   // Room is for both, what waits and what is due: neither can keep the other out.
   const size_t window = pacing_.window(context(now));
   const bool has_room = own_.has_room(window);
-  if (!makes_room(now, carry)) own_.pack(now, window, carry);
+  evict_keys(now, carry);
+  if (own_.waiting() > 0) {
+    const MemoryGate gate = memory_.gate(replica_->latest(), slot_.current(), log_);
+    own_.pack(now, window, carry, &gate);
+  }
   if (has_room) remove_due(now, carry);
 }
 
-bool NodeCore::Inside::makes_room(Instant now, const OwnRecords::Send& carry) {
-  if (memory_.evicts()) return true;
-  std::string eviction =
-      memory_.next_eviction(slot_.current(), state_bytes() + own_.waiting_bytes());
-  if (eviction.empty()) return false;
+void NodeCore::Inside::evict_keys(Instant now, const OwnRecords::Send& carry) {
+  std::string eviction = memory_.next_eviction(
+      slot_.current(),
+      {.waiting_bytes = own_.waiting_bytes(), .are_in_flight = own_.footprint().bound > 0});
+  if (eviction.empty()) return;
   const auto done = [this](const Status&, const value::Reply* reply) {
     memory_.on_evicted(reply);
     again_ = true;
   };
   own_.send_first(now, std::move(eviction), done, carry);
-  return true;
 }
 
 void NodeCore::Inside::carry_record(Instant now, SharedBytes& record) {

@@ -55,9 +55,7 @@ NodeStatus NodeCore::Inside::status(Instant now) const {
   status.version = kVersion;
   status.uptime_ms = whole_milliseconds(now - started_);
   status.memory_bytes = slot_.memory_bytes();
-  status.memory_bytes_max = memory_.limit().bytes;
-  status.memory_limited_by = memory_.limit().whose;
-  status.evicted_keys = memory_.evicted_keys();
+  memory_.report(replica_ ? &replica_->latest() : nullptr, slot_.current(), status);
   status.reads_local = gate_.counted_local();
   status.reads_waited = reads_.counts().waited;
   status.reads_asked = reads_.counts().asked;
@@ -69,10 +67,9 @@ NodeStatus NodeCore::Inside::status(Instant now) const {
         joining_.refusal().empty() ? founding_.waiting_for(now) : joining_.refusal();
     const std::vector<std::string> seen = founding_.members_seen(now);
     if (joining_.refusal().empty() && !seen.empty() && founding_.two_clusters(now).empty()) {
-      status.waiting_for =
-          "the cluster of " + seen.front() +
-          " to let this node in; if that node is in state no-quorum, it cannot "
-          "before somebody typed `ram recover` (docs/operating/quorum-loss.md)";
+      status.waiting_for = "the cluster of " + seen.front() +
+                           " to let this node in; if that node is in state no-quorum, it cannot "
+                           "before somebody typed `ram recover` (docs/operating/quorum-loss.md)";
     }
     if (fetching_.under_way()) status.waiting_for = fetching_.describe();
     return status;
@@ -269,6 +266,9 @@ std::vector<Member> NodeCore::Inside::members(Instant now) const {
     std::optional<Member> described = describe(server.id, server.description);
     if (!described) continue;
     Member& member = *described;
+    if (const std::optional<size_t> set = limit_set_by(server.id, slot_.current())) {
+      member.memory_bytes_max = *set == SIZE_MAX ? 0 : *set;
+    }
     member.voter = server.role == consensus::Role::kVoter;
     member.leader = server.id == leader() && !no_quorum(now);
     member.state = state_of(now, server);

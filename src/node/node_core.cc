@@ -29,7 +29,7 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
           log),
       joining_(options_.address),
       failover_after_(options_.parameters.failover_after),
-      memory_(options_.memory_bytes_max, options_.when_full),
+      memory_(options_.id, options_.memory_bytes_max, options_.when_full, options_.mistakes.memory),
       touched_(gate, options_.mistakes.lease),
       own_(options_.id, options_.limits),
       reads_(options_.mistakes.lease),
@@ -93,7 +93,8 @@ Status NodeCore::Inside::refusal(Instant now) const {
   return Status();
 }
 
-void NodeCore::Inside::submit(Instant now, Parcel transaction, Instant deadline, WriteDone done) {
+void NodeCore::Inside::submit(Instant now, Parcel transaction, Instant deadline, WriteDone done,
+                              bool allow_oom) {
   if (const Status status = refusal(now); !status.ok()) {
     done(status, nullptr);
     return;
@@ -110,17 +111,9 @@ void NodeCore::Inside::submit(Instant now, Parcel transaction, Instant deadline,
     done(status, nullptr);
     return;
   }
-  if (!memory_.admits(slot_.current(), transaction.view())) {
-    const std::string& whose = memory_.limit().whose;
-    done(Status::out_of_memory(
-             "the memory limit of " + (whose.empty() ? "this node" : whose) +
-             " is reached; erase something, or start all nodes with a higher one (--max-memory)"),
-         nullptr);
-    return;
-  }
   again_ = true;
   next_call_deadline_ = std::min(next_call_deadline_, deadline);
-  own_.add(std::move(transaction), deadline, std::move(done));
+  own_.add(std::move(transaction), deadline, std::move(done), allow_oom);
 }
 
 void NodeCore::Inside::wait_for_copies(Instant now, size_t wanted, Instant deadline,
@@ -173,6 +166,7 @@ void NodeCore::Inside::on_install(const consensus::SnapshotToken& token, NodeId 
 void NodeCore::Inside::on_reply(Sequence sequence, const value::Reply& reply) {
   ++writes_done_;
   own_.on_reply(sequence, reply);
+  again_ |= own_.waiting() > 0 || memory_.must_evict(slot_.current());
 }
 
 void NodeCore::Inside::on_gap(Sequence, Sequence) {
@@ -244,8 +238,9 @@ void NodeCore::link_up(Instant now, const std::string& address) {
 void NodeCore::resolved(Instant now, const std::string& name, std::vector<std::string> addresses) {
   inside_->resolved(now, name, std::move(addresses));
 }
-void NodeCore::submit(Instant now, Parcel transaction, Instant deadline, WriteDone done) {
-  inside_->submit(now, std::move(transaction), deadline, std::move(done));
+void NodeCore::submit(Instant now, Parcel transaction, Instant deadline, WriteDone done,
+                      bool allow_oom) {
+  inside_->submit(now, std::move(transaction), deadline, std::move(done), allow_oom);
 }
 void NodeCore::fence(Instant now, Instant deadline, Trust trust, FenceDone done) {
   inside_->fence(now, deadline, trust, std::move(done));
@@ -255,6 +250,9 @@ void NodeCore::wait_applied(Instant now, LogIndex index, Instant deadline, Fence
 }
 void NodeCore::look_at_clocks(const ClockReading& reading) {
   inside_->look_at_clocks(reading);
+}
+size_t NodeCore::own_memory_limit() const {
+  return inside_->memory_.own_limit(inside_->slot_.current());
 }
 bool NodeCore::clock_trusted() const {
   return inside_->clock_trusted();

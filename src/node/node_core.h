@@ -36,6 +36,7 @@
 #include "lease/times.h"
 #include "machine/attempt.h"
 #include "machine/machine.h"
+#include "node/memory/memory_faults.h"
 #include "node/network.h"
 #include "node/reads/read_gate.h"
 #include "node/states/remains.h"
@@ -89,6 +90,7 @@ struct Mistakes {
   bool recovers_twice = false;         // and although another has, or is about to
   bool recovers_members_only = false;  // the best survivor refuses unless it is a member
   bool heeds_heirs = false;  // with a quorum, too, a word that others went on moves a node
+  MemoryFaults memory;
   machine::Faults machine;
   machine::AttemptFaults attempt;
   consensus::SafeguardSet safeguards;
@@ -162,7 +164,9 @@ class NodeCore {
   void resolved(Instant now, const std::string& name, std::vector<std::string> addresses);
 
   // One transaction, as ram::Batch encodes it. `done` is called exactly once, perhaps at once.
-  void submit(Instant now, Parcel transaction, Instant deadline, WriteDone done);
+  // `allow_oom`: see Batch::allow_oom().
+  void submit(Instant now, Parcel transaction, Instant deadline, WriteDone done,
+              bool allow_oom = false);
   // When it is OK, the store holds every write acknowledged anywhere before this call. The leader
   // is asked; kQuorum: and asks a majority, whatever its lease.
   enum class Trust : uint8_t { kLeader, kQuorum };
@@ -217,6 +221,8 @@ class NodeCore {
   bool uncommitted() const;
   // CoreOptions::former of the incarnation after this one.
   Former former() const;
+  // And its CoreOptions::memory_bytes_max: this node's limit, as last set.
+  size_t own_memory_limit() const;
   // What this one leaves to the one after it, which frees it in small pieces; here it would be
   // freed at once. Afterwards this is only to be destroyed.
   Remains take_remains();

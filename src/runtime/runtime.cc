@@ -203,6 +203,7 @@ void Runtime::run() {
 }
 
 void Runtime::make_core() {
+  const size_t memory_limit = core_ ? core_->own_memory_limit() : options_.memory_bytes_max;
   Remains remains;
   if (core_) {
     // What they had is the last incarnation's, which the others give up.
@@ -235,7 +236,7 @@ void Runtime::make_core() {
   if (options_.hold_level) {
     core.level = std::min(core.level, Level{static_cast<uint8_t>(*options_.hold_level)});
   }
-  core.memory_bytes_max = options_.memory_bytes_max;
+  core.memory_bytes_max = memory_limit;
   core.when_full = options_.when_full;
   // Who has little memory for data has little for the log, too; a record always fits.
   core.limits.log_bytes = std::clamp(options_.memory_bytes_max / 2, kRecordBytesMax, kLogBytesMax);
@@ -356,7 +357,7 @@ void Runtime::feed(Instant now, Call call) {
   std::visit(Overloaded{
                  [&](Write& write) {
                    core_->submit(now, std::move(write.transaction), write.deadline,
-                                 std::move(write.done));
+                                 std::move(write.done), write.allow_oom);
                    news_ = true;
                  },
                  [&](Fence& fence) {

@@ -52,6 +52,7 @@ class Runtime {
     Parcel transaction;  // as ram::Batch encodes it
     Instant deadline;
     NodeCore::WriteDone done;
+    bool allow_oom = false;
   };
   // What an operator wants of a member.
   struct Errand {

@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/check.h"
 #include "base/level.h"
 #include "base/limits.h"
+#include "node/memory/growth.h"
+#include "value/memory_tables.h"
+#include "value/once_table.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {
@@ -21,12 +23,12 @@ uint64_t removed_by(const value::Reply& reply) {
   return removed;
 }
 
-// A removal of the keys that end next, as many as take `bytes` and fit a record; empty: there are
-// none. Mostly a few do, and a walk costs by what it hands out: each asks for twice as many as the
-// one before, and passes over what that had.
-std::string eviction_of(const store::Store& store, size_t bytes) {
+// A removal of the keys that expire next, as many as take `bytes` and fit a record; empty: there
+// are none. Adds their size to `given_back`. A few keys are usually enough, so each walk asks for
+// twice as many as the one before, and skips those that it has seen.
+std::string eviction_of(const store::Store& store, size_t bytes, size_t& given_back) {
   std::string operations;
-  size_t count = 0, given_back = 0;
+  size_t count = 0;
   Level level{};
   const auto is_enough = [&] {
     return given_back >= bytes || count == kExpiredPerRecordMax ||
@@ -42,7 +44,7 @@ std::string eviction_of(const store::Store& store, size_t bytes) {
                                          .key = entry.key(),
                                          .revision = entry.revision()});
       ++count;
-      given_back += entry.bytes();
+      given_back += entry.cost();
     };
     if (store.due(kWheneverItEnds, asked, add, store::Store::Whose::kClients) < asked) break;
   }
@@ -50,16 +52,42 @@ std::string eviction_of(const store::Store& store, size_t bytes) {
   return value::encode_transaction(0, {}, count, operations, level);
 }
 
+size_t data_bytes(const store::Store& store) {
+  return store.memory_bytes() - store.limbo_bytes();
+}
+
+uint64_t scripts_in(const store::Store& store, std::string_view name) {
+  const store::Table* const table = store.find_table(name);
+  if (table == nullptr) return 0;
+  uint64_t scripts = store.size(*table);
+  for (const std::string_view key : {value::kScriptsFlushedKey, value::kScriptsUsageKey}) {
+    if (store.find(*table, store.key(key)) != nullptr) --scripts;
+  }
+  return scripts;
+}
+
 }  // namespace
 
-void MemoryBudget::look(const consensus::Configuration& members, size_t bytes, Log& log) {
-  const MemoryLimit limit = least_memory(members, bytes_max_);
-  if (limit != limit_ && !limit.whose.empty()) {
+void MemoryBudget::look(const consensus::Configuration& members, const store::Store& store,
+                        Log& log) {
+  follow(members, store, log);
+  warn(data_bytes(store), log);
+}
+
+void MemoryBudget::follow(const consensus::Configuration& members, const store::Store& store,
+                          Log& log) {
+  limits_changed_at_ = limits_changed_at(store);
+  MemoryLimit limit = least_memory(members, store, self_, own_limit(store));
+  if (limit == limit_) return;
+  if (limit.bytes == SIZE_MAX) {
+    log.info("the data has no memory limit");
+  } else {
     log.info("the data may take " + std::to_string(limit.bytes >> 20) + " MiB at most, as " +
-             limit.whose + " allows no more (--max-memory): all nodes hold the same");
+             (limit.whose.empty() ? "this node" : limit.whose) +
+             " allows no more (--max-memory): all nodes hold the same");
   }
-  limit_ = limit;
-  warn(bytes, log);
+  limit_ = std::move(limit);
+  may_have_to_evict_ = true;
 }
 
 // Once, and again only if there was room in between. Caches are full as a rule.
@@ -68,33 +96,51 @@ void MemoryBudget::warn(size_t bytes, Log& log) {
   const bool was = std::exchange(nearly_full_, bytes > (nearly_full_ ? 80U : 90U) * hundredth);
   if (!nearly_full_ || was || when_full_ == WhenFull::kExpireFirst) return;
   log.warning("the data takes " + std::to_string(bytes / hundredth) +
-              " % of the memory that it may have; when that is full, writes are refused: erase "
-              "something, or start all nodes with a higher --max-memory");
+              " % of the memory that it may have; when that is full, writes are refused: delete "
+              "keys, or raise the limit on all nodes (CONFIG SET maxmemory, --max-memory)");
 }
 
-bool MemoryBudget::admits(const store::Store& store, std::string_view transaction) {
-  // Old versions wait until there is a batch of them: so much is as good as free.
-  const size_t taken = store.memory_bytes() - std::min(store.limbo_bytes(), kLimboBatchBytes);
-  const size_t wanted = taken + transaction.size();
-  if (wanted <= limit_.bytes || !value::may_grow(transaction)) return true;
-  if (when_full_ != WhenFull::kExpireFirst) return false;
-  if (wanted > limit_.bytes + store.ending_bytes()) return false;
-  if (need_ == Need::kNone) need_ = Need::kRoom;
-  return true;
+void MemoryBudget::report(const consensus::Configuration* members, const store::Store& store,
+                          NodeStatus& status) const {
+  // limit_ can be a heartbeat old, and a client that has just set the limit expects to see it.
+  MemoryLimit limit =
+      members == nullptr ? limit_ : least_memory(*members, store, self_, own_limit(store));
+  status.memory_bytes_max = limit.bytes;
+  status.once_bytes_max = limit.replies_bytes();
+  status.memory_limited_by = std::move(limit.whose);
+  status.evicted_keys = evicted_keys_;
+  status.once_bytes = static_cast<uint64_t>(table_bytes(store, value::kOnceTable));
+  status.scripts_loaded = scripts_in(store, value::kScriptsTable);
+  status.scripts = status.scripts_loaded + scripts_in(store, value::kScriptCacheTable);
+  status.script_bytes = static_cast<uint64_t>(table_bytes(store, value::kScriptsTable) +
+                                              table_bytes(store, value::kScriptCacheTable));
 }
 
-std::string MemoryBudget::next_eviction(const store::Store& store, size_t bytes) {
-  RAM_CHECK(!evicts());
-  if (need_ == Need::kNone) return {};
-  need_ = Need::kNone;
-  if (bytes <= limit_.bytes) return {};
-  std::string eviction = eviction_of(store, bytes - limit_.bytes);
-  if (!eviction.empty()) need_ = Need::kUnderWay;
+MemoryGate MemoryBudget::gate(const consensus::Configuration& members, const store::Store& store,
+                              Log& log) {
+  if (limits_changed_at(store) != limits_changed_at_) follow(members, store, log);
+  return {store,
+          limit_,
+          {.members = members.servers.size(),
+           .when_full = when_full_,
+           .evicting_bytes = evicting_bytes_,
+           .faults = faults_}};
+}
+
+std::string MemoryBudget::next_eviction(const store::Store& store, const Writes& writes) {
+  if (when_full_ != WhenFull::kExpireFirst) return {};
+  const bool is_writing = writes.waiting_bytes > 0 || writes.are_in_flight;
+  may_have_to_evict_ |= is_writing;
+  if (!may_have_to_evict_ || evicting_bytes_ > 0) return {};
+  const size_t bytes = data_bytes(store) + (faults_.evicts_for_requests ? writes.waiting_bytes : 0);
+  std::string eviction;
+  if (bytes > limit_.bytes) eviction = eviction_of(store, bytes - limit_.bytes, evicting_bytes_);
+  if (eviction.empty()) may_have_to_evict_ = is_writing;
   return eviction;
 }
 
 void MemoryBudget::on_evicted(const value::Reply* reply) {
-  need_ = Need::kRoom;  // as far as is known
+  evicting_bytes_ = 0;
   if (reply != nullptr) evicted_keys_ += removed_by(*reply);
 }
 

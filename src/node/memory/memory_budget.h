@@ -1,20 +1,24 @@
-// How much the data may take, and how a cache makes room for more.
+// The memory limit as this node applies it, and eviction.
 //
-// All members hold the same, so what the least of them allows is for all. Where keys that have an
-// end may go before it (--when-full expire-first), a write that needs room waits for the removal of
-// some, nearest end first: each on condition that nobody has written it since.
+// With --when-full expire-first, a node whose writes took the data over the limit evicts keys with
+// a TTL, soonest expiry first, until the data fits again. It evicts for what was applied, never for
+// what was requested. Each removal is conditional on the revision of its key, so nodes that choose
+// the same keys do no harm.
 //
-// One thread.
+// Loop thread only.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <string>
-#include <string_view>
 
+#include "base/ids.h"
 #include "base/log.h"
 #include "consensus/configuration.h"
+#include "node/memory/memory_faults.h"
+#include "node/memory/memory_gate.h"
 #include "node/memory/memory_limit.h"
+#include "ram/node.h"
 #include "ram/options.h"
 #include "store/store.h"
 #include "value/answer.h"
@@ -23,39 +27,58 @@ namespace ram::node {
 
 class MemoryBudget {
  public:
-  // `bytes_max`: what this node allows.
-  MemoryBudget(size_t bytes_max, WhenFull when_full)
-      : bytes_max_(bytes_max), when_full_(when_full), limit_{.bytes = bytes_max, .whose = {}} {}
+  // `bytes_max`: the limit that this node, `self`, starts with.
+  MemoryBudget(NodeId self, size_t bytes_max, WhenFull when_full, MemoryFaults faults = {})
+      : self_(self),
+        started_with_(bytes_max),
+        when_full_(when_full),
+        faults_(faults),
+        limit_{.bytes = bytes_max, .whose = {}} {}
 
-  // With each heartbeat: the data takes `bytes`.
-  void look(const consensus::Configuration& members, size_t bytes, Log& log);
+  // Call with each heartbeat.
+  void look(const consensus::Configuration& members, const store::Store& store, Log& log);
   const MemoryLimit& limit() const { return limit_; }
+  // This node's own limit, which may be higher than the cluster's.
+  size_t own_limit(const store::Store& store) const {
+    return limit_set_by(self_, store).value_or(started_with_);
+  }
+  // Sets the fields about the limit and about system data. `members` is null before joining.
+  void report(const consensus::Configuration* members, const store::Store& store,
+              NodeStatus& status) const;
 
-  // Whether `transaction` may be taken in. In a cache also where others' keys have to go first.
-  bool admits(const store::Store& store, std::string_view transaction);
+  // For the writes that are sent in this pass.
+  MemoryGate gate(const consensus::Configuration& members, const store::Store& store, Log& log);
 
-  // ---- a cache ----
-
-  // A removal that is to take effect before the writes that wait are sent, as the data would take
-  // `bytes` with them; empty: there is none, or no need. Its end is to be told.
-  // Requires: !evicts().
-  std::string next_eviction(const store::Store& store, size_t bytes);
-  // Null: it may have had no effect.
+  // What this node has to write.
+  struct Writes {
+    size_t waiting_bytes = 0;
+    bool are_in_flight = false;
+  };
+  // Call in each pass, before gate(). Returns a transaction that evicts keys, to be sent at once;
+  // empty if none is needed or possible, or one is in flight.
+  std::string next_eviction(const store::Store& store, const Writes& writes);
+  // Whether this node is a cache that has to evict.
+  bool must_evict(const store::Store& store) const {
+    return when_full_ == WhenFull::kExpireFirst && may_have_to_evict_ &&
+           store.memory_bytes() - store.limbo_bytes() > limit_.bytes;
+  }
+  // The eviction has ended. Null: it may have had no effect.
   void on_evicted(const value::Reply* reply);
-  // One is under way.
-  bool evicts() const { return need_ == Need::kUnderWay; }
-  uint64_t evicted_keys() const { return evicted_keys_; }
 
  private:
-  enum class Need : uint8_t { kNone, kRoom, kUnderWay };
-
+  void follow(const consensus::Configuration& members, const store::Store& store, Log& log);
   void warn(size_t bytes, Log& log);
 
-  const size_t bytes_max_;
+  const NodeId self_;
+  const size_t started_with_;
   const WhenFull when_full_;
+  const MemoryFaults faults_;
   MemoryLimit limit_;
-  bool nearly_full_ = false;  // which people were told
-  Need need_ = Need::kNone;
+  Revision limits_changed_at_;  // as of limit_
+  bool nearly_full_ = false;    // and the log has a warning
+  // This node has written, or the limit has changed, since the data was last seen to fit.
+  bool may_have_to_evict_ = false;
+  size_t evicting_bytes_ = 0;  // that the eviction in flight frees; 0: there is none
   uint64_t evicted_keys_ = 0;
 };
 

@@ -1,12 +1,18 @@
-// How much the data may take: the least that a member allows, since all of them hold the same.
+// The memory limit of the cluster: the lowest limit of any member, since all hold the same data.
 //
-// Pure functions.
+// A member announces its limit in its description when it joins. A limit that it sets later is in
+// the replicated state (value/memory_tables.h), so it survives a failover and reaches new members.
+//
+// Loop thread only.
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 
+#include "base/ids.h"
 #include "consensus/configuration.h"
+#include "store/store.h"
 
 namespace ram::node {
 
@@ -14,10 +20,18 @@ struct MemoryLimit {
   size_t bytes = 0;
   std::string whose;  // the name of the member; empty: our own
 
+  // The part of it that the replies of RAM.ONCE may take.
+  size_t replies_bytes() const { return bytes / 4; }
   bool operator==(const MemoryLimit&) const = default;
 };
 
-// `own`: what this node allows. Members of level 0 do not say what they do.
-MemoryLimit least_memory(const consensus::Configuration& members, size_t own);
+// The limit that `member` has set at run time, if any. SIZE_MAX means no limit.
+std::optional<size_t> limit_set_by(NodeId member, const store::Store& store);
+// The revision at which a member last set its limit.
+Revision limits_changed_at(const store::Store& store);
+
+// `own`: the limit of `self`, this node. Members of level 0 do not announce a limit.
+MemoryLimit least_memory(const consensus::Configuration& members, const store::Store& store,
+                         NodeId self, size_t own);
 
 }  // namespace ram::node

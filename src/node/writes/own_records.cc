@@ -9,7 +9,7 @@
 
 namespace ram::node {
 
-void OwnRecords::add(Parcel transaction, Instant deadline, Done done) {
+void OwnRecords::add(Parcel transaction, Instant deadline, Done done, bool allow_oom) {
   if (waiting_.size() >= limits_.mailbox_calls ||
       waiting_bytes_ + transaction.size() > limits_.mailbox_bytes + kTransactionBytesMax) {
     done(Status::overloaded("too many writes are waiting on this node; try again after a pause"),
@@ -18,7 +18,7 @@ void OwnRecords::add(Parcel transaction, Instant deadline, Done done) {
   }
   waiting_bytes_ += transaction.size();
   next_deadline_ = std::min(next_deadline_, deadline);
-  waiting_.push_back({std::move(transaction), deadline, std::move(done)});
+  waiting_.push_back({std::move(transaction), deadline, std::move(done), allow_oom});
 }
 
 bool OwnRecords::has_room(size_t records_max) const {
@@ -28,42 +28,61 @@ bool OwnRecords::has_room(size_t records_max) const {
          record_bytes_ < bytes_max && unanswered_.size() < limits_.transactions_in_flight;
 }
 
-void OwnRecords::pack(Instant now, size_t records_max, const Send& send) {
-  while (!waiting_.empty() && has_room(records_max)) send_next(now, waiting_.size(), send);
+void OwnRecords::pack(Instant now, size_t records_max, const Send& send, const MemoryGate* gate) {
+  while (!waiting_.empty() && has_room(records_max)) {
+    const std::optional<Footprint> first = admit_next(gate);
+    if (!first) return;
+    send_next(now, *first, waiting_.size(), gate, send);
+  }
 }
 
 void OwnRecords::send_first(Instant now, Parcel transaction, Done done, const Send& send) {
   waiting_bytes_ += transaction.size();
   waiting_.push_front({std::move(transaction), kNever, std::move(done)});
-  send_next(now, 1, send);
+  send_next(now, {}, 1, nullptr, send);
 }
 
-void OwnRecords::send_next(Instant now, size_t transactions_max, const Send& send) {
-  Record record{Sequence(), next_record(transactions_max), now};
-  record.last = applied_ + unanswered_.size();
-  record_bytes_ += record.bytes.size();
-  records_.push_back(std::move(record));
-  send(records_.back().bytes);
+std::optional<Footprint> OwnRecords::admit_next(const MemoryGate* gate) {
+  while (!waiting_.empty()) {
+    if (gate == nullptr) return Footprint();
+    Waiting& write = waiting_.front();
+    const auto [action, footprint] =
+        gate->judge(write.transaction.view(), write.allow_oom, footprint_);
+    if (action == MemoryGate::Action::kSend) return footprint;
+    if (action == MemoryGate::Action::kWait) break;
+    const Done done = std::move(write.done);
+    waiting_bytes_ -= write.transaction.size();
+    waiting_.pop_front();
+    done(gate->refusal(action), nullptr);
+  }
+  return std::nullopt;
 }
 
-SharedBytes OwnRecords::next_record(size_t transactions_max) {
+void OwnRecords::send_next(Instant now, Footprint first, size_t transactions_max,
+                           const MemoryGate* gate, const Send& send) {
   machine::RecordWriter writer(self_, (applied_ + unanswered_.size()).next(), floor(), level_);
-  while (writer.count() < transactions_max) {
+  Footprint all;
+  for (std::optional<Footprint> next = first; next;) {
     Waiting& write = waiting_.front();
     const size_t bytes = write.transaction.size() + machine::kRecordPerTransactionBytesMax;
     const bool fits = writer.bytes() + bytes <= limits_.record_bytes &&
                       unanswered_.size() < limits_.transactions_in_flight;
     if (writer.count() > 0 && !fits) break;
     if (writer.count() == 1) {
-      const size_t all = waiting_bytes_ + waiting_.size() * machine::kRecordPerTransactionBytesMax;
-      writer.expect(std::min(all, limits_.record_bytes));
+      const size_t rest = waiting_bytes_ + waiting_.size() * machine::kRecordPerTransactionBytesMax;
+      writer.expect(std::min(rest, limits_.record_bytes));
     }
     waiting_bytes_ -= write.transaction.size();
     writer.add(std::move(write.transaction));
     unanswered_.push_back({write.deadline, std::move(write.done)});
     waiting_.pop_front();
+    all.add(*next);
+    footprint_.add(*next);
+    next = writer.count() < transactions_max ? admit_next(gate) : std::nullopt;
   }
-  return writer.finish();
+  records_.push_back({applied_ + unanswered_.size(), writer.finish(), now, all});
+  record_bytes_ += records_.back().bytes.size();
+  send(records_.back().bytes);
 }
 
 void OwnRecords::resend(Instant now, Sequence logged, const Send& send) {
@@ -80,6 +99,7 @@ OwnRecords::Done OwnRecords::take_applied() {
   ++applied_;
   while (!records_.empty() && records_.front().last <= applied_) {
     record_bytes_ -= records_.front().bytes.size();
+    footprint_.add(records_.front().footprint, -1);
     records_.pop_front();
   }
   return done;
@@ -155,12 +175,15 @@ void OwnRecords::fail_all(const Status& status) {
 
 void OwnRecords::check_invariants() const {
   size_t bytes = 0;
+  int64_t bound = 0;
   Sequence last = applied_;
   for (const Record& record : records_) {
     RAM_CHECK(record.last > last);
     last = record.last;
     bytes += record.bytes.size();
+    bound += record.footprint.bound;
   }
+  RAM_CHECK(bound == footprint_.bound);
   RAM_CHECK(bytes == record_bytes_);
   RAM_CHECK(last == applied_ + unanswered_.size());
 }

@@ -7,6 +7,8 @@
 // neither applied *here* nor in the log is sent again, from the lowest, when something may have
 // been lost. Repeats have no effect (machine/sessions.h), so sending too often is only a cost.
 //
+// The memory limit is applied when a write is packed, in the order of arrival (memory_gate.h).
+//
 // Invariants: numbers are given without gaps; what was sent is answered in their order.
 // One thread.
 #pragma once
@@ -14,6 +16,7 @@
 #include <cstddef>
 #include <deque>
 #include <functional>
+#include <optional>
 #include <utility>
 
 #include "base/bytes.h"
@@ -21,6 +24,7 @@
 #include "base/ids.h"
 #include "base/level.h"
 #include "base/parcel.h"
+#include "node/memory/memory_gate.h"
 #include "node/node_core.h"
 #include "ram/status.h"
 #include "value/answer.h"
@@ -38,13 +42,14 @@ class OwnRecords {
   // From now on records are of `level`, which all members understand.
   void raise_to(Level level) { level_ = level; }
   // Takes a write in; kOverloaded at once if too many wait.
-  void add(Parcel transaction, Instant deadline, Done done);
+  void add(Parcel transaction, Instant deadline, Done done, bool allow_oom = false);
 
   // Whether what is in flight allows another record. `records_max`: in flight, if that is less than
   // usual.
   bool has_room(size_t records_max) const;
-  // Packs what waits, while there is room, and sends it.
-  void pack(Instant now, size_t records_max, const Send& send);
+  // Packs what waits, while there is room, and sends it. `gate` may hold a write back, with all
+  // behind it, or refuse it; null: there is no memory limit.
+  void pack(Instant now, size_t records_max, const Send& send, const MemoryGate* gate = nullptr);
   // Sends `transaction` at once, before all that waits.
   void send_first(Instant now, Parcel transaction, Done done, const Send& send);
   // What is in flight may be lost.
@@ -75,6 +80,8 @@ class OwnRecords {
   size_t waiting_bytes() const { return waiting_bytes_; }
   size_t in_flight_bytes() const { return record_bytes_; }
   size_t in_flight() const { return unanswered_.size(); }
+  // Of the writes in flight that a gate has judged.
+  const Footprint& footprint() const { return footprint_; }
   void check_invariants() const;
 
  private:
@@ -82,6 +89,7 @@ class OwnRecords {
     Parcel transaction;
     Instant deadline;
     Done done;
+    bool allow_oom = false;
   };
   struct Unanswered {
     Instant deadline;
@@ -91,10 +99,16 @@ class OwnRecords {
     Sequence last;
     SharedBytes bytes;
     Instant sent;
+    Footprint footprint;
   };
 
-  void send_next(Instant now, size_t transactions_max, const Send& send);
-  SharedBytes next_record(size_t transactions_max);
+  // Ends the first waiting writes, as long as `gate` refuses them. Returns the footprint of the
+  // next one if it may be sent.
+  std::optional<Footprint> admit_next(const MemoryGate* gate);
+  // Sends the first waiting write, whose footprint is `first`, and with it those that `gate`
+  // admits.
+  void send_next(Instant now, Footprint first, size_t transactions_max, const MemoryGate* gate,
+                 const Send& send);
   // The next of our writes was applied; its caller.
   Done take_applied();
 
@@ -106,6 +120,7 @@ class OwnRecords {
   std::deque<Unanswered> unanswered_;  // numbers applied_ + 1 and up
   std::deque<Record> records_;
   size_t record_bytes_ = 0;
+  Footprint footprint_;  // of records_
   bool doubted_ = false;
   Sequence applied_;
   Instant next_deadline_ = kNever;  // none is earlier

@@ -1,0 +1,62 @@
+// Node::set_memory_limit: a row for this node in a system table (value/memory_tables.h).
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "api/node_inside.h"
+#include "base/hex.h"
+#include "base/limits.h"
+#include "ram/node.h"
+#include "value/memory_tables.h"
+
+namespace ram {
+namespace {
+
+// Also deletes the rows of nodes that are no longer members.
+Batch limit_change(const Moment& moment, const std::vector<Member>& members, uint64_t self,
+                   size_t bytes) {
+  Batch batch;
+  const auto erase_if_stale = [&](std::string_view key, const Found&) {
+    const auto is_its = [key](const Member& member) { return hex_of(member.id) == key; };
+    if (std::ranges::none_of(members, is_its)) batch.erase(value::kLimitsTable, key);
+  };
+  uint64_t cursor = 0;
+  do {
+    cursor = moment.scan(value::kLimitsTable, cursor, kMembersMax, erase_if_stale);
+  } while (cursor != 0);
+  batch.put(value::kLimitsTable, hex_of(self), std::to_string(bytes));
+  batch.put(value::kLimitsTable, value::kLimitsChangedKey, "");
+  return batch;
+}
+
+}  // namespace
+
+void Node::set_memory_limit(size_t bytes, WriteOptions options, Callback<Status> callback) {
+  if (!inside_->admits(callback)) return;
+  if (Status wrong = check_options(options); !wrong.ok()) return callback(std::move(wrong));
+  if (bytes < kMemoryBytesMin || (bytes > size_t{PTRDIFF_MAX} && bytes != SIZE_MAX)) {
+    return callback(Status::invalid("a memory limit is at least " +
+                                    std::to_string(kMemoryBytesMin) +
+                                    " bytes, or SIZE_MAX for no limit"));
+  }
+  const Instant deadline = inside_->deadline(options.timeout);
+  inside_->runtime->look([this, bytes, deadline, callback = std::move(callback)](
+                             const Status& seen, const node::NodeCore* core, Instant now) {
+    if (!seen.ok()) return callback(seen);
+    Batch batch = limit_change(moment(), core->members(now), core->status(now).id, bytes);
+    inside_->commit(std::move(batch), deadline, [callback](const Result<BatchResult>& done) {
+      callback(done.ok() ? Status() : done.status());
+    });
+  });
+}
+
+Status Node::set_memory_limit(size_t bytes, WriteOptions options) {
+  return inside_->wait_for<Status>(
+      [&](auto callback) { set_memory_limit(bytes, options, std::move(callback)); });
+}
+
+}  // namespace ram

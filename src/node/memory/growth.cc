@@ -1,0 +1,194 @@
+#include "node/memory/growth.h"
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <optional>
+
+#include "base/table_name.h"
+#include "value/once_table.h"
+#include "value/transaction_codec.h"
+
+namespace ram::node {
+namespace {
+
+using value::OperationKind;
+
+// The longest decimal number of 64 bits.
+constexpr int64_t kNumberBytes = 20;
+
+// The sizes of the values that a transaction leaves, on top of the store.
+class SizeOverlay {
+ public:
+  explicit SizeOverlay(const store::Store& store) : store_(store) {}
+
+  // Conditions on change stamps count as true.
+  bool holds(const value::Condition& condition) {
+    const value::ConditionRow& row = value::row_of(condition.kind);
+    if (row.about != value::About::kEntry) return true;
+    return row.holds(revision_of(use_of(condition.table), condition.key), condition);
+  }
+
+  // False: the operation is a condition of its step, and does not hold.
+  bool apply(const value::Operation& operation);
+  Growth total() const;
+
+ private:
+  using Size = std::optional<int64_t>;  // of a value; nothing if the key is absent
+  struct TableUse {
+    const store::Table* stored = nullptr;  // null if it does not exist, or was cleared
+    std::map<std::string_view, Size> written;
+    // Changes so far.
+    int64_t keys = 0;
+    int64_t name_bytes = 0;
+    int64_t value_bytes = 0;
+  };
+
+  TableUse& use_of(std::string_view table) {
+    const auto [use, is_new] = tables_.try_emplace(table);
+    if (is_new) use->second.stored = store_.find_table(table);
+    return use->second;
+  }
+  const store::Entry* stored(const TableUse& use, std::string_view key) const {
+    return use.stored == nullptr ? nullptr : store_.find(*use.stored, store_.key(key));
+  }
+  Revision revision_of(const TableUse& use, std::string_view key) const {
+    const store::Entry* const entry = use.written.contains(key) ? nullptr : stored(use, key);
+    return entry == nullptr ? Revision() : entry->revision();
+  }
+  Size size_of(const TableUse& use, std::string_view key) const {
+    if (const auto written = use.written.find(key); written != use.written.end()) {
+      return written->second;
+    }
+    const store::Entry* const entry = stored(use, key);
+    return entry == nullptr ? Size() : Size(std::ssize(entry->value()));
+  }
+  static void resize(TableUse& use, std::string_view key, Size before, Size after) {
+    const int64_t keys = (after ? 1 : 0) - (before ? 1 : 0);
+    use.keys += keys;
+    use.name_bytes += keys * (std::ssize(key) + kKeyOverheadBytes);
+    use.value_bytes += after.value_or(0) - before.value_or(0);
+    use.written[key] = after;
+  }
+  bool apply_to_key(const value::Operation& operation);
+  void clear(std::string_view table);
+  void clear_all();
+
+  const store::Store& store_;
+  std::map<std::string_view, TableUse> tables_;
+  bool has_cleared_all_ = false;
+};
+
+bool SizeOverlay::apply(const value::Operation& operation) {
+  if (operation.kind == OperationKind::kClear) clear(operation.table);
+  if (operation.kind == OperationKind::kClearAll) clear_all();
+  return !value::names_key(operation.kind) || apply_to_key(operation);
+}
+
+bool SizeOverlay::apply_to_key(const value::Operation& operation) {
+  TableUse& use = use_of(operation.table);
+  const std::string_view key = operation.key;
+  const Size before = size_of(use, key);
+  switch (operation.kind) {
+    case OperationKind::kIfAbsent:
+      return !before;
+    case OperationKind::kIfPresent:
+      return before.has_value();
+    case OperationKind::kIfRevision:
+      return before && revision_of(use, key) == operation.revision;
+    case OperationKind::kPut:
+    case OperationKind::kExchange:
+    case OperationKind::kPutUntil:
+    case OperationKind::kPutKeeping:
+      resize(use, key, before, std::ssize(operation.value));
+      break;
+    case OperationKind::kAdd:
+      resize(use, key, before, before.value_or(kNumberBytes));
+      break;
+    case OperationKind::kErase:
+    case OperationKind::kTake:
+      resize(use, key, before, std::nullopt);
+      break;
+    case OperationKind::kOwn:  // adds a row to its node's table of ephemeral keys
+      if (before) use.value_bytes += std::ssize(key) + kKeyOverheadBytes;
+      break;
+    default:
+      if (value::may_grow(operation.kind)) {
+        resize(use, key, before, before.value_or(0) + std::ssize(operation.value));
+      }
+  }
+  return true;
+}
+
+void SizeOverlay::clear(std::string_view table) {
+  const store::Table* const stored = store_.find_table(table);
+  tables_[table] = {.stored = nullptr,
+                    .written = {},
+                    .keys = stored == nullptr ? 0 : -static_cast<int64_t>(store_.size(*stored)),
+                    .name_bytes = 0,
+                    .value_bytes = -table_bytes(store_, table)};
+}
+
+// A second one is ignored, which errs towards more growth.
+void SizeOverlay::clear_all() {
+  if (has_cleared_all_) return;
+  has_cleared_all_ = true;
+  std::erase_if(tables_, [](const auto& use) { return !is_system_table(use.first); });
+  store_.for_each_table([this](const store::Table& table) {
+    if (!is_system_table(table.name())) clear(table.name());
+  });
+}
+
+Growth SizeOverlay::total() const {
+  Growth growth;
+  int64_t keys = 0;
+  int64_t value_bytes = 0;
+  for (const auto& [name, use] : tables_) {
+    if (name == value::kOnceTable) growth.replies = use.name_bytes + use.value_bytes;
+    if (is_system_table(name)) continue;
+    growth.data += use.name_bytes + use.value_bytes;
+    keys += use.keys;
+    value_bytes += use.value_bytes;
+  }
+  if (keys <= 0 && value_bytes <= 0) growth.data = std::min<int64_t>(growth.data, 0);
+  return growth;
+}
+
+}  // namespace
+
+Growth growth_of(const store::Store& store, std::string_view transaction) {
+  const Growth none{.stores = value::may_grow(transaction)};
+  SizeOverlay overlay(store);
+  value::TransactionReader reader(transaction);
+  for (value::Condition condition; reader.next(condition);) {
+    if (!overlay.holds(condition)) return none;
+  }
+  bool fails_alone = false;
+  bool has_failed = false;
+  for (value::Operation operation; reader.next(operation);) {
+    if (operation.step != value::Step::kSame) {
+      fails_alone = operation.step == value::Step::kAlone;
+      has_failed = false;
+    }
+    if (has_failed || overlay.apply(operation)) continue;
+    if (!fails_alone) return none;
+    has_failed = true;
+  }
+  Growth growth = overlay.total();
+  growth.stores = none.stores;
+  return growth;
+}
+
+// Every operation that stores a value carries that value.
+int64_t growth_bound_of(std::string_view transaction) {
+  return std::ssize(transaction) +
+         value::TransactionReader(transaction).operations() * kKeyOverheadBytes;
+}
+
+int64_t table_bytes(const store::Store& store, std::string_view table) {
+  const store::Table* const stored = store.find_table(table);
+  if (stored == nullptr || store.size(*stored) == 0) return 0;
+  return static_cast<int64_t>(store.bytes(*stored));
+}
+
+}  // namespace ram::node

@@ -1,0 +1,38 @@
+// Estimates the net effect of a transaction on the memory of a store, without applying it.
+//
+// The estimate is for the store as it is now. Writes that are applied first can make it wrong.
+//
+// Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <string_view>
+
+#include "store/store.h"
+
+namespace ram::node {
+
+// What a key takes besides its name and value, at most: its header, TTL and index slot.
+inline constexpr int64_t kKeyOverheadBytes = 128;
+
+struct Growth {
+  // Bytes in the clients' tables; negative if the transaction frees memory. Never positive for a
+  // transaction that adds neither keys nor value bytes, such as RENAME to a longer name.
+  int64_t data = 0;
+  // Bytes of RAM.ONCE replies. Other system tables have small bounds of their own, and do not
+  // count: revoking a right must not fail for lack of memory.
+  int64_t replies = 0;
+  // Whether it stores a value in either place, if its conditions hold.
+  bool stores = false;
+};
+
+// Cost: a lookup for each key. Requires: `transaction` is well formed.
+Growth growth_of(const store::Store& store, std::string_view transaction);
+
+// An upper bound of the growth, whatever the store holds. Cost: O(1).
+int64_t growth_bound_of(std::string_view transaction);
+
+// The bytes that a table takes; 0 if it has no keys.
+int64_t table_bytes(const store::Store& store, std::string_view table);
+
+}  // namespace ram::node

@@ -1,0 +1,11 @@
+// Bugs that tests inject into the memory limit, to see that they are caught.
+#pragma once
+
+namespace ram::node {
+
+struct MemoryFaults {
+  bool ignores_writes_in_flight = false;  // admits by the applied data alone
+  bool evicts_for_requests = false;       // makes room for the size of the waiting writes
+};
+
+}  // namespace ram::node

@@ -1,0 +1,115 @@
+#include "node/memory/memory_gate.h"
+
+#include <algorithm>
+#include <string>
+
+#include "base/limits.h"
+#include "base/table_name.h"
+#include "node/memory/growth.h"
+#include "value/memory_tables.h"
+#include "value/once_table.h"
+
+namespace ram::node {
+namespace {
+
+// The windows of all members together are the limit divided by this.
+constexpr int64_t kWindowsDivisor = 16;
+
+// Small enough that sums cannot overflow.
+int64_t signed_bytes(size_t bytes) {
+  return static_cast<int64_t>(std::min<size_t>(bytes, INT64_MAX / 4));
+}
+
+std::string kibibytes(int64_t bytes) {
+  return std::to_string(bytes >> 10) + " KiB";
+}
+
+// There are few system tables: one for each member, and some more.
+bool has_keys_of_clients(const store::Store& store) {
+  if (store.table_count() > 2 * kMembersMax) return true;
+  bool has_keys = false;
+  store.for_each_table([&](const store::Table& table) {
+    has_keys |= !is_system_table(table.name()) && store.size(table) > 0;
+  });
+  return has_keys;
+}
+
+}  // namespace
+
+MemoryGate::MemoryGate(const store::Store& store, const MemoryLimit& limit, const Rules& rules)
+    : store_(store),
+      limit_(limit),
+      faults_(rules.faults),
+      data_(signed_bytes(store.memory_bytes() - store.limbo_bytes())) {
+  const int64_t most = signed_bytes(limit.bytes);
+  const int64_t members = std::max<int64_t>(signed_bytes(rules.members), 1);
+  const bool is_cache = rules.when_full == WhenFull::kExpireFirst;
+  ceiling_ = most + (is_cache ? signed_bytes(store.ending_bytes()) : 0);
+  window_ = most / (kWindowsDivisor * members);
+  // All nodes may be evicting the same keys.
+  window_when_over_ = signed_bytes(rules.evicting_bytes) / (2 * members);
+  if (rules.evicting_bytes > 0) window_when_over_ = std::max<int64_t>(window_when_over_, 1);
+  replies_room_ = signed_bytes(limit.replies_bytes()) - table_bytes(store, value::kOnceTable);
+  is_far_over_ = data_ > most + most / kWindowsDivisor;
+  // Snapshot transfers slow the writers before this. A reader that keeps a Moment does not.
+  const int64_t old_max = std::max(most / 4, signed_bytes(kViewKeptBytesMin));
+  has_too_many_old_versions_ = signed_bytes(store.memory_bytes()) > std::max(most, data_) + old_max;
+}
+
+MemoryGate::Verdict MemoryGate::judge(std::string_view transaction, bool allow_oom,
+                                      Footprint in_flight) const {
+  if (faults_.ignores_writes_in_flight) in_flight = {};
+  const int64_t bound = growth_bound_of(transaction);
+  const int64_t all = in_flight.bound + bound;
+  if (in_flight.bound > 0 && all > window_) return {Action::kWait};
+  const bool surely_fits = data_ + all <= ceiling_ && all <= replies_room_;
+  if (surely_fits && !is_far_over_ && !has_too_many_old_versions_) {
+    return {Action::kSend, {.bound = bound, .grows = bound}};
+  }
+  return judge_by_growth(transaction, bound, allow_oom, in_flight);
+}
+
+MemoryGate::Verdict MemoryGate::judge_by_growth(std::string_view transaction, int64_t bound,
+                                                bool allow_oom, const Footprint& in_flight) const {
+  const Growth growth = growth_of(store_, transaction);
+  if (growth.replies > 0 && growth.replies > replies_room_) return {Action::kRepliesAreFull};
+  // A clean-up is not refused for the reply that RAM.ONCE keeps of it.
+  const int64_t net = growth.data < 0 ? growth.data : growth.data + growth.replies;
+  const Verdict send{
+      Action::kSend,
+      {.bound = bound, .grows = std::max<int64_t>(net, 0), .frees = std::max<int64_t>(-net, 0)}};
+  if (allow_oom || !growth.stores) return send;
+  if (has_too_many_old_versions_ && net >= 0) return {Action::kOldVersionsAreFull};
+  if (net > 0 && data_ + in_flight.grows - in_flight.frees + net > ceiling_) {
+    return {in_flight.grows > 0 ? Action::kWait : Action::kDataIsFull};
+  }
+  if (!is_far_over_ || in_flight.bound + bound <= window_when_over_) return send;
+  // Writes in flight can make an estimate too low: two may count on deleting the same key. That
+  // must not add up, so from here on a write waits for them, and for eviction to catch up.
+  const bool waits_for_eviction = net > 0 && window_when_over_ > 0;
+  return in_flight.bound > 0 || waits_for_eviction ? Verdict{Action::kWait} : send;
+}
+
+Status MemoryGate::refusal(Action action) const {
+  const std::string whose = limit_.whose.empty() ? "this node" : limit_.whose;
+  const std::string raise = "raise the limit on all nodes (CONFIG SET maxmemory, --max-memory)";
+  if (action == Action::kRepliesAreFull) {
+    return Status::out_of_memory(
+        "the replies that RAM.ONCE keeps have filled their quarter of the memory limit of " +
+        whose + "; the command did not run. Each reply expires after an hour: wait, or " + raise);
+  }
+  if (action == Action::kOldVersionsAreFull) {
+    return Status::out_of_memory("old versions of keys take " +
+                                 kibibytes(signed_bytes(store_.limbo_bytes())) +
+                                 " on this node, as a reader or a dump still needs them; try "
+                                 "again when it has ended");
+  }
+  std::string message = "the memory limit of " + whose + " is reached; ";
+  if (const int64_t scripts = table_bytes(store_, value::kScriptsTable); scripts > data_ / 4) {
+    message += "loaded scripts take " + kibibytes(scripts) + ": run SCRIPT FLUSH, or ";
+  }
+  if (has_keys_of_clients(store_)) message += "delete keys, or ";
+  return Status::out_of_memory(message + raise);
+}
+
+}  // namespace ram::node

@@ -1,0 +1,214 @@
+// Admission and eviction in a simulated cluster, under deep pipelines at every node.
+#include "node/memory/memory_gate.h"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <functional>
+#include <string>
+
+#include "base/hex.h"
+#include "node/testing/test_village.h"
+#include "value/memory_tables.h"
+#include "value/once_table.h"
+#include "value/testing/testing.h"
+
+namespace ram::node {
+namespace {
+namespace memory_gate_test {
+
+using value::testing::Transaction;
+
+constexpr size_t kLimit = size_t{1} << 20;
+constexpr size_t kValueBytes = 4'000;
+constexpr int64_t kHourMs = 3'600'000;
+
+std::string key_of(size_t number) {
+  return "k" + std::to_string(number);
+}
+
+class LimitedCluster {
+ public:
+  explicit LimitedCluster(WhenFull when_full, MemoryFaults faults = {})
+      : village(3, {}, mistakes_with(faults)) {
+    for (size_t at = 0; at < 3; ++at) village.kill(at);
+    for (size_t at = 0; at < 3; ++at) {
+      village.set_memory(at, kLimit, when_full);
+      village.start(at);
+    }
+    EXPECT_TRUE(village.until([&] { return village.all_ok(); }));
+  }
+
+  // Submits all at once, spread over the first `nodes` nodes. Returns how many were applied.
+  size_t pipeline(size_t count, const std::function<Transaction(size_t)>& write, size_t nodes = 3,
+                  bool allow_oom = false) {
+    size_t ended = 0;
+    size_t applied = 0;
+    const auto done = [&](const Status& status, const value::Reply*) {
+      ++ended;
+      applied += status.ok() ? 1U : 0U;
+      if (!status.ok()) refusal = status;
+      EXPECT_TRUE(status.ok() || status.code() == Code::kOutOfMemory) << status.message();
+      for (size_t at = 0; at < 3; ++at) peak = std::max(peak, village.state_bytes(at));
+    };
+    for (size_t i = 0; i < count; ++i) {
+      village.core(i % nodes).submit(village.now(), write(i).bytes(), kNever, done, allow_oom);
+    }
+    EXPECT_TRUE(village.until([&] { return ended == count; }));
+    village.run(200ms);
+    return applied;
+  }
+  bool write(const Transaction& transaction, bool allow_oom = false) {
+    return pipeline(
+               1, [&](size_t) { return transaction; }, 1, allow_oom) == 1;
+  }
+  // With twice as much as fits.
+  size_t fill(size_t nodes = 3) {
+    return pipeline(
+        2 * kLimit / kValueBytes,
+        [&](size_t i) { return Transaction().put_for(key_of(i), value, kHourMs + int64_t(i)); },
+        nodes);
+  }
+  // As Node::set_memory_limit() does.
+  void set_limit(size_t at, size_t bytes) {
+    EXPECT_TRUE(write(Transaction()
+                          .in(std::string(value::kLimitsTable))
+                          .put(hex_of(village.id(at).value), std::to_string(bytes))
+                          .put(value::kLimitsChangedKey, "")));
+  }
+  NodeStatus status(size_t at) { return village.core(at).status(village.now()); }
+
+  const std::string value = std::string(kValueBytes, 'v');
+  Village village;
+  size_t peak = 0;  // of the data at any node
+  Status refusal;   // the last one
+
+ private:
+  static Mistakes mistakes_with(MemoryFaults faults) {
+    Mistakes mistakes;
+    mistakes.memory = faults;
+    return mistakes;
+  }
+};
+
+size_t peak_of_filling(WhenFull when_full, MemoryFaults faults) {
+  LimitedCluster cluster(when_full, faults);
+  cluster.fill();
+  EXPECT_GT(cluster.village.state_bytes(0), kLimit * 9 / 10);
+  return cluster.peak;
+}
+
+TEST(MemoryAdmission, PipelinesAtAllNodesOvershootByASixteenthAtMost) {
+  constexpr size_t kBound = kLimit + kLimit / 16;
+  EXPECT_LE(peak_of_filling(WhenFull::kRefuse, {}), kBound);
+  EXPECT_GT(peak_of_filling(WhenFull::kRefuse, {.ignores_writes_in_flight = true}), kBound);
+}
+
+TEST(MemoryAdmission, ACacheOvershootsByAnEighthAtMostAndThenFits) {
+  LimitedCluster cluster(WhenFull::kExpireFirst);
+  EXPECT_EQ(cluster.fill(), 2 * kLimit / kValueBytes);
+  EXPECT_LE(cluster.peak, kLimit + kLimit / 8);
+  EXPECT_LE(cluster.village.state_bytes(0), kLimit);
+  EXPECT_GT(cluster.village.state_bytes(0), kLimit - 4 * kValueBytes);
+}
+
+size_t evicted_without_growth(MemoryFaults faults) {
+  LimitedCluster cluster(WhenFull::kExpireFirst, faults);
+  const std::string hot = key_of(cluster.fill(1) - 1);
+  const size_t before = cluster.village.ending(0);
+  const auto write = [&](size_t i) {
+    if (i % 2 == 0) return Transaction().put_for(hot, cluster.value, 2 * kHourMs);
+    return Transaction().if_absent(hot).put(hot, cluster.value + cluster.value);
+  };
+  cluster.pipeline(300, write);
+  return before - cluster.village.ending(0);
+}
+
+TEST(MemoryAdmission, NothingIsEvictedWithoutGrowth) {
+  EXPECT_EQ(evicted_without_growth({}), 0U);
+  EXPECT_GT(evicted_without_growth({.evicts_for_requests = true}), 0U);
+}
+
+TEST(MemoryAdmission, AFullClusterTakesWritesThatDoNotGrowIt) {
+  LimitedCluster cluster(WhenFull::kRefuse);
+  cluster.fill(1);
+  const std::string& value = cluster.value;
+  ASSERT_TRUE(cluster.write(Transaction().put("over", value), /*allow_oom=*/true));
+  EXPECT_FALSE(cluster.write(Transaction().put("new", "")));
+  EXPECT_FALSE(cluster.write(Transaction().append("k0", "more")));
+  EXPECT_FALSE(cluster.write(Transaction().erase("absent").put("new", "")));
+  EXPECT_FALSE(
+      cluster.write(Transaction().erase("k0").erase("k0").put("k1", value + value + value)));
+  // The step that would make room fails.
+  EXPECT_FALSE(cluster.write(Transaction()
+                                 .step()
+                                 .with(value::OperationKind::kIfAbsent, "k0")
+                                 .put("k0", "")
+                                 .step()
+                                 .put("new", "")));
+  EXPECT_TRUE(cluster.write(Transaction().put("k0", value)));
+  EXPECT_TRUE(cluster.write(Transaction().erase("k0").put(std::string(500, 'n'), value)));
+  EXPECT_TRUE(cluster.write(Transaction().erase("k1").in("other").put("k1", value)));
+  EXPECT_TRUE(cluster.write(Transaction().erase("k2").put("cleaned", "1")));
+  EXPECT_TRUE(cluster.write(Transaction().clear_all().put("new", value + value + value)));
+}
+
+TEST(MemoryAdmission, AWriteMayUseTheRoomThatADeletionBeforeItMakes) {
+  LimitedCluster cluster(WhenFull::kRefuse);
+  cluster.fill(1);
+  const auto write = [&](size_t i) {
+    return i % 2 == 0 ? Transaction().erase(key_of(i)).erase(key_of(i + 1))
+                      : Transaction().put("new" + key_of(i), cluster.value);
+  };
+  EXPECT_EQ(cluster.pipeline(40, write, 1), 40U);
+}
+
+TEST(MemoryAdmission, WritesThatCountOnDeletingTheSameKeyDoNotAddUp) {
+  LimitedCluster cluster(WhenFull::kRefuse);
+  cluster.fill(1);
+  for (size_t round = 0; round < 20; ++round) {
+    const auto write = [&](size_t i) {
+      return Transaction().erase(key_of(round)).put(key_of(round) + key_of(i), cluster.value);
+    };
+    cluster.pipeline(10, write, 1);
+  }
+  EXPECT_LE(cluster.peak, kLimit + kLimit / 8);
+}
+
+TEST(MemoryAdmission, KeptRepliesHaveABudgetOfTheirOwn) {
+  LimitedCluster cluster(WhenFull::kExpireFirst);
+  cluster.fill();
+  const size_t keys = cluster.village.ending(0);
+  const size_t kept = cluster.pipeline(300, [&](size_t i) {
+    return Transaction()
+        .in(std::string(value::kOnceTable))
+        .put_for(key_of(i), cluster.value, kHourMs);
+  });
+  EXPECT_GT(cluster.village.ending(0) - kept, keys * 2 / 3);
+  EXPECT_GT(cluster.status(1).once_bytes, kLimit / 5);
+  EXPECT_LE(cluster.status(1).once_bytes, cluster.status(1).once_bytes_max + kLimit / 16);
+  EXPECT_NE(cluster.refusal.message().find("RAM.ONCE"), std::string::npos);
+  EXPECT_EQ(cluster.refusal.message().find("delete"), std::string::npos);
+  EXPECT_TRUE(cluster.write(Transaction().put("plain", cluster.value)));
+}
+
+TEST(MemoryAdmission, ALimitSetAtRunTimeReachesAllNodesAndEndsWithItsNode) {
+  LimitedCluster cluster(WhenFull::kExpireFirst);
+  for (size_t at = 0; at < 3; ++at) cluster.set_limit(at, at == 1 ? 2 * kLimit : SIZE_MAX);
+  cluster.fill();
+  EXPECT_GT(cluster.village.state_bytes(0), kLimit * 3 / 2);
+  EXPECT_EQ(cluster.status(0).memory_limited_by, "n1");
+  cluster.set_limit(2, kLimit);
+  EXPECT_LE(cluster.village.state_bytes(0), kLimit);  // without any further write
+  cluster.set_limit(2, 3 * kLimit);
+  cluster.village.kill(1);
+  cluster.village.set_memory(1, 4 * kLimit);
+  cluster.village.start(1);
+  ASSERT_TRUE(cluster.village.until([&] { return cluster.village.all_ok(); }));
+  EXPECT_EQ(cluster.status(1).memory_bytes_max, 3 * kLimit);
+  EXPECT_EQ(cluster.status(1).memory_limited_by, "n2");
+}
+
+}  // namespace memory_gate_test
+}  // namespace
+}  // namespace ram::node
