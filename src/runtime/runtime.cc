@@ -175,6 +175,7 @@ void Runtime::run() {
   timer_ = std::make_unique<net::Timer>(*loop_);
   loop_->on_wake([] {});  // being awake is all: each pass empties the mailbox
   loop_->on_pass([this] { pass(); });
+  audience_->set_wake([this] { loop_->wake(); });
   make_core();
   loop_->run();
 
@@ -290,7 +291,7 @@ void Runtime::pass() {
     core_->on_time(heard_until);
     news_ = true;
   }
-  if (!std::exchange(news_, false)) return;
+  if (!std::exchange(news_, false) && !audience_->has_waiters()) return;
   core_->turn(now);
   if (core_->cluster()) directory_.reset();
   if (core_->spent()) {
