@@ -83,6 +83,7 @@ void Place::live() {
                             .parameters = swarm_.parameters,
                             .evict_after = swarm_.evict_after,
                             .level = level_,
+                            .memory_bytes_max = swarm_.memory_bytes_max,
                             .seed = random_.next(),
                             .hash_seed = random_.next(),
                             .owners = process_->owners,

@@ -89,6 +89,7 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"change-gap", &mistakes.changes_no_gaps, true},
       {"owner-unaware", &mistakes.owners_never_know, true},
       {"owner-early", &mistakes.ends_owners_early, true},
+      {"memory-in-flight", &mistakes.memory.ignores_writes_in_flight, true},
       {"attempt-unguarded", &mistakes.attempt.drops_a_guard, true},
       {"attempt-unsure", &mistakes.attempt.stays_unsure, true},
       {"attempt-apart", &mistakes.attempt.reads_two_moments, true},
