@@ -141,6 +141,7 @@ bool Loss::strike_around_a_joiner() {
     return has_data(*behind) && has_data(*joiner) && log_of(*joiner) > log_of(*behind);
   };
   when(can_spare_behind, seconds(4), [this, behind, joiner, joiner_is_ahead] {
+    if (stopped_) return end();  // nothing would mend the cut
     faults_.cut_off(*behind);
     when(joiner_is_ahead, seconds(4), [this, behind, joiner, joiner_is_ahead] {
       kill(joiner_is_ahead() ? std::vector<Place*>{behind, joiner} : std::vector<Place*>());
