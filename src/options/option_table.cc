@@ -4,6 +4,7 @@
 #include <array>
 
 #include "base/limits.h"
+#include "base/output_buffer_limits.h"
 
 namespace ram {
 namespace {
@@ -215,6 +216,15 @@ constexpr OptionRow kRows[] = {
      "from 1 to 10000",
      [](const ServeOptions& options) {
        return options.clients_max >= 1 && options.clients_max <= kClientsMax;
+     }},
+    {"client-output-buffer-limit", kLimits, &ServeOptions::client_output_buffer_limit, "LIMITS",
+     "Close a client that has more than HARD unread, or more\n"
+     "than SOFT for SECONDS. As in Redis: CLASS HARD SOFT SECONDS\n"
+     "for each of the classes normal and pubsub; 0 is no limit",
+     "CLASS HARD SOFT SECONDS for the class normal, replica or pubsub, as in 'pubsub 256mb 64mb "
+     "60'",
+     [](const ServeOptions& options) {
+       return OutputBufferLimits().with(options.client_output_buffer_limit).has_value();
      }},
     {"max-memory", kLimits, SizeField{&NodeOptions::memory_bytes_max}, "",
      "The memory limit for data; writes beyond it fail (OOM).\n"

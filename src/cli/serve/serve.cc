@@ -111,6 +111,9 @@ resp::ServerOptions front_of(const ServeOptions& options) {
   front.advertises_tls = advertises_tls(options);
   front.insecure = options.insecure;
   front.limits.clients_max = options.clients_max;
+  // A malformed value is reported when the options are checked.
+  front.limits.output_limits =
+      OutputBufferLimits().with(options.client_output_buffer_limit).value_or(OutputBufferLimits());
   front.limits.memory_bytes_max = options.memory_bytes_max;
   front.limits.when_full = options.when_full;
   front.limits.reads = options.reads;
