@@ -269,8 +269,7 @@ TEST_F(ChannelsTest, ListenersAreClosedWhenTheQuorumStaysLost) {
 
   seconds_in(NodeState::kNoQuorum, 3);
   EXPECT_TRUE(one.wire.closed && two.wire.closed && watcher.wire.closed);
-  EXPECT_EQ(heard(one), "");
-  EXPECT_EQ(heard(two), ">3 ram.closed  " + std::string(kWhyCutOff));
+  EXPECT_EQ(heard(one) + heard(two), "");
   EXPECT_EQ(heard(watcher), "*2 ram.end " + std::string(kWhyCutOff));
   EXPECT_FALSE(sentinel.wire.closed);
   TestClient& late = connect();

@@ -58,7 +58,7 @@ class Subscriber {
   virtual bool wants_more() = 0;
   // Output is held back while state().uncounted is not 0. This says that it has become 0.
   virtual void release_output() = 0;
-  // Closes the connection after its pending output, with `why` if its protocol has a place for it.
+  // Closes the connection after its pending output. A client with watches is told `why`.
   virtual void dismiss(std::string_view why) = 0;
 
   // The number of the last command that may have taken effect, or seen what it answers, by now, but

@@ -1,5 +1,6 @@
 // What a client is sent without asking, and the limits on its unread output.
 #include <algorithm>
+#include <initializer_list>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,6 +16,14 @@ namespace {
 constexpr size_t kCrowdedWatcherBytes = size_t{64} << 10;
 // The wire does not report every drain, so a full connection is also looked at this often.
 constexpr Duration kRoomRecheck = std::chrono::milliseconds(50);
+
+SharedBytes push_of(std::initializer_list<std::string_view> parts, Version version) {
+  std::string bytes;
+  Reply reply(bytes, version);
+  reply.push(parts.size());
+  for (const std::string_view part : parts) reply.bulk(part);
+  return SharedBytes(std::move(bytes));
+}
 
 }  // namespace
 
@@ -64,22 +73,8 @@ void Connection::release_output() {
   front_.mark(*this);
 }
 
-// RESP2 subscribers are told nothing, since their libraries fail on anything but messages.
-// `ram.closed` has the three parts of a message for the same reason.
 void Connection::dismiss(std::string_view why) {
-  std::string bytes;
-  Reply to(bytes, client_.version);
-  if (!client_.watches.empty()) {
-    to.push(2);
-    to.bulk("ram.end");
-    to.bulk(why);
-  } else if (client_.version == Version::k3) {
-    to.push(3);
-    to.bulk("ram.closed");
-    to.bulk("");
-    to.bulk(why);
-  }
-  if (!bytes.empty()) feed(SharedBytes(std::move(bytes)));
+  if (!client_.watches.empty()) feed(push_of({"ram.end", why}, client_.version));
   stop();
 }
 
@@ -91,11 +86,14 @@ void Connection::enforce_output_limit(bool is_subscriber) {
   if (!output_meter_.exceeds(limit, unsent, front_.clock())) return;
   ++front_.stats().subscribers_closed;
   front_.slow_clients_.add(is_subscriber, client_.address, unsent);
-  // The output is kept only if the reason can follow it.
+  // The output is kept only if the reason can follow it. In RESP2, libraries fail on anything but
+  // messages. `ram.closed` has the three parts of a message for the same reason.
   if (!is_subscriber || (client_.version == Version::k2 && client_.watches.empty())) return kill();
-  dismiss(
-      "the client left too much output unread; read faster, or raise "
-      "client-output-buffer-limit for the class pubsub");
+  constexpr std::string_view kWhy =
+      "the client left too much output unread; read faster, or raise client-output-buffer-limit "
+      "for the class pubsub";
+  if (client_.watches.empty()) feed(push_of({"ram.closed", "", kWhy}, client_.version));
+  dismiss(kWhy);
 }
 
 }  // namespace ram::resp
