@@ -21,13 +21,16 @@ def follow(ports, key):
         for port in ports:
             node = redis.Connection(port=port, decode_responses=True)
             try:
-                node.send_command("RAM.WATCH", key, *place)
+                node.send_command("RAM.WATCH", key, "PROGRESS", *place)
                 is_new, place = not place, ["AFTER", node.read_response()]
                 if is_new:  # the watch has started, so it reports all changes after the read
                     yield None
-                while (event := node.read_response())[0] == "ram.change":
-                    place = ["AFTER", event[2][0]]
-                    yield event[2]
+                while (event := node.read_response())[0] != "ram.end":
+                    if event[0] == "ram.progress":
+                        place = ["AFTER", event[2]]
+                    else:
+                        place = ["AFTER", event[2][0]]
+                        yield event[2]
             except redis.ResponseError as error:
                 if str(error).startswith("GONE"):  # the position is too old
                     place = []
