@@ -3,7 +3,8 @@ ram_layer(NAME sim
           checkers/linearizable.cc checkers/model.cc checkers/revision_order.cc
           checkers/serializable.cc describe_frame.cc faults.cc finale.cc levels.cc loss.cc place.cc
           receivers.cc report.cc run.cc runner.cc script.cc sim_transport.cc stage.cc swarm.cc
-          workloads/attempts.cc workloads/calls.cc workloads/ends.cc workloads/history.cc
+          workloads/attempts.cc workloads/calls.cc workloads/deadlines.cc workloads/ends.cc
+          workloads/history.cc
           workloads/invariants.cc workloads/messages.cc workloads/owners.cc workloads/registers.cc
           workloads/scans.cc workloads/watches.cc world.cc
   DEPENDS node consensus machine store changes channels owners base)

@@ -157,6 +157,8 @@ class Describe {
     const machine::RecordHeader& header = reader.header();
     if (header.kind == machine::RecordKind::kCloseSession) {
       out_ << "[close " << header.origin.value << "]";
+    } else if (header.kind == machine::RecordKind::kSilence) {
+      out_ << "[silent " << header.origin.value << "]";
     } else {
       out_ << "[" << header.origin.value % 10'000 << ":" << header.first.value << "+"
            << header.count << "]";

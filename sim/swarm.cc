@@ -200,6 +200,9 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
     limits.log_forgotten_entries = std::max<size_t>(limits.log_entries / 6, 1);
     limits.log_forgotten_bytes = limits.log_bytes / 9;
   }
+  if (world.stream("expiry rounds").one_in(2)) {
+    for (node::CoreLimits& limits : swarm.limits) limits.expired_per_round = 4;
+  }
   Random levels = world.stream("levels");
   if (levels.one_in(3)) {
     Random releases = world.stream("releases");

@@ -16,12 +16,17 @@
 // a `cluster_time` of 0 or less, and gives another key the end as it was asked for: in this
 // attempt, that is the very same.
 //
-// Who needs more than transact() has node.attempt(), and commits its batch() like any other: after
-// Outcome::kConditionFailed another may do better. What it only read may be old: see Node::fence().
+// An attempt sees one time. A TTL that it sets after it has read one counts from that time, so
+// writing a TTL back leaves the deadline unchanged.
+//
+// Who needs more than transact() has node.attempt(), calls prepare(), and commits its batch() like
+// any other: after Outcome::kConditionFailed another may do better. What it only read may be old:
+// see Node::fence().
 //
 // To be used in the thread that got it; keep it short, as a Moment.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -38,6 +43,15 @@ namespace ram {
 namespace channels {
 class Audience;
 }
+
+// What the attempts of one call know about the time; see Attempt::prepare().
+struct CallTime {
+  // Set this when a batch that the call has committed has a result, with whatever outcome. The node
+  // then knows a cluster time from after the call began.
+  bool is_current = false;
+  // The cluster time of the first attempt. prepare() sets it.
+  std::optional<std::chrono::milliseconds> began;
+};
 
 class RAM_EXPORT Attempt : public Moment {
  public:
@@ -69,6 +83,16 @@ class RAM_EXPORT Attempt : public Moment {
   // of it takes effect at one point, but each portion has a revision of its own, and who watches is
   // told of each. More than one needs the cluster's level 1.
   void begin_portion();
+
+  // As Batch::written_by(), for the current portion.
+  void written_by(const Owner& owner);
+
+  // Call this after the last read and edit. If it returns a batch, discard this attempt, commit
+  // that batch, and make a new attempt. That happens if this one has read a key that had expired
+  // when the call began, or needs the current time for a TTL. The batch only removes expired keys.
+  //
+  // Without this call, every TTL counts from the commit.
+  std::optional<Batch> prepare(CallTime& call);
 
   // Whether there is anything to commit.
   bool changes() const;

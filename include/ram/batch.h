@@ -79,6 +79,9 @@ class RAM_EXPORT Batch {
   // Has `key` go with `owner`, one of the node that commits this, if it exists. Answer: number, 1
   // if it does. The batch is kInvalid if by then the owner has lost its keys, or has gone.
   Batch& own(std::string_view table, std::string_view key, const Owner& owner);
+  // Says that `owner` makes this write. It then loses nothing by it, and each other owner whose key
+  // the write changes is told (owner.h). Not an edit: it has no answer.
+  Batch& written_by(const Owner& owner);
   // Reads `key` in the same moment. Answer: its value, if there is one.
   Batch& get(std::string_view table, std::string_view key);
   // Answer: number, for how many milliseconds `key` stays yet, or at which it ends, since 1970 by
@@ -129,9 +132,10 @@ class RAM_EXPORT Batch {
   size_t edits_ = 0;
   std::vector<Step> steps_;
   std::vector<Published> published_;
-  uint8_t level_ = 0;       // that all members need, to understand it
-  bool too_large_ = false;  // a key, value or table name was beyond its limit
-  bool misplaced_ = false;  // a condition of the whole batch stands in a step
+  std::vector<uint64_t> writers_;  // owners, by portion
+  uint8_t level_ = 0;              // that all members need, to understand it
+  bool too_large_ = false;         // a key, value or table name was beyond its limit
+  bool misplaced_ = false;         // a condition of the whole batch stands in a step
   bool allows_oom_ = false;
 };
 

@@ -45,8 +45,8 @@ class RAM_EXPORT Moment {
   // than the processor's cache. Cost: less than their lookups.
   void prefetch(std::string_view table, std::span<const std::string_view> keys) const;
 
-  // When `key` ends; nothing: it has no end, or does not exist. `left` is by the time that this
-  // node last heard from the leader, and up to a heartbeat more than is left. Cost: a lookup.
+  // When `key` ends; nothing: it has no end, or does not exist. `left` is by this node's
+  // estimate of cluster time, which stands still during an Attempt. Cost: a lookup.
   std::optional<Ending> ending(std::string_view table, std::string_view key) const;
 
   // The revision that last changed `key`, or anything in `table`, for Batch::if_unchanged(). While

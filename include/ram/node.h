@@ -264,7 +264,8 @@ class RAM_EXPORT Node {
   // afterwards is a linearizable read of them. It holds a read lease, and no write of them is under
   // way. False says nothing: use fence(). kLeader and kQuorum are always false, kStale true.
   //
-  // Any thread. Does not block; costs a reading of the clock and some loads, and sends nothing.
+  // Any thread. Does not block; costs a reading of the clock and some loads. It sends nothing,
+  // unless a key is past its deadline: then its removal is started, which fence() waits for.
   bool may_read(std::string_view table, std::string_view key, ReadOptions options = {}) const;
   bool may_read(std::string_view table, std::span<const std::string_view> keys,
                 ReadOptions options = {}) const;

@@ -7,6 +7,11 @@
 // NodeOptions::owner_timeout when the node dies, or is cut off from the others. An owner that is
 // there still learns that before anybody else can have its keys.
 //
+// An owner also loses when one of its keys expires, is evicted, or is deleted or written by
+// somebody else. Then `lost` is called, and its other keys go. Writes through the owner's own Node
+// count as its own and lose nothing, unless they give the key to another owner. The loss is known
+// before any read or fence on this node shows that change.
+//
 // A key belongs to who wrote it last: if anybody writes it without an owner, or gives it another
 // end, it stays. The revision of the write is a fencing token: who has the key later has a higher
 // one. What the lock is for should refuse a lower one than it has seen, as no clock can vouch for a
@@ -35,6 +40,10 @@ class RAM_EXPORT Owner {
   // False, for good: it has lost what it had. Does not block; reads a clock: so it is true of a
   // program, too, that stood still until now.
   bool holds() const;
+
+  // From now on a write through this node is this owner's own only if it says so with written_by()
+  // (Batch, Attempt). For a program that writes for several independent clients.
+  void require_written_by();
 
  private:
   friend class owners::Owners;

@@ -116,7 +116,7 @@ class RAM_EXPORT Table {
   Result<bool> persist(std::string_view key, WriteOptions options = {});
   void persist(std::string_view key, WriteOptions options, Callback<Result<bool>> callback);
   // How long `key` stays yet, at least 1 ms; kForever if it has no end; nothing if it does not
-  // exist. By the time that this node last heard from the leader: up to a heartbeat too much.
+  // exist. By this node's estimate of cluster time: too much by about the network delay.
   Result<std::optional<std::chrono::nanoseconds>> time_to_live(std::string_view key,
                                                                ReadOptions options = {}) const;
   void time_to_live(std::string_view key, ReadOptions options,

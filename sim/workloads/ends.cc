@@ -20,9 +20,10 @@ constexpr Duration kKeyGeneration = std::chrono::seconds(3);
 
 class Ends final : public Workload {
  public:
-  explicit Ends(const Scene& scene) : Workload(scene) {}
+  explicit Ends(const Scene& scene) : Workload(scene), deadlines_(make_deadlines(scene)) {}
 
   void act(Place& place, Random& random, Next next) override {
+    if (random.one_in(8)) return deadlines_->act(place, random, std::move(next));
     const KeyName key = draw_key(random);
     if (random.one_in(2)) {
       read(place, key, std::move(next));
@@ -115,6 +116,7 @@ class Ends final : public Workload {
     scene_.history.operations.push_back(std::move(removal));
   }
 
+  const std::unique_ptr<Workload> deadlines_;
   std::set<KeyName> used_;
 };
 

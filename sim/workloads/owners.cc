@@ -3,6 +3,8 @@
 // An owner that holds by its own clock has its key, and nobody else believes to have it, whoever
 // crashed, was cut off, leads or has a slow clock. And in the end no key is left whose owner has
 // gone.
+//
+// Other clients delete one of the locks now and then. Its owner knows that after a read barrier.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -19,7 +21,8 @@ namespace ram::sim {
 namespace {
 
 constexpr std::string_view kTable = "locks";
-constexpr uint64_t kLocks = 3;
+constexpr uint64_t kLocks = 4;
+constexpr std::string_view kDeletedLock = "l3";
 
 class Locks final : public Workload {
  public:
@@ -28,7 +31,9 @@ class Locks final : public Workload {
   void act(Place& place, Random& random, Next next) override {
     const std::string key = "l" + std::to_string(random.below(kLocks));
     const std::shared_ptr<Lock> held = find(place, key);
-    if (held == nullptr) {
+    if (key == kDeletedLock && random.one_in(4)) {
+      erase(place, key);
+    } else if (held == nullptr) {
       take(place, key);
     } else if (random.one_in(4)) {
       std::erase(locks_, held);
@@ -92,11 +97,23 @@ class Locks final : public Workload {
     scene_.history.operations.push_back(std::move(write));
   }
 
+  void erase(Place& place, const std::string& key) {
+    note_write(key);
+    std::string edits;
+    value::encode(edits, {.kind = value::OperationKind::kErase, .table = kTable, .key = key});
+    place.deliver([this, transaction = value::encode_transaction(0, {}, 1, edits)](
+                      node::NodeCore& core, Instant now) {
+      core.submit(now, transaction, now + scene_.swarm.request_timeout,
+                  [](const Status&, const value::Reply*) {});
+    });
+  }
+
   void take(Place& place, const std::string& key) {
     auto lock = std::make_shared<Lock>(Lock{.place = &place,
                                             .key = key,
                                             .token = "o" + std::to_string(++taken_),
                                             .owner = place.owners().begin(nullptr)});
+    lock->owner.require_written_by();
     locks_.push_back(lock);
     note_write(key);  // this one,
     note_write(key);  // and its removal
@@ -129,7 +146,7 @@ class Locks final : public Workload {
       std::erase(locks_, lock);
       return;
     }
-    if (!lock->holds()) return;
+    if (!lock->holds() || lock->key == kDeletedLock) return;
     for (const auto& other : locks_) {
       if (other == lock || other->key != lock->key || !other->holds()) continue;
       fail(lock->place->name() + " has " + lock->key + ", and so has " + other->place->name());

@@ -54,6 +54,8 @@ std::unique_ptr<Workload> make_ring(const Scene& scene);
 std::unique_ptr<Workload> make_lists(const Scene& scene);
 std::unique_ptr<Workload> make_boards(const Scene& scene);
 std::unique_ptr<Workload> make_ends(const Scene& scene);
+// A part of that one.
+std::unique_ptr<Workload> make_deadlines(const Scene& scene);
 // No key of it lasts longer than this.
 inline constexpr uint64_t kEndsAfterMaxMs = 2'000;
 std::unique_ptr<Workload> make_messages(const Scene& scene);

@@ -9,6 +9,7 @@
 #include "api/attempt_inside.h"
 #include "api/batch_access.h"
 #include "base/limits.h"
+#include "owners/owners.h"
 #include "value/answer.h"
 #include "value/now.h"
 #include "value/operation_table.h"
@@ -47,9 +48,9 @@ Attempt::Attempt(const void* slot, const channels::Audience& audience,
                  std::optional<int64_t> wall_ms)
     : Moment(slot) {
   Moment::Inside& moment = Moment::Inside::of(*this);
-  const ElapsedMs time = moment.slot.time();
+  const ElapsedMs time = moment.slot.time_now();
   edits_ = std::make_unique<Edits>(
-      *moment.reading, value::Now{.stamp = time, .wall = moment.slot.wall(), .elapsed = time},
+      *moment.reading, value::Now{.stamp = time, .wall = moment.slot.wall(time), .elapsed = time},
       audience);
   moment.attempt = &edits_->attempt;
   moment.began = wall_ms ? WallMs(*wall_ms) : edits_->attempt.now().wall;
@@ -96,10 +97,36 @@ void Attempt::let_go() {
 void Attempt::undo() {
   edits_->attempt.undo();
   edits_->too_large = false;
+  edits_->writers.clear();
 }
 
 void Attempt::begin_portion() {
   edits_->attempt.begin_portion();
+  if (!edits_->writers.empty()) edits_->writers[edits_->attempt.edits().size()] = 0;
+}
+
+void Attempt::written_by(const Owner& owner) {
+  edits_->writers[edits_->attempt.portion_start()] = owners::Owners::number_of(owner);
+}
+
+std::optional<Batch> Attempt::prepare(CallTime& call) {
+  machine::Attempt& attempt = edits_->attempt;
+  const std::chrono::milliseconds now(static_cast<int64_t>(attempt.now().elapsed));
+  call.began = std::min(call.began.value_or(now), now);
+  const bool fixes_deadlines = attempt.sets_ttl_after_read();
+  Batch removals;
+  if (Moment::Inside::of(*this).slot.is_expiry_near()) {
+    // Keys that expire during the call may stay, or an attempt that reads many would never finish.
+    // But a key with no time left reads as having 1 ms, and that must not be written back.
+    const ElapsedMs overdue_before{fixes_deadlines ? now.count() + 1 : call.began->count()};
+    attempt.for_each_overdue(overdue_before, [&](std::string_view table, std::string_view key) {
+      BatchAccess::edit(removals,
+                        {.kind = value::OperationKind::kExpire, .table = table, .key = key});
+    });
+  }
+  if (removals.edits() > 0 || (fixes_deadlines && !call.is_current)) return removals;
+  attempt.fix_deadlines();
+  return std::nullopt;
 }
 
 bool Attempt::changes() const {
@@ -118,6 +145,11 @@ Batch Attempt::batch() const {
     // The put itself stays: it is an event, and says what becomes of the end.
     if (!replaced.empty() && replaced[i]) edit.value = {};
     BatchAccess::edit(batch, edit);
+    if (!edits_->writers.empty() && (i == 0 || edit.step == value::Step::kPortion)) {
+      const auto writer = edits_->writers.find(i);
+      BatchAccess::writers_of(batch).push_back(writer == edits_->writers.end() ? 0
+                                                                               : writer->second);
+    }
   }
   return batch;
 }

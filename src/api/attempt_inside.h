@@ -3,6 +3,10 @@
 // One thread, that of the Attempt.
 #pragma once
 
+#include <cstddef>
+#include <cstdint>
+#include <map>
+
 #include "api/moment_inside.h"
 #include "channels/audience.h"
 #include "machine/attempt.h"
@@ -17,6 +21,8 @@ struct Attempt::Edits {
   machine::Attempt attempt;
   const channels::Audience& audience;
   bool too_large = false;  // something was put that is beyond a limit
+  // The owner that writes a portion, by the number of its first edit; 0: none.
+  std::map<size_t, uint64_t> writers;
 };
 
 }  // namespace ram

@@ -237,6 +237,11 @@ Batch& Batch::own(std::string_view table, std::string_view key, const Owner& own
                                    .owner = owners::Owners::number_of(owner)});
 }
 
+Batch& Batch::written_by(const Owner& owner) {
+  writers_ = {owners::Owners::number_of(owner)};
+  return *this;
+}
+
 Batch& Batch::get(std::string_view table, std::string_view key) {
   return BatchAccess::edit(*this, {.kind = OperationKind::kGet, .table = table, .key = key});
 }

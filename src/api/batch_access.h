@@ -40,6 +40,9 @@ class BatchAccess {
   static void refuse(Batch& batch) { batch.too_large_ = true; }
   static bool allows_oom(const Batch& batch) { return batch.allows_oom_; }
 
+  // As owners::Writers.
+  static std::vector<uint64_t>& writers_of(Batch& batch) { return batch.writers_; }
+
   // What is known of the answers to a batch before it is committed.
   struct Expected {
     std::vector<Batch::Step> steps;  // into which they fall

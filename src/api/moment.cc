@@ -82,14 +82,15 @@ std::optional<Ending> Moment::ending(std::string_view table, std::string_view ke
   const auto wall = static_cast<int64_t>(found->wall);
   const machine::Asked asked =
       inside.attempt == nullptr ? machine::Asked::kBefore : inside.attempt->asked(table, key);
-  if (asked == machine::Asked::kBefore) {
-    const auto now = static_cast<int64_t>(inside.slot.time());
-    return ending_of(at - now, wall, std::chrono::milliseconds(at));
-  }
+  if (inside.attempt != nullptr) inside.attempt->note_ttl_read(table, key);
+  const auto now = static_cast<int64_t>(inside.attempt == nullptr ? inside.slot.time_now()
+                                                                  : inside.attempt->now().elapsed);
+  const int64_t left = at - now;
+  if (asked == machine::Asked::kBefore) return ending_of(left, wall, std::chrono::milliseconds(at));
+  if (asked == machine::Asked::kAfterRead) return ending_of(left, wall, kEndsAfterLeft);
   // What was asked for is exact; the other is for answers, by this machine's clock.
   const auto began = static_cast<int64_t>(inside.began);
   if (asked == machine::Asked::kAtWall) return ending_of(wall - began, wall, kEndsAtWall);
-  const int64_t left = at - static_cast<int64_t>(inside.attempt->now().elapsed);
   const int64_t most = std::numeric_limits<int64_t>::max() - began;
   return ending_of(left, began + std::min(left, most), kEndsAfterLeft);
 }

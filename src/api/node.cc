@@ -52,6 +52,7 @@ Status Node::Inside::may_block() const {
 Result<BatchResult> Node::Inside::commit(Batch batch, Instant deadline) {
   const BatchAccess::Expected expected = BatchAccess::expected_of(batch, runtime->audience());
   const bool allow_oom = BatchAccess::allows_oom(batch);
+  owners::Writers writers = std::move(BatchAccess::writers_of(batch));
   Result<Parcel> transaction = BatchAccess::take(std::move(batch));
   if (!transaction.ok()) return transaction.status();
   Waiter<Result<BatchResult>> waiter;
@@ -66,10 +67,12 @@ Result<BatchResult> Node::Inside::commit(Batch batch, Instant deadline) {
 void Node::Inside::commit(Batch batch, Instant deadline, Callback<Result<BatchResult>> callback) {
   BatchAccess::Expected expected = BatchAccess::expected_of(batch, runtime->audience());
   const bool allow_oom = BatchAccess::allows_oom(batch);
+  owners::Writers writers = std::move(BatchAccess::writers_of(batch));
   Result<Parcel> transaction = BatchAccess::take(std::move(batch));
   if (!transaction.ok()) return callback(transaction.status());
   runtime->submit({std::move(*transaction), deadline,
-                   write_done(std::move(expected), std::move(callback)), allow_oom});
+                   write_done(std::move(expected), std::move(callback)), allow_oom,
+                   std::move(writers)});
 }
 
 // ---- life ----
@@ -169,13 +172,15 @@ void Node::commit(std::vector<Call> calls, WriteOptions options) {
     BatchAccess::Expected expected =
         BatchAccess::expected_of(call.batch, inside_->runtime->audience());
     const bool allow_oom = BatchAccess::allows_oom(call.batch);
+    owners::Writers writers = std::move(BatchAccess::writers_of(call.batch));
     Result<Parcel> transaction = BatchAccess::take(std::move(call.batch));
     if (!transaction.ok()) {
       call.callback(transaction.status());
       continue;
     }
     writes.push_back({std::move(*transaction), deadline,
-                      write_done(std::move(expected), std::move(call.callback)), allow_oom});
+                      write_done(std::move(expected), std::move(call.callback)), allow_oom,
+                      std::move(writers)});
   }
   inside_->runtime->submit(std::move(writes));
 }

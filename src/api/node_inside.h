@@ -3,6 +3,7 @@
 // Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -28,6 +29,8 @@ Status check_options(const WriteOptions& options);
 // Hidden: as a member of Node it would be exported from the shared library.
 struct [[gnu::visibility("hidden")]] Node::Inside {
   const HomeProcess home;
+  // Removals of overdue keys that reads have started, and that have not ended.
+  mutable std::atomic<size_t> removals_under_way{0};
   std::unique_ptr<node::Runtime> runtime;
   Duration request_timeout{};
   Reads reads = Reads::kLocal;  // what no call asks less than
@@ -40,21 +43,25 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   // How a read gets to what it must see.
   struct Passage {
     // kClosed: the node is not here, or there is no such way to read.
-    enum class Kind : uint8_t { kOpen, kWait, kAsk, kClosed };
+    // kCommit: the read follows this node's earlier writes, which remove overdue keys.
+    enum class Kind : uint8_t { kOpen, kWait, kAsk, kCommit, kClosed };
     Kind kind = Kind::kAsk;
     LogIndex index;                                                // kWait: for this entry
-    node::NodeCore::Trust trust = node::NodeCore::Trust::kLeader;  // kAsk
+    node::NodeCore::Trust trust = node::NodeCore::Trust::kLeader;  // kAsk, kCommit
 
     bool open() const { return kind == Kind::kOpen; }
   };
-  // Has the memory fetched meanwhile that a lookup will need.
+  // Has the memory fetched meanwhile that a lookup will need. Starts the removal of those keys that
+  // are overdue.
   Passage passage(Reads asked, std::string_view table, std::string_view key) const;
   template <class Keys>
   Passage passage(Reads asked, std::string_view table, const Keys& keys) const;
   Passage passage_of_all(Reads asked) const;
+  // The same, and after the removals that earlier passages have started.
+  Passage passage_of_fence(Reads asked) const;
   // To what `attempt` looked at.
   Passage passage(const Attempt& attempt) const;
-  static void let_go(Attempt& attempt);
+  static void let_go(Attempt & attempt);
   // Whether a Moment taken now shows what `attempt` saw.
   bool still_holds(const Attempt& attempt) const;
 
@@ -70,7 +77,7 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   // Of each call with a callback, at its start. False: the node is not here, and `callback` was
   // told. An empty one, of a caller who does not want to know, is made one that can be called.
   template <class T>
-  bool admits(Callback<T>& callback) const {
+  bool admits(Callback<T> & callback) const {
     if (!callback) callback = [](const T&) {};
     if (home.is_elsewhere()) callback(is_here());
     return !home.is_elsewhere();
@@ -93,6 +100,13 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
  private:
   // What the call or the node asks for, whatever the lease; nothing: it is the lease's to say.
   std::optional<Passage> chosen(Reads asked) const;
+  // The way to a read that follows the removals under way. Nothing: this read does not wait for
+  // them.
+  std::optional<Passage> after_removals(Reads asked) const;
+  // The same, if some of `keys` are overdue; their removal is started.
+  template <class Keys>
+  std::optional<Passage> remove_overdue(Reads asked, std::string_view table, const Keys& keys)
+      const;
   template <class Touch>
   Passage by_lease(Touch touch) const;
   // Sets the hashes of `keys`.

@@ -11,9 +11,11 @@
 #include "api/attempt_inside.h"
 #include "api/node_inside.h"
 #include "api/waiter.h"
+#include "node/ends/overdue_keys.h"
 #include "ram/node.h"
 #include "store/reading.h"
 #include "value/operation_table.h"
+#include "value/transaction_codec.h"
 
 namespace ram {
 
@@ -27,6 +29,32 @@ std::optional<Node::Inside::Passage> Node::Inside::chosen(Reads asked) const {
   if (asked == Reads::kQuorum) return Passage{.kind = Passage::Kind::kAsk, .trust = Trust::kQuorum};
   if (asked == Reads::kLeader) return Passage{.kind = Passage::Kind::kAsk, .trust = Trust::kLeader};
   return std::nullopt;
+}
+
+std::optional<Node::Inside::Passage> Node::Inside::after_removals(Reads asked) const {
+  Passage passage = chosen(asked).value_or(Passage{.kind = Passage::Kind::kAsk});
+  if (passage.kind != Passage::Kind::kAsk) return std::nullopt;
+  passage.kind = Passage::Kind::kCommit;
+  return passage;
+}
+
+template <class Keys>
+std::optional<Node::Inside::Passage> Node::Inside::remove_overdue(Reads asked,
+                                                                  std::string_view table,
+                                                                  const Keys& keys) const {
+  const std::optional<Passage> passage = after_removals(asked);
+  if (!passage) return std::nullopt;
+  node::OverdueKeys overdue(runtime->slot());
+  for (const std::string_view key : keys) overdue.check(table, key);
+  std::vector<std::string> removals = overdue.take_removals();
+  if (removals.empty()) return std::nullopt;
+  for (std::string& removal : removals) {
+    ++removals_under_way;
+    runtime->submit(
+        node::Runtime::Write{std::move(removal), deadline(std::nullopt),
+                             [this](const Status&, const value::Reply*) { --removals_under_way; }});
+  }
+  return passage;
 }
 
 template <class Touch>
@@ -59,6 +87,9 @@ Node::Inside::Passage Node::Inside::by_lease(std::string_view table,
 
 Node::Inside::Passage Node::Inside::passage(Reads asked, std::string_view table,
                                             std::string_view key) const {
+  if (runtime->slot().is_expiry_near()) {
+    if (const auto passage = remove_overdue(asked, table, std::array{key})) return *passage;
+  }
   if (const std::optional<Passage> passage = chosen(asked)) return *passage;
   std::array keys{store::Key{key}};
   return by_lease(table, keys);
@@ -67,6 +98,9 @@ Node::Inside::Passage Node::Inside::passage(Reads asked, std::string_view table,
 template <class Keys>
 Node::Inside::Passage Node::Inside::passage(Reads asked, std::string_view table,
                                             const Keys& keys) const {
+  if (runtime->slot().is_expiry_near()) {
+    if (const auto passage = remove_overdue(asked, table, keys)) return *passage;
+  }
   if (const std::optional<Passage> passage = chosen(asked)) return *passage;
   std::vector<store::Key> hashed;
   hashed.reserve(keys.size());
@@ -81,6 +115,13 @@ template Node::Inside::Passage Node::Inside::passage(Reads asked, std::string_vi
 Node::Inside::Passage Node::Inside::passage_of_all(Reads asked) const {
   if (const std::optional<Passage> passage = chosen(asked)) return *passage;
   return by_lease([](LocalRead& read) { read.touches_all(); });
+}
+
+Node::Inside::Passage Node::Inside::passage_of_fence(Reads asked) const {
+  if (removals_under_way > 0) {
+    if (const std::optional<Passage> passage = after_removals(asked)) return *passage;
+  }
+  return passage_of_all(asked);
 }
 
 Node::Inside::Passage Node::Inside::passage(const Attempt& attempt) const {
@@ -105,6 +146,16 @@ void Node::Inside::pass(const Passage& passage, ReadOptions options,
       return runtime->wait_applied(passage.index, deadline(options.timeout), std::move(done));
     case Passage::Kind::kAsk:
       return runtime->fence(deadline(options.timeout), passage.trust, std::move(done));
+    case Passage::Kind::kCommit: {
+      // An applied write is a read barrier, too. A node that cannot write still answers the read.
+      const Instant until = deadline(options.timeout);
+      auto then = [this, until, trust = passage.trust, done = std::move(done)](
+                      const Status& status, const value::Reply*) {
+        status.ok() ? done(status) : runtime->fence(until, trust, done);
+      };
+      return runtime->submit(
+          node::Runtime::Write{value::encode_transaction(0, {}, 0, {}), until, std::move(then)});
+    }
     case Passage::Kind::kClosed:
       const Status here = is_here();
       return done(here.ok() ? Status::invalid("reads: " + std::to_string(int(options.reads)) +
@@ -133,11 +184,11 @@ bool Node::may_read_all(ReadOptions options) const {
 }
 
 Status Node::fence(ReadOptions options) {
-  return inside_->pass(inside_->passage_of_all(options.reads), options);
+  return inside_->pass(inside_->passage_of_fence(options.reads), options);
 }
 void Node::fence(ReadOptions options, Callback<Status> callback) {
   if (!inside_->admits(callback)) return;
-  inside_->pass(inside_->passage_of_all(options.reads), options,
+  inside_->pass(inside_->passage_of_fence(options.reads), options,
                 [callback = std::move(callback)](const Status& status) { callback(status); });
 }
 

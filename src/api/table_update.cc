@@ -29,7 +29,7 @@ struct Update {
   void run(Attempt& attempt, const std::string& table, LetGo let_go) {
     const std::optional<Found> found = attempt.get(table, key);
     const std::string old(found ? found->value : absent);
-    const bool ends = attempt.ending(table, key).has_value();
+    const bool ends = found && found->ends;
     let_go();
     value = change(old);
     wrong = check_size("value", value.size(), kValueBytesMax);

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <thread>
 #include <utility>
 #include <variant>
@@ -63,6 +64,10 @@ class Trials {
     // Not movable.
     std::unique_ptr<Attempt> attempt(new Attempt(node_.attempt()));
     program_(*attempt);
+    if (std::optional<Batch> first = attempt->prepare(time_)) {
+      is_preparing_ = true;
+      return *std::move(first);
+    }
     if (attempt->changes()) {
       if (pauses_.outrun() > 0 && !has_time()) return End(outrun());
       sent_ = now();
@@ -83,6 +88,8 @@ class Trials {
   }
 
   Next on_committed(const Result<BatchResult>& done) {
+    time_.is_current |= done.ok();
+    if (std::exchange(is_preparing_, false)) return on_prepared(done.status());
     if (!done.ok()) return End(done.status());
     if (done->outcome == Outcome::kApplied) return End(done->revision);
     if (done->outcome != Outcome::kConditionFailed) {
@@ -97,6 +104,17 @@ class Trials {
   // For one more commit.
   bool has_time() const { return left() > round_trips_.needed(patience_); }
 
+  Next on_prepared(const Status& status) {
+    if (status.perhaps_applied() || (status.ok() && left() <= Duration::zero())) {
+      return End(
+          Status::unavailable("no leader confirmed the time before the deadline; not applied; `ram "
+                              "status` shows who leads"));
+    }
+    if (!status.ok()) return End(status);
+    is_fresh_ = true;
+    return Duration::zero();
+  }
+
   Next again() {
     is_fresh_ = true;
     if (left() <= Duration::zero()) return End(outrun());
@@ -110,6 +128,8 @@ class Trials {
   const Duration patience_;
   Pauses pauses_;
   RoundTrips round_trips_;
+  CallTime time_;
+  bool is_preparing_ = false;        // the commit under way is not the program's
   Instant sent_{};                   // the last commit
   std::unique_ptr<Attempt> unsure_;  // changed nothing, and may have seen an old moment
   bool is_fresh_ = false;  // a Moment taken now shows what was acknowledged before the call

@@ -95,6 +95,7 @@ Attempt::Item& Attempt::item_of(Table& table, std::string_view name, std::string
   Item& item = table.items[std::string(key)];
   item.cell = cell_of(find(*reading_, name, key));
   item.base = item.cell.revision();
+  item.base_end = item.cell.end();
   return item;
 }
 
@@ -115,6 +116,16 @@ const value::Cell& Attempt::look(std::string_view name, std::string_view key) {
 
 Asked Attempt::asked(std::string_view name, std::string_view key) const {
   return tables_.find(name)->second.items.find(key)->second.asked;
+}
+
+void Attempt::note_ttl_read(std::string_view name, std::string_view key) {
+  note_ttl_read(tables_.find(name)->second.items.find(key)->second);
+}
+
+// A deadline that the log has yet to work out says nothing of now().
+void Attempt::note_ttl_read(const Item& item) {
+  const bool is_fixed = item.asked == Asked::kBefore || item.asked == Asked::kAfterRead;
+  if (is_fixed && item.cell.end()) read_end_ = item.cell.end();
 }
 
 uint64_t Attempt::size(std::string_view name) {
@@ -254,7 +265,13 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
   if (row.tells == Tells::kNothing) item.is_based = false;
   item.at = operations_;
   item.is_written |= item.cell.is_touched();
-  if (item.cell.is_touched() && sets_end(row)) item.asked = asked_by(operation.until);
+  if (operation.kind == value::OperationKind::kTimeLeft) note_ttl_read(item);
+  if (item.cell.is_touched() && sets_end(row)) {
+    item.asked = asked_by(operation.until);
+    if (item.asked == Asked::kAfter && read_end_ && item.cell.end()) {
+      note_deadline(item, saved_.back().cell.end());
+    }
+  }
   // What nothing is known of may matter there, though it changes nothing here.
   const bool is_edit = item.cell.is_touched() || row.tells != Tells::kMuch;
   // An end that is past here is so in the log, too.
@@ -263,6 +280,28 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
   }
   if (outcome == Outcome::kApplied && is_edit) add(edit);
   return outcome;
+}
+
+// For the edit that is added next. A deadline that stays the same keeps its wall time, too.
+void Attempt::note_deadline(Item& item, const std::optional<End>& before) {
+  End end = *item.cell.end();
+  if (before && before->at == end.at) {
+    end = *before;
+  } else if (read_end_->at == end.at) {
+    end = *read_end_;
+  }
+  item.cell.set_end(end);
+  item.asked = Asked::kAfterRead;
+  deadlines_.emplace_back(edits_.size(), end);
+}
+
+void Attempt::fix_deadlines() {
+  if (faults_.ttl_drifts) return;
+  for (const auto& [edit, end] : deadlines_) {
+    edits_[edit].until = {.ms = static_cast<int64_t>(end.at),
+                          .is_same = true,
+                          .same_wall_ms = static_cast<int64_t>(end.wall)};
+  }
 }
 
 void Attempt::add(Operation edit) {
@@ -286,10 +325,12 @@ void Attempt::back_to(const Point& point) {
     }
   }
   edits_.resize(point.edits);
+  while (!deadlines_.empty() && deadlines_.back().first >= point.edits) deadlines_.pop_back();
 }
 
 void Attempt::undo() {
   edits_.clear();
+  deadlines_.clear();
   portion_at_ = 0;
   work_.reset(value::Now(work_.now()));
   all_cleared_at_ = 0;
@@ -328,6 +369,15 @@ void Attempt::for_each_guard(FunctionRef<void(const Condition&)> each) const {
   }
   for (const Condition& history : histories_) give(history);
   if (last != nullptr && !faults_.drops_a_guard) each(*last);
+}
+
+void Attempt::for_each_overdue(
+    ElapsedMs time, FunctionRef<void(std::string_view table, std::string_view key)> each) const {
+  for (const auto& [name, table] : tables_) {
+    for (const auto& [key, item] : table.items) {
+      if (item.looked && item.base_end && item.base_end->at < time) each(name, key);
+    }
+  }
 }
 
 bool Attempt::holds(const store::Reading& later) const {

@@ -21,6 +21,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/function_ref.h"
@@ -43,7 +44,9 @@ Revision last_change(const store::Reading& reading, std::string_view table);
 
 // Mistakes that tests make on purpose, to see that they are caught.
 struct AttemptFaults {
-  bool drops_a_guard = false;  // one thing that was looked at may have changed
+  bool drops_a_guard = false;    // one thing that was looked at may have changed
+  bool ttl_drifts = false;       // a TTL that is written back counts from the commit
+  bool trusts_old_time = false;  // in the simulator: it counts from a time before the call began
   // Of those that change nothing, in the simulator:
   bool reads_two_moments = false;  // what is looked at later is of a later one
   bool stays_unsure = false;       // nobody looks whether the moment was an old one
@@ -55,6 +58,7 @@ enum class Asked : uint8_t {
   kBefore,  // it is no such one, or the very same as one that was there
   kAfter,   // a time
   kAtWall,
+  kAfterRead,  // a time, which may have been computed from a TTL that was read
 };
 
 class Attempt {
@@ -66,6 +70,9 @@ class Attempt {
   const value::Cell& look(std::string_view table, std::string_view key);
   // Of its end. Requires: it was looked at, and has one.
   Asked asked(std::string_view table, std::string_view key) const;
+  // The caller has learnt how long `key` has left, so the TTLs that it sets in this portion may be
+  // computed from that. Requires: it was looked at.
+  void note_ttl_read(std::string_view table, std::string_view key);
   const value::Now& now() const { return work_.now(); }
   // How many keys `table` has. Cost: grows with the keys that were named here; if the table has
   // been changed since the moment, with all of its keys.
@@ -83,7 +90,23 @@ class Attempt {
   void undo();
 
   // The next edit begins a portion (value/operation.h), unless it is the first.
-  void begin_portion() { portion_at_ = edits_.size(); }
+  void begin_portion() {
+    portion_at_ = edits_.size();
+    read_end_.reset();
+  }
+
+  // The number of the current portion's first edit.
+  size_t portion_start() const { return portion_at_; }
+
+  // Whether an edit sets a TTL after one was read. In the log a TTL counts from the commit, so one
+  // that is written back would gain the time between now() and then.
+  bool sets_ttl_after_read() const { return !deadlines_.empty(); }
+  // Makes those edits count from now(). Requires: now() is not from before the call began, or a new
+  // TTL would expire early.
+  void fix_deadlines();
+  // The keys that were looked at, and had a deadline before `time`.
+  void for_each_overdue(ElapsedMs time,
+                        FunctionRef<void(std::string_view table, std::string_view key)> each) const;
 
   // What there is to be sent. Its strings live as long as this.
   const std::vector<value::Operation>& edits() const { return edits_; }
@@ -97,7 +120,8 @@ class Attempt {
  private:
   struct Item {
     value::Cell cell;
-    Revision base;         // that last changed the key, at the moment; none: there was no such key
+    Revision base;  // that last changed the key, at the moment; none: there was no such key
+    std::optional<End> base_end;
     bool looked = false;   // the caller knows something of the base,
     bool is_based = true;  // and would yet: something of it is left
     bool is_written = false;
@@ -144,6 +168,8 @@ class Attempt {
                                   value::AnswerWriter& answers, Worker& worker);
   value::Outcome operate(const value::Operation& operation, value::AnswerWriter& answers);
   void add(value::Operation edit);
+  void note_ttl_read(const Item& item);
+  void note_deadline(Item& item, const std::optional<End>& before);
   value::Outcome room(size_t answered) const;
   void begin_step(uint32_t) { step_ = point(); }
   void undo_step(size_t) { back_to(step_); }
@@ -158,10 +184,12 @@ class Attempt {
   uint64_t all_cleared_at_ = 0;
   uint64_t operations_ = 0;
   std::vector<value::Operation> edits_;
-  size_t portion_at_ = 0;                    // where in them the last one begins
-  std::vector<value::Condition> histories_;  // that held: no look says as much
-  std::vector<Saved> saved_;                 // of the transaction at hand
-  Point step_{};                             // where its step at hand began
+  size_t portion_at_ = 0;                          // where in them the last one begins
+  std::vector<value::Condition> histories_;        // that held: no look says as much
+  std::optional<End> read_end_;                    // of the last TTL that was read in this portion
+  std::vector<std::pair<size_t, End>> deadlines_;  // for fix_deadlines(), by the edit's number
+  std::vector<Saved> saved_;                       // of the transaction at hand
+  Point step_{};                                   // where its step at hand began
 };
 
 }  // namespace ram::machine

@@ -277,7 +277,7 @@ TEST(Attempt, AnotherKeysEndComesAfterAllThatTheAttemptDid) {
                                   .add("b", 1);
   EXPECT_EQ(run(attempt, renamed), " - #6");
   EXPECT_EQ(place.apply(attempt), " - #6");
-  EXPECT_EQ(place.contents().at("t/b"), "6 until " + std::to_string(kElapsed + 1));
+  EXPECT_EQ(place.contents().at("t/b"), "6 until " + std::to_string(kElapsed - 50));
 }
 
 // By the log's clock the new end is no earlier one any more when it gets there.

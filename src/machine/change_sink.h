@@ -4,6 +4,7 @@
 // Called on the machine's thread.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 #include "base/ids.h"
@@ -22,6 +23,9 @@ class ChangeSink {
   // The same of each thing that was done to a key, for who wants to hear of them.
   virtual bool hears_deeds() const { return false; }
   virtual void on_done(const value::Deed&) {}
+  // The changes that follow belong to this portion of their transaction. It is 0 until this is
+  // called, and again after each transaction.
+  virtual void on_portion(uint32_t /*number*/) {}
   // `key` is in `table` what the cell says from `revision` on; or the table has no key then, and no
   // other change of it came before in the same revision. All nodes hear the same, in this order.
   // What is named lives as long as the call.

@@ -52,6 +52,9 @@ void Machine::apply_checked(LogIndex index, std::string_view record, ReplySink* 
       sessions_.close(header.origin);
       publish(index);
       break;
+    case RecordKind::kSilence:
+      publish(index);
+      break;
     case RecordKind::kRaise:
       if (parameters_.order == 0) parameters_.order = header.order;
       publish(index);
@@ -148,7 +151,8 @@ void Machine::apply_transactions(LogIndex index, RecordReader& record, ReplySink
 }
 
 value::Now Machine::now_of(const RecordHeader& header) const {
-  value::Now now{.stamp = header.elapsed, .wall = header.time, .elapsed = elapsed_};
+  value::Now now{
+      .stamp = header.elapsed, .wall = header.time, .elapsed = elapsed_, .level = level()};
   if (faults_.expire_by_highest) now.stamp = elapsed_;
   if (faults_.expire_renewed) now.stamp = ElapsedMs(std::numeric_limits<int64_t>::max());
   return now;
@@ -160,12 +164,15 @@ void Machine::apply_transaction(std::string_view bytes, const value::Now& now, N
   if (reply.outcome != value::Outcome::kApplied) return;
   if (!staging_.has_portions()) return take_effect(reply, changes);
   value::TransactionReader rest(bytes);
+  uint32_t number = 0;
   while (const std::optional<value::TransactionReader> portion = rest.next_portion()) {
     size_t paid_for = kTransactionBytesMax;
     value::Reply answered;
     staging_.run(*portion, now, origin, paid_for, answered);
+    if (changes != nullptr) changes->on_portion(number++);
     take_effect(reply, changes);
   }
+  if (changes != nullptr) changes->on_portion(0);
 }
 
 void Machine::take_effect(value::Reply& reply, ChangeSink* changes) {

@@ -76,6 +76,10 @@ std::string encode_close_session(NodeId origin) {
   return header_of(RecordKind::kCloseSession, origin, Sequence(), Sequence(), kLevelZero);
 }
 
+std::string encode_silence(NodeId node) {
+  return header_of(RecordKind::kSilence, node, Sequence(), Sequence(), kLevelTwo);
+}
+
 std::string encode_raise(NodeId origin, Level level, uint64_t order) {
   RAM_CHECK(level != kLevelZero);
   std::string bytes = header_of(RecordKind::kRaise, origin, Sequence(), Sequence(), kLevelOne);
@@ -119,6 +123,9 @@ RecordReader::RecordReader(std::string_view record) : reader_(record) {
       break;
     case RecordKind::kCloseSession:
       good = good && is_bare && version != kVersionWithLevel;
+      break;
+    case RecordKind::kSilence:
+      good = good && is_bare && version == kVersionWithLevel;
       break;
     case RecordKind::kRaise:
       good = good && is_bare && version == kVersionOfLevelOne;

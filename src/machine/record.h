@@ -5,13 +5,15 @@
 //   record = version:u8  kind:u8  origin:u64  first:u64  floor:u64  time:i64  [elapsed:i64]
 //            [level:u8]  count:u32  rest
 //            version 1 is of level 0, and has no elapsed; version 2 is of level 1; version 3 is of
-//            kind 1 only, and names its level, which is at least 2
+//            kinds 1 and 4, and names its level, which is at least 2
 //            kind 1, transactions: of `origin`, numbered first, first+1, ...; `floor`: all replies
 //              at or below this number are no longer needed. count >= 1.
 //              rest = transaction:bytes * count (value/transaction_codec.h)
 //            kind 2, close session: that of `origin`. first, floor and count are 0, rest is empty.
 //            kind 3, raise: the cluster's level is at least this one. first, floor and count are 0.
 //              rest = level:u8 order:u64. In version 2 alone.
+//            kind 4, silence: the leader does not hear `origin`. first, floor and count are 0, rest
+//              is empty. In version 3 alone.
 //            `time`, `elapsed`: the leader's (stamp_record).
 //
 // Decoders are total and allocate nothing: what they hand out are views into the input. They
@@ -38,7 +40,7 @@
 
 namespace ram::machine {
 
-enum class RecordKind : uint8_t { kTransactions = 1, kCloseSession = 2, kRaise = 3 };
+enum class RecordKind : uint8_t { kTransactions = 1, kCloseSession = 2, kRaise = 3, kSilence = 4 };
 
 struct RecordHeader {
   RecordKind kind = RecordKind::kTransactions;
@@ -92,6 +94,8 @@ class RecordWriter {
 };
 
 std::string encode_close_session(NodeId origin);
+// Marks `node` as silent (node/membership/silence_marks.h). Requires: the cluster has level 2.
+std::string encode_silence(NodeId node);
 // The cluster's level is at least `level` from then on, and it has an order. `origin` is who leads.
 // Requires: the level is not 0.
 std::string encode_raise(NodeId origin, Level level, uint64_t order);

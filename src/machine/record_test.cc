@@ -146,6 +146,25 @@ TEST(RecordFormat, VersionThreeIsOnlyForKnownLevelsFromTwoOn) {
   }
 }
 
+TEST(RecordFormat, VersionThreeOfASilenceMark) {
+  std::string mark = encode_silence(kOrigin);
+  EXPECT_EQ(to_hex(mark),
+            "03"
+            "04"
+            "0102030405060708"
+            "0000000000000000"
+            "0000000000000000"
+            "0000000000000000"
+            "0000000000000000"
+            "02"
+            "00000000");
+  EXPECT_TRUE(check_record(mark).ok());
+  mark.front() = 2;
+  mark.pop_back();
+  mark[kRecordTimeAt + 16] = 0;
+  EXPECT_FALSE(check_record(mark).ok()) << "not at level 1";
+}
+
 TEST(RecordFormat, ARaiseToAnyLevelIsOfVersionTwo) {
   const std::string raise = encode_raise(kOrigin, kLevelTwo, 5);
   EXPECT_EQ(raise.front(), 2);

@@ -2,13 +2,13 @@ ram_layer(NAME node
   SOURCES core_errands.cc core_lead.cc core_leaving.cc core_levels.cc core_membership.cc
           core_pass.cc core_reads.cc core_receive.cc core_recovery.cc core_report.cc
           core_states.cc core_time.cc node_core.cc outbox.cc
-          ends/expiry.cc
+          ends/expiry.cc ends/overdue_keys.cc
           listeners/headcounts.cc listeners/listeners.cc
           membership/admission.cc membership/errands.cc membership/founding.cc
           membership/founding_report.cc membership/hand_over.cc membership/joining.cc
           membership/levels.cc membership/other_clusters.cc membership/recovery.cc
           memory/growth.cc memory/memory_budget.cc memory/memory_gate.cc memory/memory_limit.cc
-          owned/owned_keys.cc owned/sweep.cc
+          owned/loss_watch.cc owned/owned_keys.cc owned/sweep.cc
           peer/member_description.cc peer/membership_codec.cc peer/peer_message.cc peer/peers.cc
           peer/wire_fields.cc
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc

@@ -140,5 +140,35 @@ TEST_F(Endings, ManyThatEndAtOnceGoSomeAtATime) {
   EXPECT_TRUE(village.until([&] { return all_gone(); }));
 }
 
+// Writes that meet a key which is overdue behind a long backlog.
+std::string after_insert_behind_backlog(Level level) {
+  Village village(3, {.expired_per_round = 1}, {}, {level, level, level});
+  EXPECT_TRUE(village.until([&] { return village.all_ok(); }));
+  const size_t at = (village.leader() + 1) % 3;
+  Transaction keys;
+  for (int i = 0; i < 200; ++i) keys.put_for(std::to_string(i), "", 100);
+  village.write(at, keys.put_for("lock", "first", 110).bytes());
+  const auto insert = [&] {
+    const auto ended =
+        village.write(at, Transaction().if_absent("lock").put("lock", "second").bytes());
+    EXPECT_TRUE(village.until([&] { return ended->has_value(); }));
+    return village.in_memory(at, "lock");
+  };
+  village.run(105ms);
+  EXPECT_EQ(insert(), "first") << "not before its deadline";
+  village.run(15ms);
+  std::string value = insert();
+  EXPECT_GT(village.ending(at), 100u);
+  return value;
+}
+
+TEST(OverdueKeysOfWrites, AreRemovedAheadOfTheBacklog) {
+  EXPECT_EQ(after_insert_behind_backlog(kLevelTwo), "second");
+}
+
+TEST(OverdueKeysOfWrites, WaitForTheirRoundAtLevelOne) {
+  EXPECT_EQ(after_insert_behind_backlog(kLevelOne), "first");
+}
+
 }  // namespace
 }  // namespace ram::node

@@ -41,6 +41,7 @@
 #include "node/membership/own_orders.h"
 #include "node/membership/recovery.h"
 #include "node/membership/removal.h"
+#include "node/membership/silence_marks.h"
 #include "node/memory/memory_budget.h"
 #include "node/node_core.h"
 #include "node/outbox.h"
@@ -77,7 +78,8 @@ class NodeCore::Inside final : public consensus::Transport,
   void receive(Instant now, const Peer& from, SharedBytes frame);
   void link_up(Instant now, const std::string& address);
   void resolved(Instant now, const std::string& name, std::vector<std::string> addresses);
-  void submit(Instant now, Parcel transaction, Instant deadline, WriteDone done, bool allow_oom);
+  void submit(Instant now, Parcel transaction, Instant deadline, WriteDone done, bool allow_oom,
+              owners::Writers writers);
   void fence(Instant now, Instant deadline, Trust trust, FenceDone done);
   void wait_applied(Instant now, LogIndex index, Instant deadline, FenceDone done);
   void look_at_clocks(const ClockReading& reading);
@@ -160,6 +162,8 @@ class NodeCore::Inside final : public consensus::Transport,
   void set_entry_terms();
   void manage(Instant now);
   std::string what_changes(Instant now, const consensus::Configuration& next) const;
+  void mark_silent_nodes(Instant now);
+  void evict_marked_members(Instant now);
   void close_sessions(Instant now);
 
   // ---- going, and moving leadership (core_leaving.cc) ----
@@ -263,6 +267,7 @@ class NodeCore::Inside final : public consensus::Transport,
   SharedBytes record_of(const consensus::LogEntry& entry) const;
   void tell_time();
   void log_time(Instant now, std::chrono::milliseconds lag_max);
+  void remove_overdue(std::string_view transaction, Instant deadline);
   void remove_due(Instant now, const OwnRecords::Send& carry);
 
   bool clock_trusted() const { return leases_ ? leases_->clock_trusted() : options_.clock_trusted; }
@@ -346,6 +351,7 @@ class NodeCore::Inside final : public consensus::Transport,
   ClusterClock cluster_clock_;
   Expiry expiry_;
 
+  SilenceMarks silence_marks_;
   OwnedKeys owned_;
 
   // Who hears what is applied.

@@ -36,11 +36,13 @@ void NodeCore::Inside::heartbeat(Instant now) {
   peers_.beat(now, leads() && leader_watch_.led());
   own_orders_.beat(context(now), has_own_order(options_.id));
   headcounts_.beat(context(now), machine_->level() != kLevelZero);
-  if (!leader_watch_.leads(*replica_)) return;
+  if (!leader_watch_.leads(*replica_)) return watch_level(now);
   if (!leases_->clock_trusted()) begin_hand_over(now, NodeId());
   admission_.beat(now, *replica_);
   rounds_.keep(replica_->latest());
   outbox_.keep(replica_->latest());
+  mark_silent_nodes(now);
+  evict_marked_members(now);
   manage(now);
   watch_level(now);
   tell_time();
@@ -91,7 +93,8 @@ std::string NodeCore::Inside::what_changes(Instant now,
     if (admission_.leaving(server.id)) return who(server) + " leaves";
     return who(server) + " is taken out, silent for " +
            std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(
-                              now - admission_.last_heard(server.id))
+                              now - std::min(admission_.last_heard(server.id),
+                                             silence_marks_.since(server.id)))
                               .count()) +
            " ms";
   }
@@ -99,6 +102,35 @@ std::string NodeCore::Inside::what_changes(Instant now,
     if (replica_->latest().find(server.id) == nullptr) return who(server) + " joins";
   }
   return "none";
+}
+
+// Lets later leaders go on counting a node's silence (membership/silence_marks.h).
+void NodeCore::Inside::mark_silent_nodes(Instant now) {
+  if (machine_->level() < kLevelTwo || !replica_->barrier_committed() || hand_over_.under_way())
+    return;
+  const auto mark = [&](NodeId node) {
+    if (node == options_.id || !silence_marks_.begin_marking(node, replica_->term())) return;
+    SharedBytes record(machine::encode_silence(node));
+    submit_record(now, record);
+  };
+  for (const consensus::Server& server : replica_->latest().servers) {
+    if (admission_.silent(now, server.id)) mark(server.id);
+  }
+  // A node with ephemeral keys is marked sooner, as this wait adds to the owner timeout.
+  const Duration patience = 3 * heartbeat_of(failover_after_);
+  for (const auto& [origin, session] : machine_->sessions().all()) {
+    if (now - admission_.last_heard(origin) >= patience && rows_of(slot_.current(), origin) > 0) {
+      mark(origin);
+    }
+  }
+}
+
+// Admission counts --evict-after within one term. These members were silent under earlier leaders.
+void NodeCore::Inside::evict_marked_members(Instant now) {
+  for (const consensus::Server& server : replica_->latest().servers) {
+    if (silence_marks_.since(server.id) > now - options_.evict_after) continue;
+    if (!admission_.was_heard(server.id)) (void)admission_.evict(now, server.id, *replica_);
+  }
 }
 
 void NodeCore::Inside::close_sessions(Instant now) {

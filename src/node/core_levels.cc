@@ -46,9 +46,10 @@ std::string NodeCore::Inside::what_level_waits_for() const {
   return who.empty() ? "all nodes understand more: `ram raise`, or --evict-after" : who;
 }
 
-// Requires: we lead, and the turn took note of it.
 void NodeCore::Inside::watch_level(Instant now) {
+  if (machine_->level() >= kLevelOfThis || replica_->latest().servers.empty()) return;
   Level common = common_level(replica_->latest());
+  if (!leader_watch_.leads(*replica_)) return level_watch_.look(now, common);
   for (const Admission::Candidate& candidate : admission_.candidates(*replica_)) {
     common = std::min(common, level_of(candidate.description));
   }

@@ -137,6 +137,20 @@ TEST_F(Levels, RiseByThemselvesWhenNobodyWasOlderForLong) {
   EXPECT_TRUE(village_->until([&] { return all_have(kNew); }));
 }
 
+TEST_F(Levels, TheWaitForARiseGoesOnUnderEachNewLeader) {
+  start({kNew, kLevelOne, kNew});
+  village_->set_evict_after(2s);
+  for (size_t at : {0U, 2U, 1U}) replace(at, kNew);
+  for (int i = 0; i < 6; ++i) {
+    const size_t next = (village_->leader() + 1) % 3;
+    village_->core(next).transfer(village_->now(), "n" + std::to_string(next), village_->now() + 1s,
+                                  [](const Status&) {});
+    village_->run(500ms);
+    ASSERT_EQ(village_->leader(), next);
+  }
+  EXPECT_TRUE(all_have(kNew));
+}
+
 TEST_F(Levels, WhoIsTooOldIsToldSoAndHarmsNobody) {
   start({kNew, kNew, kNew});
   village_->core(2).leave();

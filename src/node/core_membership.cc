@@ -75,7 +75,9 @@ OwnedKeys::Rules NodeCore::Inside::owned_rules() const {
   const Duration tenure = leases_->times().shrunk(timeout) - 2 * heartbeat;
   return {.timeout = options_.mistakes.ends_owners_early ? failover_after_ : timeout,
           .tenure = options_.mistakes.owners_never_know ? timeout * 1'000 : tenure,
-          .ask_every = heartbeat};
+          .ask_every = heartbeat,
+          .ignores_mark = options_.mistakes.ignores_silence_mark,
+          .ignores_losses = options_.mistakes.ignores_lost_keys};
 }
 
 // Requires: the slot holds the state's store.
@@ -108,6 +110,7 @@ void NodeCore::Inside::become_member(const machine::Parameters& parameters) {
   leases_ = std::make_unique<Leases>(options_.id, options_.lease_times.value_or(times), gate_,
                                      options_.mistakes.lease, trusted);
   owned_.enter(owned_rules());
+  slot_.run_time_by(clock_, 2 * heartbeat_of(failover_after_));
   listeners_.enter(cluster_, machine_->revision());
 }
 

@@ -43,7 +43,7 @@ TEST_F(Owned, KeysGoWithTheirOwnerAndNoOthers) {
   write(follower(), own(*one, "a"));
   write(follower(), own(*one, "b"));
   write(follower(), own(other, "c"));
-  write(village.leader(), Transaction().put("b", "anybody's"));
+  write(follower(), Transaction().put("b", "anybody's"));
   EXPECT_EQ(rows(village.leader(), village.id(follower())), 3u);
   village.run(1s);
   EXPECT_EQ(village.read(0, "a"), "mine");
@@ -217,6 +217,189 @@ TEST_F(Owned, RowsOfKeysThatAreNobodysDoNotPileUp) {
     EXPECT_LT(rows(0, village.id(at)), 1'700u);
   }
   EXPECT_EQ(village.read(0, "stays"), "mine");
+}
+
+// ---- the timeout, when leaders change ----
+
+class OwnedAndFailovers : public Owned {
+ protected:
+  // Moves leadership between the other two nodes every `interval`, until `done` or for 20 seconds.
+  template <class Done>
+  void change_leaders(size_t absent, Duration interval, Done done) {
+    const Instant give_up = village.now() + 20s;
+    for (Instant next = village.now() + interval; !done() && village.now() < give_up;) {
+      village.run(1ms);
+      if (village.now() < next) continue;
+      next += interval;
+      const size_t other =
+          (absent + 1) % 3 == village.leader() ? (absent + 2) % 3 : (absent + 1) % 3;
+      transfer(other, "n" + std::to_string(other));
+    }
+  }
+};
+
+TEST_F(OwnedAndFailovers, TheTimeoutGoesOnUnderEachNewLeader) {
+  const size_t at = follower();
+  const size_t stays = village.leader();
+  const Owner one = owner(at);
+  write(at, own(one, "a"));
+  village.run(1s);
+  const Instant begun = village.now();
+  village.cut_off(at, true);
+  change_leaders(at, 700ms, [&] { return is_gone(stays, "a"); });
+  EXPECT_GE(village.lines_with("this node leads"), 6u);
+  EXPECT_GE(village.now() - begun, 4'900ms);
+  EXPECT_LE(village.now() - begun, 5'400ms);
+  ASSERT_TRUE(lost_at);
+  EXPECT_LT(*lost_at, village.now());
+}
+
+TEST_F(OwnedAndFailovers, ANodeThatIsBackInTimeKeepsItsKeys) {
+  const size_t at = follower();
+  const Owner one = owner(at);
+  write(at, own(one, "a"));
+  village.cut_off(at, true);
+  village.run(2s);
+  village.cut_off(at, false);
+  const Instant until = village.now() + 7s;
+  change_leaders(at, 2s, [&] { return village.now() >= until; });
+  EXPECT_TRUE(one.holds());
+  EXPECT_EQ(village.read(at, "a"), "mine");
+}
+
+TEST_F(OwnedAndFailovers, EvictAfterGoesOnUnderEachNewLeaderToo) {
+  village.set_evict_after(2s);
+  for (size_t at : {0U, 1U, 2U}) {
+    village.kill(at);
+    village.start(at);
+    ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
+    ASSERT_TRUE(village.until([&] { return status(village.leader()).voters == 3; }));
+  }
+  const size_t dead = follower();
+  const size_t stays = village.leader();
+  const Instant begun = village.now();
+  village.kill(dead);
+  change_leaders(dead, 700ms, [&] { return status(stays).voters == 2; });
+  EXPECT_GE(village.now() - begun, 2s);
+  EXPECT_LE(village.now() - begun, 3s);
+}
+
+// ---- the loss of a single key ----
+
+TEST_F(Owned, AnOwnerIsToldWhenAnotherNodeChangesItsKey) {
+  const size_t at = follower();
+  for (const Transaction& change :
+       {Transaction().erase("a"), Transaction().put("a", "mine"), Transaction().append("a", "x"),
+        Transaction().end_in("a", 60'000), Transaction().clear(), Transaction().clear_all()}) {
+    lost_at.reset();
+    const Owner one = owner(at);
+    const Owner bystander = village.owners(at).begin(nullptr);
+    write(at, own(one, "a"));
+    write(at, own(one, "b"));
+    write(village.leader(), Transaction().if_absent("a").put("a", "refused"));
+    EXPECT_EQ(village.read(at, "a"), "mine");
+    EXPECT_TRUE(one.holds());
+
+    write(village.leader(), change);
+    village.read(at, "a");
+    EXPECT_FALSE(one.holds());
+    EXPECT_TRUE(lost_at);
+    EXPECT_TRUE(bystander.holds());
+    EXPECT_TRUE(village.until([&] { return is_gone(at, "b"); }));
+  }
+}
+
+TEST_F(Owned, AnOwnerIsToldWhenItsKeyExpires) {
+  for (const size_t at : {follower(), village.leader()}) {
+    const Owner one = owner(at);
+    write(at, Transaction()
+                  .put_for("a", "mine", 100)
+                  .operation({.kind = OperationKind::kOwn,
+                              .table = "t",
+                              .key = "a",
+                              .owner = owners::Owners::number_of(one)}));
+    EXPECT_TRUE(one.holds());
+    ASSERT_TRUE(village.until([&] { return is_gone(at, "a"); }));
+    EXPECT_FALSE(one.holds());
+  }
+}
+
+TEST_F(Owned, WritesThroughItsNodeAreItsOwnUnlessTheyNameAnotherOwner) {
+  const size_t at = follower();
+  const Owner one = owner(at);
+  write(at, own(one, "a"));
+  write(at, own(one, "a"));
+  write(at, Transaction().erase("a"));
+  write(village.leader(), Transaction().put("a", "no longer its key"));
+  write(at, own(one, "b"));
+  EXPECT_TRUE(one.holds());
+  const Owner other = owner(at);
+  write(at, own(other, "b"));
+  EXPECT_FALSE(one.holds());
+  EXPECT_TRUE(other.holds());
+}
+
+TEST_F(Owned, EachPortionHasItsOwnWriter) {
+  const size_t at = follower();
+  Owner one = owner(at);
+  Owner two = owner(at);
+  Owner three = owner(at);
+  for (Owner* each : {&one, &two, &three}) each->require_written_by();
+  write(at, own(one, "a"));
+  write(at, own(two, "b"));
+  write(at, own(three, "c"));
+  const Transaction shared = Transaction()
+                                 .erase("a")
+                                 .step(value::Step::kPortion)
+                                 .erase("absent")
+                                 .step(value::Step::kPortion)
+                                 .erase("b")
+                                 .step(value::Step::kPortion)
+                                 .erase("c");
+  const uint64_t first = owners::Owners::number_of(one);
+  village.core(at).submit(
+      village.now(), shared.bytes(), village.now() + 2s, [](const Status&, const value::Reply*) {},
+      /*allow_oom=*/false,
+      {first, owners::Owners::number_of(two), first, owners::Owners::number_of(three)});
+  ASSERT_TRUE(village.until([&] { return is_gone(at, "c"); }));
+  EXPECT_TRUE(one.holds());
+  EXPECT_FALSE(two.holds());
+  EXPECT_TRUE(three.holds());
+
+  write(at, own(one, "a"));
+  write(at, Transaction().erase("a"));
+  EXPECT_FALSE(one.holds()) << "that write named nobody";
+}
+
+TEST(OwnedAndSnapshots, AnOwnerIsToldOfALossThatASnapshotBrings) {
+  Village village(3, {.log_entries = 16, .transfer_log_entries = 16});
+  ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
+  const size_t leader = village.leader();
+  const size_t at = (leader + 1) % 3;
+  const Owner loses = village.owners(at).begin(nullptr);
+  const Owner keeps = village.owners(at).begin(nullptr);
+  for (const auto& [owner, key] : {std::pair(&loses, "a"), std::pair(&keeps, "b")}) {
+    village.write(at, Transaction()
+                          .put(key, "mine")
+                          .operation({.kind = OperationKind::kOwn,
+                                      .table = "t",
+                                      .key = key,
+                                      .owner = owners::Owners::number_of(*owner)})
+                          .bytes());
+  }
+  ASSERT_TRUE(village.until([&] { return village.in_memory(at, "b") == "mine"; }));
+  village.cut_off(at, true);
+  for (int i = 0; i < 100; ++i) ASSERT_TRUE(village.write_and_wait(leader, "a", "taken"));
+  village.cut_off(at, false);
+  ASSERT_TRUE(village.until([&] { return village.in_memory(at, "a") == "taken"; }));
+  ASSERT_GT(village.lines_with("caught up with a s"), 0u);
+  EXPECT_FALSE(loses.holds());
+  village.run(6s);
+  EXPECT_TRUE(keeps.holds());
+
+  ASSERT_TRUE(village.write_and_wait(village.leader(), "b", "taken"));
+  EXPECT_EQ(village.read(at, "b"), "taken");
+  EXPECT_FALSE(keeps.holds());
 }
 
 }  // namespace

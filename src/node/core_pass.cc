@@ -63,6 +63,7 @@ void NodeCore::Inside::turn(Instant now) {
     turn_leases(now);
     apply_visible();
     slot_.set_time(time_known());
+    if (machine_->level() >= kLevelTwo) slot_.check_expiry();
     freshness_.look(now, replica_->last(), applied_, now < leases_->lease_end());
     turn_fences(now);
     turn_errands();
@@ -113,7 +114,7 @@ void NodeCore::Inside::follow_leadership(Instant now) {
     // All that is stable is in the log of who is elected, unless somebody told it more.
     stable_ = std::min(stable_, what_is_known().last);
     admission_.restart(now);
-    level_watch_.restart(now);
+    level_watch_.hold_until(now + failover_after_);
     expiry_.restart();
     closing_.clear();
     outbox_.restart();
@@ -254,9 +255,12 @@ void NodeCore::Inside::apply_up_to(LogIndex visible) {
       if (header.elapsed != ElapsedMs{}) slot_.set_wall(header.time, header.elapsed);
       // An undecodable committed entry: to go on would be to diverge.
       RAM_CHECK(touched_.is_checked(index) || machine::check_record(record.view()).ok());
-      machine_->apply_checked(index, record.view(), this, options_.id,
-                              listeners_.begin(record, *machine_));
+      machine_->apply_checked(
+          index, record.view(), this, options_.id,
+          owned_.begin_record(header.origin, listeners_.begin(record, *machine_)));
       listeners_.end();
+      owned_.losses().end();
+      silence_marks_.on_applied(header, clock_);
     } else {
       machine_->apply_barrier(index);
     }

@@ -152,10 +152,15 @@ void NodeCore::Inside::finish_fetching(Instant now) {
     return;
   }
   source_.drop_all("this node's state is replaced", to_receivers());
+  const Revision revision_before = machine_ ? machine_->revision() : Revision();
   remains_.add(std::exchange(machine_, std::move(loaded)));
   slot_.set_time(time_known());  // its ends count from there
   slot_.set_wall(machine_->time(), machine_->elapsed());
   slot_.replace(fetching_.end());
+  if (replica_) {
+    owned_.losses().on_snapshot(slot_, revision_before);
+    if (machine_->level() >= kLevelTwo) silence_marks_.on_snapshot(options_.id, now);
+  }
   applied_ = machine_->applied();
   applied_term_ = token.term;  // all that it has beyond the token is of the same: freeze()
   stable_ = std::max(stable_, applied_);

@@ -7,6 +7,7 @@
 #include "consensus/entry_log.h"
 #include "machine/record.h"
 #include "node/core_inside.h"
+#include "node/ends/overdue_keys.h"
 #include "value/answer.h"
 
 namespace ram::node {
@@ -70,6 +71,16 @@ void NodeCore::Inside::log_time(Instant now, milliseconds lag_max) {
   SharedBytes record(
       machine::encode_raise(options_.id, machine_->level(), machine_->parameters().order));
   submit_record(now, record);
+}
+
+// Queues the removal of the overdue keys that `transaction` names, which is queued next.
+void NodeCore::Inside::remove_overdue(std::string_view transaction, Instant deadline) {
+  if (options_.mistakes.writes_see_overdue) return;
+  OverdueKeys overdue(slot_);
+  overdue.check_transaction(transaction);
+  for (std::string& removal : overdue.take_removals()) {
+    own_.add(std::move(removal), deadline, [](const Status&, const value::Reply*) {});
+  }
 }
 
 // Requires: own records may be sent.

@@ -33,7 +33,8 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
       touched_(gate, options_.mistakes.lease),
       own_(options_.id, options_.limits),
       reads_(options_.mistakes.lease),
-      owned_(options_.id, options_.owners, log, [this] { again_ = true; }),
+      expiry_(options_.limits.expired_per_round),
+      owned_(options_.id, options_.owners, silence_marks_, log, [this] { again_ = true; }),
       listeners_(audience, watches, options_.mistakes),
       headcounts_(audience),
       source_(source_rules()),
@@ -94,7 +95,7 @@ Status NodeCore::Inside::refusal(Instant now) const {
 }
 
 void NodeCore::Inside::submit(Instant now, Parcel transaction, Instant deadline, WriteDone done,
-                              bool allow_oom) {
+                              bool allow_oom, owners::Writers writers) {
   if (const Status status = refusal(now); !status.ok()) {
     done(status, nullptr);
     return;
@@ -113,7 +114,8 @@ void NodeCore::Inside::submit(Instant now, Parcel transaction, Instant deadline,
   }
   again_ = true;
   next_call_deadline_ = std::min(next_call_deadline_, deadline);
-  own_.add(std::move(transaction), deadline, std::move(done), allow_oom);
+  if (slot_.is_expiry_near()) remove_overdue(transaction.view(), deadline);
+  own_.add(std::move(transaction), deadline, std::move(done), allow_oom, std::move(writers));
 }
 
 void NodeCore::Inside::wait_for_copies(Instant now, size_t wanted, Instant deadline,
@@ -165,6 +167,7 @@ void NodeCore::Inside::on_install(const consensus::SnapshotToken& token, NodeId 
 
 void NodeCore::Inside::on_reply(Sequence sequence, const value::Reply& reply) {
   ++writes_done_;
+  owned_.losses().on_reply(reply.revision, own_.next_writers());
   own_.on_reply(sequence, reply);
   again_ |= own_.waiting() > 0 || memory_.must_evict(slot_.current());
 }
@@ -239,8 +242,9 @@ void NodeCore::resolved(Instant now, const std::string& name, std::vector<std::s
   inside_->resolved(now, name, std::move(addresses));
 }
 void NodeCore::submit(Instant now, Parcel transaction, Instant deadline, WriteDone done,
-                      bool allow_oom) {
-  inside_->submit(now, std::move(transaction), deadline, std::move(done), allow_oom);
+                      bool allow_oom, owners::Writers writers) {
+  inside_->submit(now, std::move(transaction), deadline, std::move(done), allow_oom,
+                  std::move(writers));
 }
 void NodeCore::fence(Instant now, Instant deadline, Trust trust, FenceDone done) {
   inside_->fence(now, deadline, trust, std::move(done));

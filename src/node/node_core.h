@@ -64,6 +64,7 @@ struct CoreLimits {
   size_t transfer_log_bytes = kTransferLogBytesMax;
   size_t state_piece_bytes = kStatePieceBytes;
   size_t kept_bytes = kViewKeptBytesMin;
+  size_t expired_per_round = kExpiredPerRecordMax;
   size_t message_entries = kMessageEntriesMax;
   size_t replication_bytes = kReplicationBytesMax;
 };
@@ -76,14 +77,17 @@ struct Mistakes {
   bool applies_by_clock = false;    // a removal is judged by the time at each node
   bool reads_ask_the_time = false;  // who reads takes what is due for gone
   bool counts_from_uptime = false;  // a leader counts as its machine does
+  bool writes_see_overdue = false;  // a write does not have its overdue keys removed first
   // Of messages:
   bool tells_early = false;    // before what was written with them is visible
   bool tells_no_gaps = false;  // a state takes the place of entries, and subscribers never know
   bool changes_early = false;  // the same, of changes and of those who watch
   bool changes_no_gaps = false;
   // Of keys that have owners:
-  bool owners_never_know = false;  // that others may have their keys
-  bool ends_owners_early = false;  // a silent node's, after an election timeout
+  bool owners_never_know = false;     // that others may have their keys
+  bool ends_owners_early = false;     // a silent node's, after an election timeout
+  bool ignores_silence_mark = false;  // a node that the log marks as silent goes on as before
+  bool ignores_lost_keys = false;     // an owner is not told when somebody else deletes its key
   // Of a recovery:
   bool recovers_worse = false;         // goes on although another survivor has more
   bool recovers_less = false;          // and with what is visible alone, not with the whole log
@@ -166,7 +170,7 @@ class NodeCore {
   // One transaction, as ram::Batch encodes it. `done` is called exactly once, perhaps at once.
   // `allow_oom`: see Batch::allow_oom().
   void submit(Instant now, Parcel transaction, Instant deadline, WriteDone done,
-              bool allow_oom = false);
+              bool allow_oom = false, owners::Writers writers = {});
   // When it is OK, the store holds every write acknowledged anywhere before this call. The leader
   // is asked; kQuorum: and asks a majority, whatever its lease.
   enum class Trust : uint8_t { kLeader, kQuorum };

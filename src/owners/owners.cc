@@ -10,6 +10,7 @@ struct Owner::Inside {
   const std::shared_ptr<owners::Owners> owners;
   const uint64_t number;
   std::atomic<bool> has_lost{false};
+  std::atomic<bool> requires_written_by{false};
   // Held while `lost` is called, which may end its own owner.
   std::recursive_mutex calling;
   std::function<void()> lost;  // empty: nobody is to be told any more
@@ -36,6 +37,10 @@ Owner::~Owner() {
 
 bool Owner::holds() const {
   return inside_ != nullptr && !inside_->has_lost.load() && inside_->owners->is_vouched_for();
+}
+
+void Owner::require_written_by() {
+  if (inside_ != nullptr) inside_->requires_written_by = true;
 }
 
 }  // namespace ram
@@ -89,6 +94,31 @@ void Owners::vouch(Instant until) {
   if (!there_.empty()) until_ = until;
 }
 
+bool Owners::requires_written_by(uint64_t number) const {
+  const std::lock_guard lock(mutex_);
+  const auto found = there_.find(number);
+  return found != there_.end() && found->second->requires_written_by;
+}
+
+void Owners::tell(Owner::Inside& owner) {
+  const std::lock_guard lock(owner.calling);
+  if (const std::function<void()> lost = std::exchange(owner.lost, nullptr)) lost();
+}
+
+bool Owners::lose(uint64_t number) {
+  std::shared_ptr<Owner::Inside> owner;
+  {
+    const std::lock_guard lock(mutex_);
+    const auto found = there_.find(number);
+    if (found == there_.end()) return false;
+    owner = std::move(found->second);
+    there_.erase(found);
+    owner->has_lost = true;
+  }
+  tell(*owner);
+  return true;
+}
+
 size_t Owners::lose_all() {
   std::map<uint64_t, std::shared_ptr<Owner::Inside>> all;
   {
@@ -97,10 +127,7 @@ size_t Owners::lose_all() {
     // Before anybody is told: whoever begins now is another matter.
     for (const auto& [_, owner] : all) owner->has_lost = true;
   }
-  for (const auto& [_, owner] : all) {
-    const std::lock_guard lock(owner->calling);
-    if (const std::function<void()> lost = std::exchange(owner->lost, nullptr)) lost();
-  }
+  for (const auto& [_, owner] : all) tell(*owner);
   return all.size();
 }
 

@@ -14,11 +14,16 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <vector>
 
 #include "base/clock.h"
 #include "ram/owner.h"
 
 namespace ram::owners {
+
+// The owner that wrote each portion of a transaction; 0: none. The last one also stands for all
+// further portions. Empty: no portion names one.
+using Writers = std::vector<uint64_t>;
 
 class Owners : public std::enable_shared_from_this<Owners> {
  public:
@@ -43,6 +48,10 @@ class Owners : public std::enable_shared_from_this<Owners> {
   bool take_ended();
   // Nobody else can end what they have before `until`.
   void vouch(Instant until);
+  // Owner::require_written_by().
+  bool requires_written_by(uint64_t number) const;
+  // That one has lost what it had. False: it is not there.
+  bool lose(uint64_t number);
   // All that there are have lost what they had. Returns how many.
   size_t lose_all();
   // The same, and `wake` is not called again.
@@ -51,6 +60,7 @@ class Owners : public std::enable_shared_from_this<Owners> {
  private:
   friend class ram::Owner;
 
+  static void tell(Owner::Inside& owner);
   bool is_vouched_for() const;
   void end(const Owner::Inside& owner);
 

@@ -358,7 +358,7 @@ void Runtime::feed(Instant now, Call call) {
   std::visit(Overloaded{
                  [&](Write& write) {
                    core_->submit(now, std::move(write.transaction), write.deadline,
-                                 std::move(write.done), write.allow_oom);
+                                 std::move(write.done), write.allow_oom, std::move(write.writers));
                    news_ = true;
                  },
                  [&](Fence& fence) {

@@ -53,6 +53,7 @@ class Runtime {
     Instant deadline;
     NodeCore::WriteDone done;
     bool allow_oom = false;
+    owners::Writers writers = {};
   };
   // What an operator wants of a member.
   struct Errand {

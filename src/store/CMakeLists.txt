@@ -9,6 +9,6 @@ if(RAM_TEST_SWITCHES)  # else readers and the writer have no places to step in
 endif()
 ram_test(NAME store
   SOURCES limbo_test.cc same_bytes_test.cc slabs_test.cc store_ends_test.cc store_model_test.cc
-          store_tables_test.cc store_test.cc ${steps}
+          store_tables_test.cc store_test.cc time_estimate_test.cc ${steps}
   OPTIMISED epoch_test.cc store_readers_test.cc
   DEPENDS store)

@@ -105,6 +105,8 @@ class Store {
   size_t entries() const { return entries_; }
   // Those of them that have an end.
   size_t ending() const { return ending_; }
+  // The earliest deadline of those. Requires: ending() > 0.
+  ElapsedMs next_deadline() const { return ends_.at(0).at; }
   // That those of clients take.
   size_t ending_bytes() const { return ending_bytes_; }
   // Those that were not dropped.

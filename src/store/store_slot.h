@@ -3,7 +3,7 @@
 // The store that was replaced is kept until no reader and no view of it is left, then given up in
 // pieces.
 //
-// Loop thread only, but for what Reading does, and time().
+// Loop thread only, but for what Reading does, and what it says of the time.
 #pragma once
 
 #include <atomic>
@@ -14,6 +14,7 @@
 
 #include "base/cluster_time.h"
 #include "store/store.h"
+#include "store/time_estimate.h"
 
 namespace ram::store {
 
@@ -40,14 +41,24 @@ class StoreSlot {
 
   // Cluster time, as the loop last heard of it: for answers, which are late by a heartbeat. Who
   // finds a key with an end finds a time here that is not from before the end was set.
-  ElapsedMs time() const { return ElapsedMs(time_.load(std::memory_order_relaxed)); }
-  void set_time(ElapsedMs time) {
-    time_.store(static_cast<int64_t>(time), std::memory_order_relaxed);
+  ElapsedMs time() const { return time_.known(); }
+  void set_time(ElapsedMs time) { time_.set(time); }
+  // The same, counted on by `clock` for at most `window` (time_estimate.h).
+  ElapsedMs time_now() const { return time_.now(); }
+  void run_time_by(const Clock& clock, Duration window) { time_.run_by(clock, window); }
+
+  // False: no key is past its deadline by time_now(), or commands are not to check that.
+  bool is_expiry_near() const { return is_expiry_near_.load(std::memory_order_relaxed); }
+  // After the time or the store has changed.
+  void check_expiry() {
+    const bool is_near = current().ending() > 0 && time_.can_reach(current().next_deadline());
+    if (is_near != is_expiry_near()) is_expiry_near_.store(is_near, std::memory_order_relaxed);
   }
-  // What the wall clock of the node that leads shows by then, if it goes on as it did when it was
-  // `wall` at `time`; or less.
-  WallMs wall() const {
-    return WallMs(static_cast<int64_t>(time()) + wall_ahead_.load(std::memory_order_relaxed));
+
+  // What the wall clock of the node that leads shows at `time`, if it goes on as it did when it was
+  // last set; or less.
+  WallMs wall(ElapsedMs time) const {
+    return WallMs(static_cast<int64_t>(time) + wall_ahead_.load(std::memory_order_relaxed));
   }
   void set_wall(WallMs wall, ElapsedMs time) {
     wall_ahead_.store(static_cast<int64_t>(wall) - static_cast<int64_t>(time),
@@ -62,9 +73,10 @@ class StoreSlot {
     uint64_t epoch;
   };
   std::atomic<Store*> current_;  // owned
+  std::atomic<bool> is_expiry_near_{false};
   std::vector<GivenUp> given_up_;
   // On lines of its own: it is written in every pass, and readers begin with current_.
-  alignas(128) std::atomic<int64_t> time_{0};
+  alignas(128) TimeEstimate time_;
   std::atomic<int64_t> wall_ahead_{0};
 };
 

@@ -71,7 +71,7 @@ Outcome set_end(Cell& cell, const Operation& operation, AnswerWriter& answers, W
   const std::optional<End> end = end_of(operation.until, work.now());
   if (!end) return Outcome::kOverflow;
   if (!cell.exists() || !allows(operation.rule, cell.end(), *end)) return answer(answers, 0);
-  if (end->at <= work.now().elapsed) {
+  if (erases_key(operation.until, *end, work.now())) {
     cell.erase();
   } else {
     cell.set_end(end);
@@ -89,6 +89,10 @@ Outcome drop_end(Cell& cell, const Operation&, AnswerWriter& answers, Work& work
 
 Outcome expire(Cell& cell, const Operation&, AnswerWriter& answers, Work& work) {
   if (!cell.end() || cell.end()->at > work.now().stamp) return answer(answers, 0);
+  // Stamps are rounded down, so a TTL lasts through the millisecond of its deadline. At level 1
+  // only the leader proposes this operation, and waits for that itself.
+  if (work.now().level >= kLevelTwo && cell.end()->at == work.now().stamp)
+    return answer(answers, 0);
   cell.erase(Gone::kExpired);
   return answer(answers, 1);
 }

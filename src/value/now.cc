@@ -13,7 +13,9 @@ std::optional<End> end_of(const Until& until, const Now& now) {
   const Wide after_all = static_cast<Wide>(now.elapsed) + 1;
   if (until.is_same) {
     // The other key was there: if its end is past, it is so until it is removed.
-    return End{.at = ElapsedMs(static_cast<int64_t>(std::max<Wide>(until.ms, after_all))),
+    // Level 1 moves such a deadline, so a key that is written often enough never expires.
+    const Wide earliest = now.level >= kLevelTwo ? 1 : after_all;
+    return End{.at = ElapsedMs(static_cast<int64_t>(std::max<Wide>(until.ms, earliest))),
                .wall = WallMs(until.same_wall_ms)};
   }
   const auto wall_now = static_cast<Wide>(now.wall);

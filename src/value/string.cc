@@ -33,7 +33,7 @@ Outcome put(Cell& cell, const Operation& operation, AnswerWriter& answers, Work&
 Outcome put_until(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
   const std::optional<End> end = end_of(operation.until, work.now());
   if (!end) return Outcome::kOverflow;
-  if (end->at <= work.now().elapsed) {
+  if (erases_key(operation.until, *end, work.now())) {
     if (cell.exists()) cell.erase();
   } else {
     cell.change(operation.value);

@@ -7,6 +7,8 @@
 #include <future>
 #include <optional>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "tests/api/test_cluster.h"
 
@@ -257,6 +259,73 @@ TEST(Ends, AClusterOfAnOlderLevelRefusesThemAndGoesOn) {
   EXPECT_EQ(expect_ok(table.update("k", "", same)), "v");
   expect_invalid(table.expire("k", 1h).status(), why);
   EXPECT_EQ(expect_ok(table.time_to_live("k")), kForever);
+}
+
+TEST(Deadlines, ATtlThatIsWrittenBackChangesNothing) {
+  TestCluster cluster(3);
+  for (size_t at = 0; at < cluster.size(); ++at) {
+    Node& node = cluster[at];
+    expect_ok(node.table("t").put("k", "v", kAnHour));
+    const Ending before = node.moment().ending("t", "k").value();
+    for (int i = 0; i < 30; ++i) {
+      expect_ok(node.transact([i](Attempt& attempt) {
+        const std::chrono::milliseconds left = attempt.ending("t", "k").value().left;
+        if (i % 3 == 0) attempt.erase("t", "k");
+        if (i % 3 == 1) expect_ok(attempt.apply(Batch().expire("t", "k", left)));
+        if (i % 3 != 1) attempt.put("t", "k", "w", left);
+        attempt.begin_portion();
+        attempt.put("t", "copy", "w", attempt.ending("t", "k").value().left);
+        attempt.put("t", "shorter", "w", left - 1s);
+      }));
+    }
+    for (const char* key : {"k", "copy"}) {
+      const Ending after = node.moment().ending("t", key).value();
+      EXPECT_EQ(after.cluster_time, before.cluster_time) << key;
+      EXPECT_EQ(after.at, before.at) << key;
+    }
+    EXPECT_EQ(node.moment().ending("t", "shorter").value().cluster_time, before.cluster_time - 1s);
+  }
+}
+
+TEST_F(EndsTest, ATtlAfterAReadNeedsATimeFromAfterTheCallBegan) {
+  expect_ok(table_.put("k", "v", kAnHour));
+  const auto needs_commit = [this](bool reads, CallTime time) {
+    Attempt attempt = node_.attempt();
+    if (reads) (void)attempt.ending("locks", "k");
+    attempt.put("locks", "k", "w", 1h);
+    return attempt.prepare(time).has_value();
+  };
+  EXPECT_TRUE(needs_commit(/*reads=*/true, {}));
+  EXPECT_FALSE(needs_commit(/*reads=*/true, {.is_current = true, .began = std::nullopt}));
+  EXPECT_FALSE(needs_commit(/*reads=*/false, {}));
+}
+
+TEST_F(EndsTest, CallsDoNotSeeAKeyThatWaitsBehindABacklog) {
+  constexpr int kBacklog = 40'000;
+  Batch batch;
+  for (int i = 0; i < kBacklog; ++i) batch.put("backlog", std::to_string(i), "", 1ms);
+  for (const char* key : {"get", "many", "fence", "insert", "add", "transact"}) {
+    batch.put("locks", key, "7", 2ms);
+  }
+  expect_ok(node_.commit(std::move(batch)));
+  // The estimate of the time has passed their deadline when a reference key has lost 3 ms.
+  expect_ok(table_.put("reference", "", kAnHour));
+  while (node_.moment().ending("locks", "reference").value().left > 1h - 3ms) {
+  }
+
+  EXPECT_EQ(expect_ok(table_.get("get")), std::nullopt);
+  const std::vector<std::string_view> keys{"reference", "many"};
+  EXPECT_EQ(expect_ok(table_.get(keys)).at(1), std::nullopt);
+  if (!node_.may_read("locks", "fence")) {
+    ASSERT_TRUE(node_.fence().ok());
+  }
+  EXPECT_FALSE(node_.moment().get("locks", "fence"));
+  EXPECT_TRUE(expect_ok(table_.insert("insert", "mine")));
+  EXPECT_EQ(expect_ok(node_.commit(Batch().add("locks", "add", 1))).answers.at(0).number, 1);
+  bool found = true;
+  expect_ok(node_.transact(
+      [&](Attempt& attempt) { found = attempt.get("locks", "transact").has_value(); }));
+  EXPECT_FALSE(found);
 }
 
 TEST(Until, IsRoundedUpAndNeverWraps) {

@@ -61,6 +61,33 @@ TEST_F(OwnersApi, OnesWhoseNodeEndsAreToldAndTheOthersEndTheirKeys) {
   EXPECT_TRUE(is_gone_everywhere("k"));
 }
 
+TEST_F(OwnersApi, AnOwnerLosesOnlyByTheWritesOfOthers) {
+  std::atomic<bool> lost = false;
+  Node& node = cluster_[0];
+  Table table = node.table("t");
+  Owner owner = *node.owner([&lost] { lost = true; });
+  for (const char* key : {"a", "b", "c", "d", "e"}) {
+    ASSERT_TRUE(table.put(key, "v", {.owner = &owner}).ok());
+  }
+  ASSERT_TRUE(*table.erase("a"));
+  owner.require_written_by();
+  ASSERT_TRUE(node.commit(Batch().erase("t", "b").written_by(owner)).ok());
+  const auto second_portion = [&](Attempt& attempt) {
+    attempt.put("t", "unrelated", "v");
+    attempt.begin_portion();
+    attempt.written_by(owner);
+    attempt.erase("t", "c");
+  };
+  ASSERT_TRUE(node.transact(second_portion).ok());
+  EXPECT_TRUE(owner.holds());
+
+  ASSERT_TRUE(*cluster_[1].table("t").erase("d"));
+  ASSERT_TRUE(node.fence().ok());
+  EXPECT_FALSE(owner.holds());
+  EXPECT_TRUE(lost);
+  EXPECT_TRUE(is_gone_everywhere("e"));
+}
+
 TEST_F(OwnersApi, WhatSetsNoSingleKeyTakesNone) {
   const Owner owner = *cluster_[0].owner();
   EXPECT_EQ(cluster_[0].table("t").clear({.owner = &owner}).code(), Code::kInvalid);

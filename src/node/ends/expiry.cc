@@ -18,7 +18,8 @@ constexpr ElapsedMs kEver{std::numeric_limits<int64_t>::max()};
 constexpr milliseconds kLookAgain = std::chrono::minutes(1);
 
 // Of keys that end by `until`, nearest first: as many as one record holds, and `more`.
-std::vector<std::string> removals_of(const store::Store& store, ElapsedMs until, size_t more) {
+std::vector<std::string> removals_of(const store::Store& store, ElapsedMs until, size_t per_record,
+                                     size_t more) {
   std::vector<std::string> removals;
   std::string operations;
   size_t count = 0;
@@ -36,9 +37,9 @@ std::vector<std::string> removals_of(const store::Store& store, ElapsedMs until,
     level = value::encode(
         operations,
         {.kind = value::OperationKind::kExpire, .table = table.name(), .key = entry.key()});
-    if (++count == kExpiredPerRecordMax || operations.size() >= kRecordBytesWanted) close();
+    if (++count == per_record || operations.size() >= kRecordBytesWanted) close();
   };
-  store.due(until, kExpiredPerRecordMax + more, add);
+  store.due(until, per_record + more, add);
   if (count > 0) close();
   return removals;
 }
@@ -55,7 +56,7 @@ std::vector<std::string> Expiry::next_round(const store::Store& store, uint64_t 
   if (store.ending() == 0) return {};
   // Whole milliseconds: what began late in one lasts until that much into another.
   const ElapsedMs passed{static_cast<int64_t>(time) - 1};
-  std::vector<std::string> removals = removals_of(store, passed, added);
+  std::vector<std::string> removals = removals_of(store, passed, round_keys_, added);
   if (!removals.empty()) {
     under_way_ = removals.size();
     ends_at_round_ = ends;

@@ -26,6 +26,9 @@ namespace ram::node {
 
 class Expiry {
  public:
+  // `round_keys` is kExpiredPerRecordMax, or less in tests.
+  explicit Expiry(size_t round_keys) : round_keys_(round_keys) {}
+
   // Transactions, each for a record of its own, that remove what is due at `time`, cluster time as
   // of `now`; none: nothing is, or a round is under way. The end of each is to be told.
   // `expired`: how many keys removals have erased from `store` so far.
@@ -40,6 +43,7 @@ class Expiry {
   void restart() { ends_at_round_.reset(); }
 
  private:
+  const size_t round_keys_;
   size_t under_way_ = 0;
   // Keys that had an end or had expired when the last round began; none: nothing was due since.
   std::optional<uint64_t> ends_at_round_;

@@ -48,6 +48,8 @@ class Admission {
   void heard(Instant now, NodeId member) { heard_[member] = now; }
   // Also of who was one, for as long as its owners may have keys.
   Instant last_heard(NodeId member) const;
+  // Since this node leads.
+  bool was_heard(NodeId member) const { return heard_.contains(member); }
   bool silent(Instant now, NodeId member) const {
     return now - last_heard(member) >= rules_.silence;
   }

@@ -1,5 +1,6 @@
 #include "node/owned/owned_keys.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "value/transaction_codec.h"
@@ -13,20 +14,23 @@ constexpr size_t kStaleRowsMin = 1'000;
 
 }  // namespace
 
-OwnedKeys::OwnedKeys(NodeId self, std::shared_ptr<owners::Owners> owners, Log& log,
-                     std::function<void()> again)
+OwnedKeys::OwnedKeys(NodeId self, std::shared_ptr<owners::Owners> owners, const SilenceMarks& marks,
+                     Log& log, std::function<void()> again)
     : self_(self),
       owners_(owners != nullptr
                   ? std::move(owners)
                   : std::make_shared<owners::Owners>([] { return Instant(); }, nullptr)),
+      marks_(marks),
       log_(log),
-      again_(std::move(again)) {}
+      again_(std::move(again)),
+      losses_(self, *owners_, [this](uint64_t owner) { lose(owner); }) {}
 
 // ---- our owners ----
 
 void OwnedKeys::watch(Instant now, const char* why_lost, FenceAsker& asker) {
   if (owners_->is_empty()) {
     tenure_.end();
+    losses_.clear();
     return;
   }
   if (!tenure_.is_held()) tenure_.begin(now);
@@ -41,11 +45,27 @@ void OwnedKeys::watch(Instant now, const char* why_lost, FenceAsker& asker) {
   if (!tenure_.wants_proof(now, rules_.ask_every)) return;
   tenure_.ask(now);
   asker.add(kNever, /*quorum=*/false,
-            [this](const Status& status) { tenure_.on_answer(status.ok()); });
+            [this](const Status& status) { tenure_.on_answer(status.ok() && !is_marked()); });
+}
+
+void OwnedKeys::lose(uint64_t owner) {
+  if (rules_.ignores_losses || !owners_->lose(owner)) return;
+  log_.info(
+      "an ephemeral key expired, was evicted, or was changed by another client: its owner is told, "
+      "and the owner's other keys are removed");
+  end_owners();
+}
+
+// Any record of this node does it.
+void OwnedKeys::clear_mark(OwnRecords& own) {
+  if (std::exchange(clears_mark_, true)) return;
+  own.add(value::encode_transaction(0, {}, 0, {}), kNever,
+          [this](const Status&, const value::Reply*) { clears_mark_ = false; });
 }
 
 void OwnedKeys::lose_all(const std::string& why) {
   tenure_.end();
+  losses_.clear();
   const size_t lost = owners_->lose_all();
   if (lost == 0) return;
   log_.warning(why + ": " + std::to_string(lost) +
@@ -80,8 +100,8 @@ void OwnedKeys::end_owners() {
 
 // Whether this node is to end what the owners at another have, if it leads as of `now`.
 bool OwnedKeys::is_given_up(Instant now, NodeId origin, const Surroundings& node) const {
-  return node.leads_in && origin != self_ &&
-         now - node.admission.last_heard(origin) >= rules_.timeout;
+  const Instant silent_since = std::min(node.admission.last_heard(origin), marks_.since(origin));
+  return node.leads_in && origin != self_ && now - silent_since >= rules_.timeout;
 }
 
 // Until when a majority knows that it does. One that was deposed, and has not heard of it, hears
@@ -117,6 +137,7 @@ NodeId OwnedKeys::whose_rows_are_due(Instant now, const Surroundings& node) {
 }
 
 void OwnedKeys::turn(Instant now, const Surroundings& node) {
+  if (is_marked() && !node.leaves) clear_mark(node.own);
   if (proposes_) return;
   // Between sweeps: one that is under way may have passed their rows, and would never get on while
   // owners end all the time.

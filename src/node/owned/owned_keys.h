@@ -20,6 +20,8 @@
 #include "base/log.h"
 #include "machine/machine.h"
 #include "node/membership/admission.h"
+#include "node/membership/silence_marks.h"
+#include "node/owned/loss_watch.h"
 #include "node/owned/sweep.h"
 #include "node/owned/tenure.h"
 #include "node/reads/fences.h"
@@ -33,13 +35,16 @@ namespace ram::node {
 class OwnedKeys {
  public:
   // `owners` may be null: there never are any. `again` has the node make another pass.
-  OwnedKeys(NodeId self, std::shared_ptr<owners::Owners> owners, Log& log,
-            std::function<void()> again);
+  OwnedKeys(NodeId self, std::shared_ptr<owners::Owners> owners, const SilenceMarks& marks,
+            Log& log, std::function<void()> again);
 
   struct Rules {
     Duration timeout{};  // of the cluster: what a node's owners have goes when it is silent so long
     Duration tenure{};   // after a proof that it was not, our owners have theirs for that time
     Duration ask_every{};  // for such a proof
+    bool ignores_mark =
+        false;  // an injected bug: this node goes on as if it were not marked silent
+    bool ignores_losses = false;  // another: owners are not told of the loss of single keys
   };
   // This node is a member of a cluster that has these.
   void enter(const Rules& rules) { rules_ = rules; }
@@ -56,6 +61,13 @@ class OwnedKeys {
   // Whether a write may be taken in. kInvalid: it names an owner that is not here, or not any more:
   // nothing would end that key.
   Status admit(std::string_view transaction) const;
+
+  // The sink for a record of `origin` that is about to be applied; it passes all on to `next`. Both
+  // may be null.
+  machine::ChangeSink* begin_record(NodeId origin, machine::ChangeSink* next) {
+    return tenure_.is_held() ? losses_.begin(origin, next) : next;
+  }
+  LossWatch& losses() { return losses_; }
 
   // ---- what owners leave ----
 
@@ -77,6 +89,9 @@ class OwnedKeys {
   void turn(Instant now, const Surroundings& node);
 
  private:
+  void lose(uint64_t owner);
+  bool is_marked() const { return marks_.is_marked(self_) && !rules_.ignores_mark; }
+  void clear_mark(OwnRecords& own);
   bool is_given_up(Instant now, NodeId origin, const Surroundings& node) const;
   Instant led_until(const Surroundings& node) const;
   void make_sure_of_leading(Instant now, const Surroundings& node);
@@ -85,11 +100,14 @@ class OwnedKeys {
 
   const NodeId self_;
   const std::shared_ptr<owners::Owners> owners_;
+  const SilenceMarks& marks_;
   Log& log_;
   const std::function<void()> again_;
   Rules rules_;
 
   Tenure tenure_;
+  LossWatch losses_;
+  bool clears_mark_ = false;  // a write for that is under way
 
   bool have_ended_ = false;   // some of ours, perhaps with writes on their way
   bool own_are_due_ = false;  // ours are looked through until nothing is found

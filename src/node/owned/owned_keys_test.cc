@@ -25,7 +25,8 @@ class OwnedKeysTest : public ::testing::Test {
   NoLog log;
   const std::shared_ptr<owners::Owners> owners =
       std::make_shared<owners::Owners>([] { return at(0s); }, [] {});
-  OwnedKeys owned{NodeId(1), owners, log, [] {}};
+  SilenceMarks marks;
+  OwnedKeys owned{NodeId(1), owners, marks, log, [] {}};
   FenceAsker asker;
 };
 
@@ -45,6 +46,18 @@ TEST_F(OwnedKeysTest, AnOwnerHasItsKeysUntilNobodyCanProveThatThisNodeWasHeard) 
   EXPECT_FALSE(lost);
   owned.watch(at(15s), nullptr, asker);
   EXPECT_TRUE(lost);
+}
+
+TEST_F(OwnedKeysTest, AnAnswerProvesNothingWhileThisNodeIsMarkedSilent) {
+  const Owner owner = owners->begin(nullptr);
+  owned.watch(at(10s), nullptr, asker);
+  owned.watch(at(11s), nullptr, asker);
+  const std::optional<FenceAsker::Asked> asked = asker.ask(at(11s));
+  ASSERT_TRUE(asked);
+  marks.on_snapshot(NodeId(1), at(11s));
+  asker.on_answer(asked->nonce, LogIndex(1));
+  asker.on_applied(LogIndex(1));
+  EXPECT_EQ(owned.next_deadline(), at(14s));
 }
 
 TEST_F(OwnedKeysTest, AllLoseTheirsForAReason) {

@@ -6,6 +6,8 @@
 // - Who answered has heard it at s or later.
 // - Nobody else led when the question came (docs/internals/read-leases.md R8.3). So whoever leads
 //   later began after s, and counts from there.
+// - A leader may also count from when it applied a silence mark (membership/silence_marks.h). An
+//   answer is a proof only if this node is not marked then, so that time is after s, too.
 //
 // Each waits for T by his clock. That is T/(1+epsilon) by ours at least, from s on; and somewhat
 // before it is over our owners are told. An owner that has just begun has nothing yet, and what it

@@ -9,7 +9,8 @@
 
 namespace ram::node {
 
-void OwnRecords::add(Parcel transaction, Instant deadline, Done done, bool allow_oom) {
+void OwnRecords::add(Parcel transaction, Instant deadline, Done done, bool allow_oom,
+                     owners::Writers writers) {
   if (waiting_.size() >= limits_.mailbox_calls ||
       waiting_bytes_ + transaction.size() > limits_.mailbox_bytes + kTransactionBytesMax) {
     done(Status::overloaded("too many writes are waiting on this node; try again after a pause"),
@@ -18,7 +19,8 @@ void OwnRecords::add(Parcel transaction, Instant deadline, Done done, bool allow
   }
   waiting_bytes_ += transaction.size();
   next_deadline_ = std::min(next_deadline_, deadline);
-  waiting_.push_back({std::move(transaction), deadline, std::move(done), allow_oom});
+  waiting_.push_back(
+      {std::move(transaction), deadline, std::move(done), allow_oom, std::move(writers)});
 }
 
 bool OwnRecords::has_room(size_t records_max) const {
@@ -74,7 +76,7 @@ void OwnRecords::send_next(Instant now, Footprint first, size_t transactions_max
     }
     waiting_bytes_ -= write.transaction.size();
     writer.add(std::move(write.transaction));
-    unanswered_.push_back({write.deadline, std::move(write.done)});
+    unanswered_.push_back({write.deadline, std::move(write.done), std::move(write.writers)});
     waiting_.pop_front();
     all.add(*next);
     footprint_.add(*next);

@@ -26,6 +26,7 @@
 #include "base/parcel.h"
 #include "node/memory/memory_gate.h"
 #include "node/node_core.h"
+#include "owners/owners.h"
 #include "ram/status.h"
 #include "value/answer.h"
 
@@ -42,7 +43,8 @@ class OwnRecords {
   // From now on records are of `level`, which all members understand.
   void raise_to(Level level) { level_ = level; }
   // Takes a write in; kOverloaded at once if too many wait.
-  void add(Parcel transaction, Instant deadline, Done done, bool allow_oom = false);
+  void add(Parcel transaction, Instant deadline, Done done, bool allow_oom = false,
+           owners::Writers writers = {});
 
   // Whether what is in flight allows another record. `records_max`: in flight, if that is less than
   // usual.
@@ -61,6 +63,8 @@ class OwnRecords {
   // When the oldest record in flight was last sent; kNever: nothing is in flight.
   Instant oldest_sent() const { return records_.empty() ? kNever : records_.front().sent; }
 
+  // Who made the write whose reply comes next. Requires: one is in flight.
+  const owners::Writers& next_writers() const { return unanswered_.front().writers; }
   // The reply to one of our writes, in order of their numbers.
   void on_reply(Sequence sequence, const value::Reply& reply);
 
@@ -90,10 +94,12 @@ class OwnRecords {
     Instant deadline;
     Done done;
     bool allow_oom = false;
+    owners::Writers writers = {};
   };
   struct Unanswered {
     Instant deadline;
     Done done;  // empty: its caller was told already
+    owners::Writers writers;
   };
   struct Record {
     Sequence last;

@@ -1,0 +1,91 @@
+// Finds the owners at this node that lose a key: it expires, is evicted, or is deleted or written
+// by somebody else.
+//
+// It sees each change while a record is applied, and passes it on to the next sink. A change in one
+// of this node's own records is judged when its reply comes, which tells who wrote it.
+//
+// One thread.
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "base/ids.h"
+#include "machine/change_sink.h"
+#include "owners/owners.h"
+#include "store/store_slot.h"
+
+namespace ram::node {
+
+class LossWatch final : public machine::ChangeSink {
+ public:
+  using Lose = std::function<void(uint64_t owner)>;
+
+  // `owners` outlives this. `lose` may be called for an owner that is already gone.
+  LossWatch(NodeId self, const owners::Owners& owners, Lose lose);
+
+  // A record of `origin` is about to be applied. `next` may be null.
+  machine::ChangeSink* begin(NodeId origin, machine::ChangeSink* next);
+  // A transaction of this node took effect, up to `revision`.
+  void on_reply(Revision revision, const owners::Writers& writers) {
+    if (!changes_.empty()) judge(revision, writers);
+  }
+  // The record was applied.
+  void end() {
+    if (!changes_.empty()) judge(changes_.back().revision, {});
+  }
+
+  // A snapshot replaced the state, which had the revision `before`. It does not say who wrote a
+  // key, so each change counts as somebody else's.
+  void on_snapshot(const store::StoreSlot& slot, Revision before);
+  // This node has no owners any more.
+  void clear() { tables_.clear(); }
+
+ private:
+  // When a change to an owned key is the owner's own.
+  enum class OwnIf : uint8_t {
+    kNever,    // it came from another node, or from expiry or eviction
+    kNamed,    // the write names the owner as its writer
+    kUnnamed,  // the same, or it names nobody and the owner does not require that
+  };
+  struct Change {
+    Revision revision;
+    uint32_t portion = 0;
+    uint64_t owner = 0;
+    OwnIf own_if = OwnIf::kNever;
+    bool operator==(const Change&) const = default;
+  };
+  using Keys = std::map<std::string, uint64_t, std::less<>>;  // with their owners
+
+  void on_published(const value::Operation& message) override;
+  bool hears_deeds() const override;
+  void on_done(const value::Deed& deed) override;
+  void on_portion(uint32_t number) override;
+  void on_changed(Revision revision, std::string_view table, std::string_view key,
+                  const value::Cell& cell) override;
+  void on_cleared(Revision revision, std::string_view table) override;
+
+  OwnIf own_if(const value::Cell& cell) const;
+  // Stops tracking the key, and returns its owner; 0: it had none.
+  uint64_t forget(std::string_view table, std::string_view key);
+  void note(const Change& change);
+  void judge(Revision up_to, const owners::Writers& writers);
+  bool is_own(const Change& change, const owners::Writers& writers) const;
+
+  const NodeId self_;
+  const owners::Owners& owners_;
+  const Lose lose_;
+  std::map<std::string, Keys, std::less<>> tables_;  // none is empty
+
+  // The record that is being applied.
+  bool is_local_ = false;
+  uint32_t portion_ = 0;
+  machine::ChangeSink* next_ = nullptr;
+  std::deque<Change> changes_;  // to owned keys, and not judged yet; by revision
+};
+
+}  // namespace ram::node
