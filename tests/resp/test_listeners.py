@@ -51,6 +51,7 @@ class HealthyCluster(unittest.TestCase):
                    for node in (one, two) for _ in range(30)]
             self.assertEqual(len(set(ids)), 60)
             self.assertLess(max(ids), 10**14)
+            self.assertGreater(abs(ids[0] - ids[30]), 10**6, "later ids will not meet either")
             there = stack.enter_context(Raw(two.client_port))
             for foreign in ids[:30]:
                 self.assertRegex(there.ask("CLIENT", "TRACKING", "ON", "REDIRECT", foreign),
