@@ -14,7 +14,7 @@ std::string describe_frame(const SharedBytes& frame);
 Level level_of_frame(const SharedBytes& frame);
 
 // What sort of message is in it: a number below kFrameKinds.
-inline constexpr size_t kFrameKinds = 41;
+inline constexpr size_t kFrameKinds = 42;
 size_t frame_kind(const SharedBytes& frame);
 
 }  // namespace ram::sim

@@ -13,8 +13,8 @@ namespace ram {
 enum class EventKind : uint8_t {
   kMemberJoined,
   kMemberLeft,     // left, or was removed
-  kMemberLost,     // is silent; seen by the leader, and by whoever has no leader
-  kMemberFound,    // is silent no more
+  kMemberLost,     // became unreachable
+  kMemberFound,    // is reachable again
   kLeaderChanged,  // `member` leads
   kQuorumLost,     // no majority of the voters can be reached
   kQuorumRegained,

@@ -22,6 +22,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -133,6 +134,10 @@ struct NodeStatus {
   uint64_t script_bytes = 0;
   uint64_t scripts = 0;
   uint64_t scripts_loaded = 0;
+  // Either makes the cluster's health degraded. Memory is full while some node refuses writes for
+  // lack of it.
+  std::vector<std::string> unreachable_voters;  // names
+  bool memory_full = false;
 };
 
 enum class MemberState : uint8_t {
@@ -153,8 +158,8 @@ struct Member {
   bool voter = false;
   MemberState state = MemberState::kUp;
   bool leader = false;
-  uint64_t lag = 0;  // log entries behind; known at the leader, else 0
-  // Of others known at the leader, else not.
+  uint64_t lag = 0;  // log entries behind
+  // A follower knows these, `lag` and `delayed_ms` of other members from its leader's last report.
   bool lease = false;
   uint64_t lease_ms = 0;  // at most, by the leader's clock
   NoLease lease_reason = NoLease::kHolds;
@@ -171,6 +176,8 @@ struct Member {
   bool own_order = false;
   uint64_t since_ms = 0;    // how long in this state, as this node saw it
   std::string waiting_for;  // if it joins; one line
+  // What it last reported (NodeOptions::server_status). Nothing: it has no server, or runs 0.2.
+  std::optional<ServerStatus> server;
 };
 
 struct Digest {

@@ -38,6 +38,13 @@ enum class WhenFull : uint8_t {
   kExpireFirst,
 };
 
+// What the server around a node reports to the other members, for display (Member::server).
+struct ServerStatus {
+  std::string http;  // HOST:PORT of its web page, at most 261 printable bytes; empty: none
+  uint64_t commands_per_second = 0;
+  uint64_t clients = 0;
+};
+
 struct NodeOptions {
   // What people call the node; a restarted node with the same name takes the old one's place.
   // Empty: the advertised address. At most 255 bytes, no spaces.
@@ -134,6 +141,10 @@ struct NodeOptions {
   std::string cluster_secret;
   // A file whose first line is the password of an encrypted tls_key. Empty: none.
   std::string tls_key_password_file;
+
+  // Called on the node's thread several times a second; must not block. Empty: the node reports no
+  // server.
+  std::function<ServerStatus()> server_status;
 };
 
 class Owner;

@@ -10,10 +10,11 @@ ram_layer(NAME node
           memory/growth.cc memory/memory_budget.cc memory/memory_gate.cc memory/memory_limit.cc
           owned/loss_watch.cc owned/owned_keys.cc owned/sweep.cc
           peer/member_description.cc peer/membership_codec.cc peer/peer_message.cc peer/peers.cc
-          peer/wire_fields.cc
+          peer/status_report.cc peer/wire_fields.cc
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc
           reads/touched_keys.cc reads/waiting_reads.cc
-          report/clock_report.cc report/event_watch.cc report/names.cc report/text.cc
+          report/clock_report.cc report/cluster_view.cc
+          report/event_watch.cc report/names.cc report/text.cc
           states/fetching.cc states/log_claims.cc states/pacing.cc states/remains.cc
           states/state_transfer.cc
           writes/copies.cc writes/own_records.cc
@@ -26,6 +27,7 @@ ram_test(NAME node
           ends/cluster_clock_test.cc membership/admission_test.cc membership/errands_test.cc
           membership/recovery_test.cc node_core_test.cc owned/owned_keys_test.cc
           peer/peer_message_test.cc reads/fences_test.cc reads/read_gate_test.cc
+          core_health_test.cc report/memory_pressure_test.cc
           report/event_watch_test.cc report/state_times_test.cc states/log_claims_test.cc
           states/remains_test.cc states/state_transfer_test.cc writes/copies_test.cc
           memory/memory_gate_test.cc writes/own_records_test.cc

@@ -55,6 +55,8 @@
 #include "node/reads/touched_keys.h"
 #include "node/reads/waiting_reads.h"
 #include "node/report/clock_report.h"
+#include "node/report/cluster_view.h"
+#include "node/report/memory_pressure.h"
 #include "node/report/state_times.h"
 #include "node/states/fetching.h"
 #include "node/states/pacing.h"
@@ -106,11 +108,14 @@ class NodeCore::Inside final : public consensus::Transport,
   void report_delays(NodeStatus& status) const;
   bool standbys_will_vote() const;
   MemberState state_of(Instant now, const consensus::Server& member) const;
-  Instant in_state_since(Instant now, NodeId member, MemberState state) const;
+  MemberStatus self_reported(NodeId member) const;
+  std::vector<MemberStatus> member_statuses(Instant now) const;
+  void report_health(NodeStatus& status) const;
   Instant last_heard(NodeId member) const;
   // Requires: a replica. For people: who is missing, and what is here.
   std::string why_no_quorum(Instant now) const;
   void look_at_members(Instant now);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const StatusReport& m);
 
   static Status no_majority();
 
@@ -385,6 +390,8 @@ class NodeCore::Inside final : public consensus::Transport,
   bool again_ = false;  // a callback left something for another pass
 
   ClockReport clock_report_;
+  ClusterView view_;
+  MemoryPressure memory_pressure_;
   Instant started_{};
   Instant next_heartbeat_{};
   Instant next_call_deadline_ = kNever;

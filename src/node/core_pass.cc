@@ -97,6 +97,7 @@ void NodeCore::Inside::follow_leadership(Instant now) {
   leader_watch_.listen(now, *replica_);
   const bool lost = is_member() && no_quorum(now);
   if (leader_watch_.on_quorum(lost)) {
+    look_at_members(now);
     if (lost) {
       log_.error(
           "no leader for four election timeouts, and writes and reads are refused until "
@@ -127,6 +128,7 @@ void NodeCore::Inside::follow_leadership(Instant now) {
   rounds_.restart();
   removal_.drop();
   leader_watch_.note(*replica_);
+  look_at_members(now);
   // What was sent to the one before may be lost.
   reads_.asker().ask_again(kNever);
   own_.doubt();

@@ -42,7 +42,12 @@ void NodeCore::Inside::receive(Instant now, const Peer& from, SharedBytes bytes)
 }
 
 void NodeCore::Inside::take(Instant now, const Peer& from, Frame frame) {
-  if (leads() && replica_->latest().find(from.id) != nullptr) admission_.heard(now, from.id);
+  if (leads() && replica_->latest().find(from.id) != nullptr && !is_status_probe(frame.message)) {
+    admission_.heard(now, from.id);
+  }
+  if (replica_ && frame.heading.cluster == cluster_) {
+    view_.on_contact(context(now), from.id, frame.message);
+  }
   std::visit(
       [&](auto&& message) {
         on_message(now, from, frame.heading, std::forward<decltype(message)>(message));

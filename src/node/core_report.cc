@@ -1,4 +1,4 @@
-// What a NodeCore says of itself and of the others.
+// What a NodeCore reports about itself and the other members.
 
 #include <algorithm>
 #include <optional>
@@ -68,8 +68,8 @@ NodeStatus NodeCore::Inside::status(Instant now) const {
     const std::vector<std::string> seen = founding_.members_seen(now);
     if (joining_.refusal().empty() && !seen.empty() && founding_.two_clusters(now).empty()) {
       status.waiting_for = "the cluster of " + seen.front() +
-                           " to let this node in; if that node is in state no-quorum, it cannot "
-                           "before somebody typed `ram recover` (docs/operating/quorum-loss.md)";
+                           " to let this node in; if that node is in state no-quorum, run "
+                           "`ram recover` there first (docs/operating/quorum-loss.md)";
     }
     if (fetching_.under_way()) status.waiting_for = fetching_.describe();
     return status;
@@ -98,6 +98,7 @@ NodeStatus NodeCore::Inside::status(Instant now) const {
   report_delays(status);
   status.members = members.servers.size();
   status.voters = members.voters();
+  report_health(status);
   if (const consensus::Server* server = members.find(no_quorum(now) ? NodeId() : leader())) {
     if (const auto description = decode_description(server->description)) {
       status.leader = description->name;
@@ -198,31 +199,49 @@ bool NodeCore::Inside::standbys_will_vote() const {
          (members.voters() > 1 || members.servers.size() > 2);
 }
 
-// Only a leader hears from everyone. A follower hears from its leader alone: while that is there,
-// it shows the others as up, having no other news of them.
+// A follower shows the others as its leader reports them, and as up while it knows nothing else.
 MemberState NodeCore::Inside::state_of(Instant now, const consensus::Server& member) const {
-  if (member.id == options_.id)
+  if (member.id == options_.id) {
     return departure_.begun() ? MemberState::kLeaving : MemberState::kUp;
-  if (!leads()) {
-    const bool quiet = now - last_heard(member.id) >= failover_after_;
-    const bool no_leader = !leader() || now - leader_watch_.contact() >= failover_after_;
-    const bool is_leader = member.id == leader() && !no_quorum(now);
-    return quiet && (no_leader || is_leader) ? MemberState::kSilent : MemberState::kUp;
   }
-  if (admission_.silent(now, member.id)) return MemberState::kSilent;
+  if (view_.unreachable_since(member.id)) return MemberState::kSilent;
+  if (!leads()) {
+    const MemberStatus* const reported = view_.leaders_status_of(now, member.id);
+    const bool applies = reported != nullptr && reported->state != MemberState::kSilent;
+    return applies ? reported->state : MemberState::kUp;
+  }
   if (admission_.leaving(member.id)) return MemberState::kLeaving;
   const bool has_all = replica_->match(member.id) >= replica_->barrier();
   const bool is_to_vote = member.role != consensus::Role::kVoter && standbys_will_vote();
   return has_all && !is_to_vote ? MemberState::kUp : MemberState::kCatchingUp;
 }
 
-// How a member is is looked at with each heartbeat. Of one that is silent it is known when it was
-// last heard; but two followers need not talk to each other while there is a leader.
-Instant NodeCore::Inside::in_state_since(Instant now, NodeId member, MemberState state) const {
-  const Instant seen = state_times_.since(now, member, state);
-  if (state != MemberState::kSilent) return seen;
-  return leads() ? admission_.last_heard(member)
-                 : std::max(last_heard(member), seen - failover_after_);
+// The member's own part of its status. An unreachable member serves nobody and refuses no write.
+MemberStatus NodeCore::Inside::self_reported(NodeId member) const {
+  MemberStatus status{.id = member};
+  if (member == options_.id) {
+    status.memory_full = memory_pressure_.full();
+    if (options_.server_status) status.server = options_.server_status();
+  } else if (const MemberStatus* const last = view_.status_of(member)) {
+    const bool reachable = !view_.unreachable_since(member);
+    status.memory_full = reachable && last->memory_full;
+    status.server = last->server;
+    if (status.server && !reachable) status.server = ServerStatus{.http = status.server->http};
+  }
+  return status;
+}
+
+void NodeCore::Inside::report_health(NodeStatus& status) const {
+  status.memory_full = memory_pressure_.full();
+  for (const consensus::Server& server : replica_->latest().servers) {
+    if (!view_.unreachable_since(server.id)) {
+      const MemberStatus* const reported = view_.status_of(server.id);
+      if (reported != nullptr && reported->memory_full) status.memory_full = true;
+    } else if (server.role == consensus::Role::kVoter) {
+      const auto description = decode_description(server.description);
+      if (description) status.unreachable_voters.push_back(description->name);
+    }
+  }
 }
 
 std::string NodeCore::Inside::why_no_quorum(Instant now) const {
@@ -244,7 +263,7 @@ std::string NodeCore::Inside::why_no_quorum(Instant now) const {
   if (const WallMs complete = complete_until(now); complete != WallMs(0)) {
     line += "; this node has every write that was acknowledged until " + text_of(complete);
   }
-  return line + "; if they do not come back, `ram recover` at a survivor goes on without them";
+  return line + "; if they do not come back, run `ram recover` at a survivor";
 }
 
 Instant NodeCore::Inside::last_heard(NodeId member) const {
@@ -252,11 +271,40 @@ Instant NodeCore::Inside::last_heard(NodeId member) const {
 }
 
 void NodeCore::Inside::look_at_members(Instant now) {
+  view_.update(context(now), silence(now), no_quorum(now));
+  memory_pressure_.update(now, {state_bytes(), memory_.limit().bytes},
+                          options_.when_full != WhenFull::kRefuse, own_.refused_for_memory());
   std::map<NodeId, MemberState> states;
   for (const consensus::Server& server : replica_->latest().servers) {
     states.emplace(server.id, state_of(now, server));
   }
-  state_times_.look(now, states);
+  const bool changed = state_times_.look(now, states);
+  if (leader_watch_.leads(*replica_)) {
+    view_.report(context(now), changed, [&] { return member_statuses(now); });
+  } else if (!leader() || silence(now) >= failover_after_) {
+    view_.probe(context(now), self_reported(options_.id));
+  }
+}
+
+// Requires: this node leads.
+std::vector<MemberStatus> NodeCore::Inside::member_statuses(Instant now) const {
+  std::vector<MemberStatus> statuses;
+  for (const Member& member : members(now)) {
+    if (member.state == MemberState::kJoining) continue;
+    MemberStatus& status = statuses.emplace_back(self_reported(NodeId(member.id)));
+    status.state = member.state;
+    status.lag = member.lag;
+    status.lease_ms = member.lease_ms;
+    status.lease_reason = member.lease_reason;
+    status.delayed_ms = member.delayed_ms;
+  }
+  return statuses;
+}
+
+void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const StatusReport& report) {
+  if (!between_members(from, heading)) return;
+  view_.on_report(context(now), from.id, report, self_reported(options_.id));
 }
 
 std::vector<Member> NodeCore::Inside::members(Instant now) const {
@@ -272,7 +320,9 @@ std::vector<Member> NodeCore::Inside::members(Instant now) const {
     member.voter = server.role == consensus::Role::kVoter;
     member.leader = server.id == leader() && !no_quorum(now);
     member.state = state_of(now, server);
-    member.since_ms = whole_milliseconds(now - in_state_since(now, server.id, member.state));
+    member.since_ms =
+        whole_milliseconds(now - view_.unreachable_since(server.id).value_or(
+                                     state_times_.since(now, server.id, member.state)));
     member.own_order = machine_->level() == kLevelZero || has_own_order(server.id);
     if (server.id == options_.id) {
       member.lease_reason = why_no_lease(now);
@@ -289,7 +339,14 @@ std::vector<Member> NodeCore::Inside::members(Instant now) const {
       member.delaying_ms = whole_milliseconds(leader.delaying(now, server.id));
       const LogIndex match = replica_->match(server.id);
       member.lag = replica_->last() > match ? replica_->last() - match : 0;
+    } else if (const MemberStatus* const reported = view_.leaders_status_of(now, server.id)) {
+      member.lag = reported->lag;
+      member.lease_reason = reported->lease_reason;
+      member.lease = reported->lease_reason == NoLease::kHolds;
+      member.lease_ms = reported->lease_ms;
+      member.delayed_ms = reported->delayed_ms;
     }
+    member.server = self_reported(server.id).server;
     members.push_back(std::move(member));
   }
   if (leads()) add_candidates(now, members);

@@ -126,7 +126,8 @@ struct CoreOptions {
   // Of the store until it has data, and so of a cluster that this node founds. Drawn apart from
   // `seed`, of which clients see something.
   uint64_t hash_seed = 1;
-  std::shared_ptr<owners::Owners> owners;  // of keys, at this node; null: there never are any
+  std::shared_ptr<owners::Owners> owners;       // of keys, at this node; null: there never are any
+  std::function<ServerStatus()> server_status;  // as in NodeOptions
   CoreLimits limits;
   Mistakes mistakes;
   // For the simulator: like a version before 0.3.0, neither delegate a recovery nor accept one.

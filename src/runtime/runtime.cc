@@ -244,6 +244,7 @@ void Runtime::make_core() {
   core.limits.transfer_log_bytes =
       std::clamp(options_.memory_bytes_max, kRecordBytesMax, kTransferLogBytesMax);
   core.owners = owners_;
+  core.server_status = options_.server_status;
   core.clock_trusted = clock_trusted_;
   core.seed = entropy();
   core.hash_seed = hash_seed_;

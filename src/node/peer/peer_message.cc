@@ -191,6 +191,7 @@ void write_body(PieceWriter& frame, const PeerMessage& message) {
                    out.varint(m.last_term.value);
                    out.varint(m.last.value);
                  },
+                 [&](const StatusReport& m) { write_status_report(out, m); },
                  [&](const auto& membership) { write(out, membership); },
              },
              message);
@@ -299,6 +300,8 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
       return SubscribersQuestion{in.varint()};
     case 32:
       return Deferral{Term(in.varint()), LogIndex(in.varint())};
+    case 36:
+      return read_status_report(in);
     default:
       return read_membership(kind, in);
   }

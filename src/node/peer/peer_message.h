@@ -27,6 +27,7 @@
 #include "lease/leader_lease.h"
 #include "node/membership/errand_kind.h"
 #include "node/network.h"
+#include "node/peer/status_report.h"
 
 namespace ram::node {
 
@@ -365,13 +366,16 @@ struct RecoveryResult {
   std::string text;
 };
 
+// 36 StatusReport (status_report.h).
+
 using PeerMessage =
     std::variant<RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing,
                  FoundingNote, JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal,
                  CopiesRequest, CopiesAnswer, MembershipQuery, Removed, ErrandRequest,
                  ErrandRefusal, Relay, RecoveryQuestion, RecoveryAnswer, Refounded, TransferReport,
                  Pace, StateComing, ClusterTime, OwnOrder, StableOnceTold, Subscribers,
-                 SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult>;
+                 SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
+                 StatusReport>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

@@ -120,7 +120,12 @@ std::vector<PeerMessage> all_kinds() {
               Nonce(6),
               {"a:1", "b:2"}},
           RecoveryRequest{Nonce(6), true},
-          RecoveryResult{Nonce(6), true, "recovered"}};
+          RecoveryResult{Nonce(6), true, "recovered"},
+          StatusReport{StatusReport::Kind::kProbe,
+                       Term(3),
+                       {{NodeId(1), MemberState::kSilent, 2, 3, NoLease::kLags, 4, true,
+                         ServerStatus{"h:80", 5, 6}},
+                        {.id = NodeId(2)}}}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {

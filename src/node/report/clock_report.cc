@@ -7,7 +7,7 @@ namespace {
 
 using Kind = lease::ClockFinding::Kind;
 
-// Pauses come in swarms, on a machine that has too much to do.
+// An overloaded machine has many pauses in a row.
 constexpr Duration kBetweenPauses = std::chrono::seconds(10);
 
 std::string in_ms(Duration duration) {
@@ -22,7 +22,7 @@ std::string misbehaviour(const lease::ClockFinding& found) {
       return "CLOCK_BOOTTIME fell back by " + in_ms(found.by) + " against CLOCK_MONOTONIC";
     default:
       return "CLOCK_MONOTONIC advanced by " + in_ms(found.by) + " while CLOCK_MONOTONIC_RAW did " +
-             in_ms(found.against) + ", which is more than --clock-drift leaves to one node";
+             in_ms(found.against) + ", which exceeds this node's share of --clock-drift";
   }
 }
 
@@ -39,21 +39,20 @@ void ClockReport::say(Instant now, const lease::ClockFinding& found, Duration le
       return log.warning(
           "this node did not run for " + in_ms(found.by) + ", longer than a lease (" +
           in_ms(lease_length) +
-          "): what lease it held is over; if it was not stopped, its machine has too much "
-          "to do");
+          "), so its read lease has expired; unless it was paused, its machine is overloaded");
     case Kind::kSuspend:
       return log.warning("this machine slept for about " + in_ms(found.by) +
                          ": the node drops its lease and asks for another");
     case Kind::kWallLeap:
       return log.warning("the wall clock was set ahead by " + in_ms(found.by) +
-                         ": in case this machine stood still and no clock of it counted that, the "
-                         "node drops its lease and asks for another (docs/concepts/clocks.md)");
+                         ": the machine may have been paused, so the node drops its lease and "
+                         "asks for another (docs/concepts/clocks.md)");
     case Kind::kBack:
     case Kind::kStep:
     case Kind::kRate:
       return log.error(
           "this node's clock misbehaves: " + misbehaviour(found) +
-          "; it reads through the leader, and does not lead, until it is started again");
+          "; it reads through the leader, and cannot be the leader, until it is restarted");
   }
 }
 

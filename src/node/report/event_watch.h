@@ -1,5 +1,5 @@
-// What happened between two looks at a node (ram/event.h): the difference of what it says of itself
-// and of the members. What came and went in between is not seen.
+// Derives events (ram/event.h) from the difference between two reports of a node's status and
+// members. A change that is undone between two reports is not seen.
 //
 // One thread.
 #pragma once

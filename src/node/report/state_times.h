@@ -12,13 +12,17 @@ namespace ram::node {
 
 class StateTimes {
  public:
-  // How each member is, now. Those not among them are forgotten.
-  void look(Instant now, const std::map<NodeId, MemberState>& states) {
+  // Records the current states and forgets all other members. True if a state is new.
+  bool look(Instant now, const std::map<NodeId, MemberState>& states) {
     std::map<NodeId, Seen> seen;
+    bool changed = false;
     for (const auto& [member, state] : states) {
+      const auto before = seen_.find(member);
+      changed = changed || before == seen_.end() || before->second.state != state;
       seen.emplace(member, Seen{state, since(now, member, state)});
     }
     seen_ = std::move(seen);
+    return changed;
   }
 
   // `now`, if it was not seen in `state` when this last looked.

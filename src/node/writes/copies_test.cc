@@ -12,8 +12,8 @@ namespace {
 using namespace std::chrono_literals;
 
 // One of two founders, which hears nothing.
-struct Member final : consensus::Transport, consensus::StateMachine {
-  Member() {
+struct LoneReplica final : consensus::Transport, consensus::StateMachine {
+  LoneReplica() {
     const auto voter = consensus::Role::kVoter;
     replica.found(Instant(1s), {.servers = {{NodeId(1), "", voter}, {NodeId(2), "", voter}}});
   }
@@ -33,7 +33,7 @@ class CopiesTest : public ::testing::Test {
     });
   }
 
-  Member member;
+  LoneReplica member;
   Copies copies;
   std::string ended;
 };

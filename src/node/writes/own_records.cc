@@ -55,6 +55,7 @@ std::optional<Footprint> OwnRecords::admit_next(const MemoryGate* gate) {
     const Done done = std::move(write.done);
     waiting_bytes_ -= write.transaction.size();
     waiting_.pop_front();
+    ++refused_for_memory_;
     done(gate->refusal(action), nullptr);
   }
   return std::nullopt;

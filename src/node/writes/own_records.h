@@ -82,6 +82,7 @@ class OwnRecords {
   Sequence floor() const { return applied_; }
   size_t waiting() const { return waiting_.size(); }
   size_t waiting_bytes() const { return waiting_bytes_; }
+  uint64_t refused_for_memory() const { return refused_for_memory_; }  // writes, so far
   size_t in_flight_bytes() const { return record_bytes_; }
   size_t in_flight() const { return unanswered_.size(); }
   // Of the writes in flight that a gate has judged.
@@ -123,6 +124,7 @@ class OwnRecords {
   Level level_ = kLevelZero;
   std::deque<Waiting> waiting_;
   size_t waiting_bytes_ = 0;
+  uint64_t refused_for_memory_ = 0;
   std::deque<Unanswered> unanswered_;  // numbers applied_ + 1 and up
   std::deque<Record> records_;
   size_t record_bytes_ = 0;

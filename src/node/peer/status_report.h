@@ -1,0 +1,49 @@
+// The message by which members tell each other how they are (report/cluster_view.h), and its
+// bytes. It is for display only: no decision of consensus depends on it.
+//
+//   body   := kind:u8 term count member*
+//   member := id:u64 state:u8 lag lease_ms lease_reason:u8 delayed_ms memory_full:u8
+//             has_server:u8 (http:text commands_per_second clients)?
+//
+// Values; pure functions.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "base/codec.h"
+#include "base/ids.h"
+#include "ram/node.h"
+
+namespace ram::node {
+
+struct MemberStatus {
+  NodeId id;
+  // As the leader sees the member; see Member in ram/node.h.
+  MemberState state = MemberState::kUp;
+  uint64_t lag = 0;
+  uint64_t lease_ms = 0;
+  NoLease lease_reason = NoLease::kHolds;
+  uint64_t delayed_ms = 0;
+  // As the member says itself.
+  bool memory_full = false;
+  std::optional<ServerStatus> server;
+};
+
+struct StatusReport {
+  enum class Kind : uint8_t {
+    kFromLeader = 0,  // every member whose state the leader knows
+    kProbe = 1,       // the sender alone, which hears no leader
+    kAnswer = 2,      // the sender alone, in answer to either
+  };
+  Kind kind = Kind::kAnswer;
+  Term term;
+  std::vector<MemberStatus> members;
+};
+
+void write_status_report(Writer& out, const StatusReport& report);
+// Total: bytes that are no report fail `in`.
+StatusReport read_status_report(Reader& in);
+
+}  // namespace ram::node

@@ -1,0 +1,185 @@
+#include "node/report/cluster_view.h"
+
+#include <algorithm>
+#include <utility>
+#include <variant>
+
+namespace ram::node {
+namespace {
+
+constexpr int kHeartbeatsPerReport = 4;
+
+// True if `message` shows that its sender hears its leader.
+bool answers_leader(const PeerMessage& message) {
+  if (const auto* const raft = std::get_if<RaftMessage>(&message)) {
+    return std::holds_alternative<consensus::AppendEntriesResult>(raft->message);
+  }
+  if (const auto* const report = std::get_if<StatusReport>(&message)) {
+    return report->kind == StatusReport::Kind::kAnswer;
+  }
+  return std::holds_alternative<Pong>(message);
+}
+
+}  // namespace
+
+bool is_status_probe(const PeerMessage& message) {
+  const auto* const report = std::get_if<StatusReport>(&message);
+  return report != nullptr && report->kind == StatusReport::Kind::kProbe;
+}
+
+// ---- what arrives ----
+
+void ClusterView::on_contact(const Context& context, NodeId from, const PeerMessage& message) {
+  // A member that can send but not receive is unreachable for its leader.
+  if (context.replica.is_leader() && !answers_leader(message)) return;
+  const auto found = members_.find(from);
+  if (found == members_.end()) return;
+  Known& known = found->second;
+  known.quiet_since = context.now;
+  known.heard = true;
+  if (context.now >= leaders_report_until_ || from == context.replica.leader()) {
+    known.unreachable_since.reset();
+  }
+}
+
+void ClusterView::on_report(const Context& context, NodeId from, const StatusReport& report,
+                            const MemberStatus& own) {
+  const consensus::Replica& replica = context.replica;
+  const bool of_leader = report.kind == StatusReport::Kind::kFromLeader &&
+                         from == replica.leader() && report.term == replica.term();
+  follow_members(context);
+  if (of_leader) {
+    leaders_report_until_ = context.now + context.failover_after;
+    for (auto& [id, known] : members_) known.from_leader = false;
+  }
+  for (const MemberStatus& status : report.members) {
+    const auto found = members_.find(status.id);
+    if (found == members_.end()) continue;
+    Known& known = found->second;
+    if (!of_leader) {
+      // A member speaks only for itself.
+      if (status.id != from) continue;
+      if (!known.status) known.status = MemberStatus{.id = from};
+      known.status->memory_full = status.memory_full;
+      known.status->server = status.server;
+      continue;
+    }
+    known.status = status;
+    known.from_leader = true;
+    if (status.state != MemberState::kSilent) {
+      known.unreachable_since.reset();
+    } else if (!known.unreachable_since) {
+      known.unreachable_since = context.now - context.failover_after;
+    }
+  }
+  if (report.kind != StatusReport::Kind::kAnswer) {
+    context.peers.post_to(from, StatusReport{StatusReport::Kind::kAnswer, replica.term(), {own}});
+  }
+}
+
+// ---- verdicts ----
+
+void ClusterView::update(const Context& context, Duration silence, bool no_quorum) {
+  const consensus::Replica& replica = context.replica;
+  follow_members(context);
+  discount_pause(context);
+  watch_leader(context, silence);
+  if (replica.is_leader() && std::exchange(led_in_, replica.term()) != replica.term()) {
+    leaders_report_until_ = {};
+    for (auto& [id, known] : members_) {
+      known.quiet_since = context.now;
+      known.heard = known.from_leader = false;
+    }
+  }
+  // Only a member's probes are answered.
+  const bool probes = no_quorum && replica.latest().find(replica.id()) != nullptr;
+  if (!replica.is_leader() && !probes) return;
+  // ram 0.2 answers no probe, but its voters ask for votes within two election timeouts.
+  const Duration patience = (replica.is_leader() ? 1 : 3) * context.failover_after;
+  for (auto& [id, known] : members_) expect(context.now, patience, known);
+}
+
+void ClusterView::follow_members(const Context& context) {
+  const consensus::Configuration& latest = context.replica.latest();
+  std::erase_if(members_, [&](const auto& member) { return latest.find(member.first) == nullptr; });
+  for (const consensus::Server& server : latest.servers) {
+    if (server.id == context.replica.id()) continue;
+    members_.try_emplace(server.id, Known{.quiet_since = context.now});
+  }
+}
+
+void ClusterView::discount_pause(const Context& context) {
+  const Instant before = std::exchange(updated_, context.now);
+  if (before >= context.now) return;
+  const Duration pause = context.now - before - 2 * heartbeat_of(context.failover_after);
+  if (pause <= Duration::zero()) return;
+  for (auto& [id, known] : members_) {
+    known.quiet_since = std::min(known.quiet_since + pause, context.now);
+  }
+}
+
+void ClusterView::watch_leader(const Context& context, Duration silence) {
+  const NodeId leader = silence < context.failover_after ? context.replica.leader() : NodeId();
+  if (const auto found = members_.find(watched_leader_); found != members_.end()) {
+    // An election can end a little before this node's own timeout. A leader that hands over has
+    // been heard a moment ago.
+    const bool replaced = leader && leader != watched_leader_;
+    const Duration patience = context.failover_after * (replaced ? 7 : 10) / 10;
+    expect(context.now, patience, found->second);
+    if (found->second.unreachable_since) watched_leader_ = NodeId();
+  }
+  if (leader) watched_leader_ = leader;
+}
+
+void ClusterView::expect(Instant now, Duration patience, Known& known) {
+  if (known.unreachable_since || now - known.quiet_since < patience) return;
+  known.unreachable_since = now - patience;
+}
+
+// ---- what is sent ----
+
+void ClusterView::report(const Context& context, bool states_changed,
+                         const std::function<std::vector<MemberStatus>()>& members) {
+  if (members_.empty() || (context.now < next_report_ && !states_changed)) return;
+  next_report_ = context.now + kHeartbeatsPerReport * heartbeat_of(context.failover_after);
+  StatusReport report{StatusReport::Kind::kFromLeader, context.replica.term(), members()};
+  // A new leader knows nothing yet about a member that it has not heard.
+  std::erase_if(report.members, [this](const MemberStatus& status) {
+    const auto found = members_.find(status.id);
+    return found != members_.end() && !found->second.heard && !found->second.unreachable_since;
+  });
+  send_to_all(context, report);
+}
+
+void ClusterView::probe(const Context& context, const MemberStatus& own) {
+  if (context.now < next_probe_) return;
+  next_probe_ = context.now + kHeartbeatsPerReport * heartbeat_of(context.failover_after);
+  send_to_all(context, {StatusReport::Kind::kProbe, context.replica.term(), {own}});
+}
+
+void ClusterView::send_to_all(const Context& context, const StatusReport& report) const {
+  const PeerMessage message = report;
+  for (const auto& [id, known] : members_) context.peers.post_to(id, message);
+}
+
+// ---- what is known ----
+
+std::optional<Instant> ClusterView::unreachable_since(NodeId member) const {
+  const auto found = members_.find(member);
+  return found == members_.end() ? std::nullopt : found->second.unreachable_since;
+}
+
+const MemberStatus* ClusterView::status_of(NodeId member) const {
+  const auto found = members_.find(member);
+  if (found == members_.end()) return nullptr;
+  const std::optional<MemberStatus>& status = found->second.status;
+  return status ? &*status : nullptr;
+}
+
+const MemberStatus* ClusterView::leaders_status_of(Instant now, NodeId member) const {
+  const auto found = members_.find(member);
+  const bool current = now < leaders_report_until_ && found != members_.end();
+  return current && found->second.from_leader ? status_of(member) : nullptr;
+}
+
+}  // namespace ram::node

@@ -1,0 +1,81 @@
+// What this node knows about the other members, for display: which are unreachable, and what they
+// last reported. Events and health derive from it; no decision of consensus does.
+//
+// A verdict changes only on evidence, so "not known" never shows as lost or found. A member becomes
+// unreachable when a node that expects to hear from it does not:
+//
+//   - the leader expects answers from every member, and reports its verdicts to them;
+//   - a follower expects to hear from its leader;
+//   - a node without a leader probes all members, and expects answers once it has no quorum.
+//
+// It stays unreachable, also across elections, until it is heard or the leader reports it as up.
+// Time during which this node did not run counts against nobody.
+//
+// One thread.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/ids.h"
+#include "node/context.h"
+#include "node/peer/peer_message.h"
+
+namespace ram::node {
+
+// True for the status report of a member that hears no leader.
+bool is_status_probe(const PeerMessage& message);
+
+class ClusterView {
+ public:
+  // Any message of this cluster from `from`, direct or relayed.
+  void on_contact(const Context& context, NodeId from, const PeerMessage& message);
+  // Requires: `from` is a member. `own` is sent back unless `report` is an answer.
+  void on_report(const Context& context, NodeId from, const StatusReport& report,
+                 const MemberStatus& own);
+
+  // Updates the verdicts. With each heartbeat, and when the leader or the quorum changes.
+  // `silence`: for how long this node has heard no leader.
+  void update(const Context& context, Duration silence, bool no_quorum);
+  // At the leader: sends `members()` to all, if a report is due or `states_changed`.
+  void report(const Context& context, bool states_changed,
+              const std::function<std::vector<MemberStatus>()>& members);
+  // At a node without a leader: asks all members for a sign of life, if that is due.
+  void probe(const Context& context, const MemberStatus& own);
+
+  // Nothing: `member` is reachable, as far as this node knows.
+  std::optional<Instant> unreachable_since(NodeId member) const;
+  // The last report about `member`; null if there was none, as from ram 0.2.
+  const MemberStatus* status_of(NodeId member) const;
+  // The same, but only if it is the current leader's.
+  const MemberStatus* leaders_status_of(Instant now, NodeId member) const;
+
+ private:
+  struct Known {
+    Instant quiet_since{};
+    bool heard = false;        // since this node last became the leader
+    bool from_leader = false;  // `status` was in the leader's last report
+    std::optional<Instant> unreachable_since;
+    std::optional<MemberStatus> status;
+  };
+
+  void follow_members(const Context& context);
+  void discount_pause(const Context& context);
+  void watch_leader(const Context& context, Duration silence);
+  // Marks `known` as unreachable if it has been quiet for `patience`.
+  static void expect(Instant now, Duration patience, Known& known);
+  void send_to_all(const Context& context, const StatusReport& report) const;
+
+  std::map<NodeId, Known> members_;  // all but this node
+  NodeId watched_leader_;            // that this node expects to hear from
+  Term led_in_;                      // the last term in which this node led
+  Instant leaders_report_until_{};   // before this, the leader's verdicts override our own
+  Instant updated_ = kNever;
+  Instant next_report_{};
+  Instant next_probe_{};
+};
+
+}  // namespace ram::node
