@@ -1,5 +1,5 @@
-// Who holds a connection open, and who has to go when there are too many: of the host that has the
-// most, the oldest. So a crowd keeps nobody else out, and who is silent is in nobody's way.
+// Limits the open connections. When there are too many, the oldest connection of the host that has
+// the most is closed. So neither a flood from one host nor idle connections keep others out.
 //
 // Not thread-safe.
 #pragma once
@@ -16,7 +16,7 @@ class ConnectionLimiter {
 
   explicit ConnectionLimiter(size_t at_once) : at_once_(at_once) {}
 
-  // The socket of who has to go, and is forgotten; or kNone.
+  // Returns the socket to close, which is forgotten; or kNone.
   int enter(int socket, std::string host);
   void leave(int socket);
 

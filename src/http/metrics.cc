@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "base/text.h"
+#include "resp/admin/health.h"
 
 namespace ram::http {
 namespace {
@@ -82,7 +83,7 @@ class Writer {
 void write_node(const NodeStatus& node, Writer& out) {
   char id[17];
   std::snprintf(id, sizeof id, "%016llx", static_cast<unsigned long long>(node.id));
-  out.family("ram_info", "gauge", "1; who this node is, in its labels.");
+  out.family("ram_info", "gauge", "Always 1; the labels identify this node.");
   out.sample(
       {{"name", node.name}, {"id", id}, {"cluster", node.cluster}, {"version", node.version}},
       uint64_t{1});
@@ -90,6 +91,12 @@ void write_node(const NodeStatus& node, Writer& out) {
   for (const NodeState state :
        {NodeState::kOk, NodeState::kJoining, NodeState::kNoQuorum, NodeState::kLeaving}) {
     out.sample({{"state", state_name(state)}}, uint64_t{node.state == state});
+  }
+  out.family("ram_health", "gauge", "1 for the cluster's health as this node sees it.");
+  for (const resp::ClusterHealth health :
+       {resp::ClusterHealth::kOk, resp::ClusterHealth::kDegraded, resp::ClusterHealth::kDown}) {
+    out.sample({{"health", resp::cluster_health_name(health)}},
+               uint64_t{resp::cluster_health_of(node) == health});
   }
   out.family("ram_role", "gauge", "1 for the role that this node has.");
   for (const NodeRole role :
@@ -111,7 +118,7 @@ void write_metric(const StatusSnapshot::Sample& sample, Writer& out) {
   out.sample({}, static_cast<double>(number) / 1000);
 }
 
-// Of the others only a leader knows; where the others told, too, they would contradict it.
+// Only the leader exports these, so that a sum over a cluster counts each member once.
 void write_members(const StatusSnapshot& snapshot, Writer& out) {
   if (snapshot.node.role != NodeRole::kLeader) return;
   const auto each = [&](std::string_view name, std::string_view type, std::string_view help,
@@ -123,13 +130,13 @@ void write_members(const StatusSnapshot& snapshot, Writer& out) {
                  value(member));
     }
   };
-  each("ram_member_up", "gauge", "At the leader: 1 if it hears from this member.",
+  each("ram_member_up", "gauge", "On the leader: 0 if this member is unreachable, otherwise 1.",
        [](const Member& member) { return uint64_t{member.state != MemberState::kSilent}; });
   each("ram_member_lag_entries", "gauge",
-       "At the leader: how many entries of the log this member lacks.",
+       "On the leader: how many log entries this member is behind.",
        [](const Member& member) { return member.lag; });
   each("ram_member_delayed_seconds_total", "counter",
-       "At the leader: for how long writes have waited for this member's lease.",
+       "On the leader: how long writes have waited for this member's read lease.",
        [](const Member& member) { return static_cast<double>(member.delayed_ms) / 1000; });
 }
 
@@ -145,9 +152,8 @@ void write_commands(const StatusSnapshot& snapshot, Writer& out) {
   each("ram_command_rejections_total", "Commands that were refused before they ran.",
        [](const resp::CommandCounts& counts) { return counts.rejected; });
 
-  out.family(
-      "ram_command_duration_seconds", "histogram",
-      "From when a command was read until its reply was sent; a write waits for a majority.");
+  out.family("ram_command_duration_seconds", "histogram",
+             "Latency from reading a command to sending its reply; a write waits for a quorum.");
   for (const auto& [command, counts] : snapshot.commands) {
     const std::string_view name = command->name;
     for (size_t power = kFirstPower; power <= kLastPower; ++power) {

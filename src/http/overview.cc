@@ -53,6 +53,14 @@ std::string overview_json(const StatusSnapshot& snapshot, const std::vector<Past
         });
       }
     });
+    json.key("tables").array([&] {
+      for (const TableInfo& table : snapshot.largest_tables) {
+        json.object([&] {
+          json.key("name").value(table.name);
+          json.key("keys").value(table.size).key("expires").value(table.ending);
+        });
+      }
+    });
     json.key("commands").array([&] {
       for (const StatusSnapshot::Counted& counted : snapshot.commands) write_command(counted, json);
     });

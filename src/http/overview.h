@@ -1,5 +1,5 @@
 // What the page shows, as JSON: "status" and "members" as `ram status --json` has them, and beside
-// them the commands, the last seconds and the last events.
+// them the largest tables, the commands, the last seconds and the last events.
 //
 // Pure.
 #pragma once

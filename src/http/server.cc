@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/callback_log.h"
+#include "base/host.h"
 #include "http/connection_limiter.h"
 #include "net/address.h"
 #include "net/listening_socket.h"
@@ -144,13 +145,21 @@ struct Server::Inside {
   CallbackLog log;
   Site site;
   std::string address;
+  std::string advertised;
   std::vector<std::unique_ptr<Door>> doors;
 };
 
 Status Server::check(const ServerOptions& options) {
   const Result<net::Address> address = net::Address::parse(options.listen);
-  if (address.ok()) return {};
-  return Status::invalid(std::string(kOption) + ": " + address.status().message());
+  if (!address.ok())
+    return Status::invalid(std::string(kOption) + ": " + address.status().message());
+  if (options.advertise.empty()) return {};
+  const Result<net::Address> advertised = net::Address::parse(options.advertise);
+  if (!advertised.ok())
+    return Status::invalid("--advertise-http: " + advertised.status().message());
+  if (advertised->port != 0 && !is_wildcard(advertised->host)) return {};
+  return Status::invalid("--advertise-http: a browser cannot open " + advertised->text() +
+                         "; give the host and port at which browsers reach this node");
 }
 
 Result<std::unique_ptr<Server>> Server::start(Node& node, resp::Server& front,
@@ -162,6 +171,7 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, resp::Server& front,
   if (!sockets.ok()) return sockets.status();
   address.port = sockets->front().endpoint().port();
   inside->address = address.text();
+  inside->advertised = options.advertise;
   for (net::ListeningSocket& socket : *sockets) {
     inside->doors.push_back(std::make_unique<Door>(inside->site, inside->log));
     if (inside->doors.back()->open(std::move(socket))) continue;
@@ -178,6 +188,24 @@ Server::~Server() = default;
 
 const std::string& Server::address() const {
   return inside_->address;
+}
+
+std::string Server::link(std::string_view peer_address) const {
+  if (inside_->advertised.empty()) return link_address(inside_->address, peer_address);
+  return net::Address::parse(inside_->advertised)->text();
+}
+
+std::string link_address(std::string_view listen, std::string_view peer_address) {
+  Result<net::Address> page = net::Address::parse(listen);
+  const Result<net::Address> peer = net::Address::parse(peer_address);
+  if (!page.ok() || !peer.ok()) return "";
+  // A link to loopback would lead to the reader's own machine.
+  if (page->is_loopback() && !peer->is_loopback()) return "";
+  if (!is_wildcard(page->host)) return page->text();
+  const bool only_ipv4 = page->host.find('.') != std::string::npos;
+  if (only_ipv4 && peer->host.find(':') != std::string::npos) return "";
+  page->host = peer->host;
+  return page->text();
 }
 
 }  // namespace ram::http

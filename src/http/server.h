@@ -21,9 +21,14 @@ struct ServerOptions {
   // HOST:PORT; port 0 picks a free one.
   std::string listen;
   SiteOptions site;
+  // HOST:PORT that the pages of other nodes link to; empty: derived from `listen`.
+  std::string advertise;
   // Where log lines go, called from threads of its own; empty: nowhere.
   std::function<void(Severity, std::string_view)> log;
 };
+
+// Server::link() for a server that listens at `listen`.
+std::string link_address(std::string_view listen, std::string_view peer_address);
 
 class Server {
  public:
@@ -43,6 +48,9 @@ class Server {
 
   // Where it listens.
   const std::string& address() const;
+  // HOST:PORT for links to this server, at a node that peers reach at `peer_address`. Empty: other
+  // machines cannot reach it.
+  std::string link(std::string_view peer_address) const;
 
  private:
   class Door;

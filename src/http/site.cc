@@ -120,23 +120,24 @@ std::optional<Answer> Site::refuse_stranger(const Request& request) const {
     if (!request.is_near && !insecure_) {
       return one_line(
           403,
-          "no password is set, so only this machine may look; start with "
-          "--password-file, or with --insecure where everyone who gets here is trusted");
+          "no password is set, so only this machine has access; start the node with "
+          "--password-file, or with --insecure if everyone who can reach it is trusted");
     }
     if (!request.host.empty() && !is_own(request.host)) {
       return one_line(421,
-                      "this node does not go by that name; use its IP address, or name it in "
-                      "--advertise or --advertise-client");
+                      "unknown host name; use the IP address of this node, or put the name in "
+                      "--advertise-http");
     }
     user = users_->find(access::kDefaultUser);
   }
   if (user == nullptr) {
-    Answer answer = one_line(401, "say who you are: a user of this cluster, and his password");
+    Answer answer =
+        one_line(401, "authenticate with the name and password of a user of this cluster");
     answer.headers["WWW-Authenticate"] = R"(Basic realm="ram", charset="UTF-8")";
     return answer;
   }
   if (user->may_run("info", users_->catalogue())) return std::nullopt;
-  return one_line(403, "this user may not run INFO, which says the same");
+  return one_line(403, "this user may not run INFO, and so may not see this page");
 }
 
 Answer Site::answer(const Request& request) {

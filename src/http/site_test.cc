@@ -14,6 +14,7 @@
 #include "http/authorization.h"
 #include "http/connection_limiter.h"
 #include "http/metrics.h"
+#include "http/server.h"
 #include "resp/registry/access_request.h"
 #include "resp/registry/command_table.h"
 #include "resp/testing/fake_node.h"
@@ -158,6 +159,15 @@ TEST(ConnectionLimiter, LoseTheOldestOfTheHostThatHasTheMost) {
   limiter.leave(6);
   limiter.leave(1);
   EXPECT_EQ(limiter.enter(9, "crowd"), ConnectionLimiter::kNone);
+}
+
+TEST(LinkAddress, IsOneThatOtherMachinesCanOpen) {
+  EXPECT_EQ(link_address("10.0.0.1:80", "10.9.0.1:7379"), "10.0.0.1:80");
+  EXPECT_EQ(link_address("0.0.0.0:80", "ram-0.ram:7379"), "ram-0.ram:80");
+  EXPECT_EQ(link_address("[::]:80", "[fd00::1]:7379"), "[fd00::1]:80");
+  EXPECT_EQ(link_address("[::1]:80", "127.0.0.1:7379"), "[::1]:80");
+  EXPECT_EQ(link_address("127.0.0.1:80", "10.0.0.1:7379"), "");
+  EXPECT_EQ(link_address("0.0.0.0:80", "[fd00::1]:7379"), "");
 }
 
 TEST(Authorization, IsReadOrNot) {

@@ -1,6 +1,8 @@
 #include "http/status_snapshot.h"
 
+#include <algorithm>
 #include <chrono>
+#include <tuple>
 #include <utility>
 
 #include "resp/registry/command_table.h"
@@ -14,6 +16,7 @@ constexpr Duration kPatience = std::chrono::seconds(2);
 // Counting keys holds up the node's thread for each table: where there are many, it is done less
 // often.
 constexpr Duration kPauseForEachTable = std::chrono::milliseconds(1);
+constexpr size_t kLargestTables = 20;
 
 Status no_answer() {
   return Status::unavailable("this node has not answered within two seconds");
@@ -69,6 +72,11 @@ void StatusCollector::ask_tables() {
       tables_ += table.size > 0 ? 1 : 0;
       keys_ += table.size;
     }
+    largest_tables_.resize(std::min<size_t>(tables_, kLargestTables));
+    std::partial_sort_copy(tables->begin(), tables->end(), largest_tables_.begin(),
+                           largest_tables_.end(), [](const TableInfo& a, const TableInfo& b) {
+                             return std::tie(b.size, a.name) < std::tie(a.size, b.name);
+                           });
     tables_due_ = clock_.now() + kPauseForEachTable * static_cast<int64_t>(tables->size());
     ask_front();
   });
@@ -77,6 +85,7 @@ void StatusCollector::ask_tables() {
 void StatusCollector::ask_front() {
   next_->tables = tables_;
   next_->keys = keys_;
+  next_->largest_tables = largest_tables_;
   front_.inspect([this](const resp::Front& front) {
     next_->node = front.as_served(std::move(next_->node));
     for (const resp::Metric& metric : resp::all_metrics()) {

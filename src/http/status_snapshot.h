@@ -1,7 +1,7 @@
-// What there is to be seen of a node at one moment: the page, /metrics and the probes show it.
+// The status of a node at one moment, for the web page, /metrics and the probes.
 //
-// However many ask, the threads of the node and of its front are asked a few times a second at
-// most, and each for some microseconds: who comes soon after another is shown the same.
+// Requests that come close together share a snapshot. So the threads of the node and of its RESP
+// server are asked at most a few times a second, whatever the HTTP load.
 #pragma once
 
 #include <condition_variable>
@@ -38,6 +38,7 @@ struct StatusSnapshot {
   std::vector<resp::RateSample> rates;  // the oldest first
   uint64_t tables = 0;
   uint64_t keys = 0;
+  std::vector<TableInfo> largest_tables;  // a few, the largest first
 };
 
 // Thread-safe.
@@ -70,6 +71,7 @@ class StatusCollector {
   Instant tables_due_{};
   uint64_t tables_ = 0;
   uint64_t keys_ = 0;
+  std::vector<TableInfo> largest_tables_;
 
   std::mutex mutex_;
   std::condition_variable ended_;

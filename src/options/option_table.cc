@@ -86,6 +86,10 @@ constexpr OptionRow kRows[] = {
      "The client address given to Sentinel clients and to\n"
      "ram status. Default: --listen",
      ""},
+    {"advertise-http", kAddresses, &ServeOptions::advertise_http, kAddress,
+     "The address that the web pages of other nodes link to.\n"
+     "Default: --http-listen",
+     ""},
 
     {"password-file", kSecurity, &ServeOptions::password_file, kFile,
      "The passwords of the user `default`, one on each line.\n"

@@ -22,6 +22,8 @@ struct ServeOptions : NodeOptions {
   bool tls_auth_clients = false;
   // HOST:PORT of the page, /metrics and probes; empty: there are none.
   std::string http_listen;
+  // HOST:PORT that the pages of other nodes link to; empty: derived from http_listen.
+  std::string advertise_http;
   // A dump that the cluster takes while it is being founded; empty: none.
   std::string found_from;
   // A file with passwords of the user `default` at this node, a line each; empty: it has none.

@@ -196,7 +196,8 @@ class Life(OneLine):
             self.assertEqual(code, DONE)
             self.assertIn("ok, leader", text)
             self.assertIn("MEMBER", text)
-            self.assertRegex(text, r"(?m)^memory +\S+ \w+ of data, of 512\.0 MiB \(--max-memory\)$")
+            self.assertRegex(text,
+                             r"(?m)^memory +\S+ \w+ of data, of 512\.0 MiB \(--max-memory of n1\)$")
             code, text, _ = nodes.run("status", f"127.0.0.1:{node.client_port}", "--json")
             self.assertEqual(code, DONE)
             report = json.loads(text)

@@ -1,16 +1,19 @@
-// `ram status`: asks one node how it and its cluster are, and its leader, if that is quick, for
-// what it cannot know.
+// `ram status`: asks one node for its status, and its leader for the list of members.
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <string>
 #include <string_view>
+#include <thread>
 
+#include "base/text.h"
 #include "cli/admin/status_report.h"
 #include "cli/client/client_address.h"
 #include "cli/client/resp_client.h"
 #include "cli/common/flags.h"
 #include "cli/common/verb.h"
+#include "options/units.h"
 
 namespace ram::cli {
 namespace {
@@ -22,16 +25,26 @@ using std::chrono::steady_clock;
 struct StatusFlags {
   std::string address = "127.0.0.1:6379";
   bool json = false;
+  bool check = false;
+  bool wait = false;
+  bool allow_degraded = false;
+  std::string timeout = "1m";
   CredentialFlags credentials;
 };
 
+// Exit codes of --check and --wait, after those that all subcommands have.
+constexpr int kExitDegraded = 3;
+constexpr int kExitDown = 4;
+
+constexpr milliseconds kPollInterval{100};
 constexpr seconds kStatusTimeout{5};
+constexpr seconds kLastAttemptTimeout{1};
 // The leader is not what was asked for: programs (a probe, whose own time is short) hear of it if
 // it is quick, and people, who can see that they wait, if it is there at all.
 constexpr milliseconds kLeaderPatienceOfPrograms{250};
 constexpr milliseconds kLeaderPatienceOfPeople{2000};
 
-// The members as the leader knows them, if it can be asked: the other nodes hear from it alone.
+// Replaces the members in `report` with the leader's list.
 Status ask_leader(const std::string& typed, const StatusReport::Leader& leader,
                   milliseconds patience, const Credentials& credentials, StatusReport& report) {
   if (leader.client.empty()) return Status::unavailable("it serves no clients");
@@ -60,46 +73,138 @@ Status ask_leader(const std::string& typed, const StatusReport::Leader& leader,
   return report.set_leaders_answer(*status, *members);
 }
 
-int run_status(const StatusFlags& flags) {
-  const Result<Credentials> credentials = flags.credentials.read();
-  if (!credentials.ok()) return fail("status", credentials.status());
-  Result<RespClient> client = RespClient::connect(flags.address, kStatusTimeout, *credentials);
-  if (!client.ok()) return fail("status", client.status());
+Result<StatusReport> ask_node(const StatusFlags& flags, const Credentials& credentials,
+                              milliseconds timeout) {
+  Result<RespClient> client = RespClient::connect(flags.address, timeout, credentials);
+  if (!client.ok()) return client.status();
   const Result<RespValue> status = client->call({"RAM.STATUS"});
-  if (!status.ok()) return fail("status", status.status());
+  if (!status.ok()) return status.status();
   const Result<RespValue> members = client->call({"RAM.MEMBERS"});
-  if (!members.ok()) return fail("status", members.status());
+  if (!members.ok()) return members.status();
 
   StatusReport report(*status, *members);
+  const bool is_check = flags.check || flags.wait;
+  // Counting keys takes the node's thread for each table, so health checks go without.
+  if (!is_check) {
+    const Result<RespValue> keyspace = client->call({"INFO", "keyspace"});
+    if (keyspace.ok()) report.set_tables(TableSizes(keyspace->text));
+  }
   if (const auto leader = report.leader()) {
-    const milliseconds patience = flags.json ? kLeaderPatienceOfPrograms : kLeaderPatienceOfPeople;
-    if (const Status asked = ask_leader(flags.address, *leader, patience, *credentials, report);
+    const milliseconds patience =
+        flags.json || is_check ? kLeaderPatienceOfPrograms : kLeaderPatienceOfPeople;
+    if (const Status asked = ask_leader(flags.address, *leader, patience, credentials, report);
         !asked.ok()) {
       report.set_trouble("the leader " + leader->name + " could not be asked (" + asked.message() +
                          ")");
     }
   }
-  return finish("status", flags.json ? report.json() : report.table());
+  return report;
+}
+
+int health_exit_code(const StatusFlags& flags, const StatusReport& report) {
+  switch (report.health()) {
+    case resp::ClusterHealth::kOk:
+      return kDone;
+    case resp::ClusterHealth::kDegraded:
+      return flags.allow_degraded && report.serves() ? int{kDone} : kExitDegraded;
+    case resp::ClusterHealth::kDown:
+      break;
+  }
+  return kExitDown;
+}
+
+// Waiting cures neither a malformed address nor wrong credentials.
+bool is_permanent(const Status& failure) {
+  return failure.code() == Code::kInvalid ||
+         std::ranges::any_of(std::array{"NOAUTH", "WRONGPASS", "NOPERM"}, [&](const char* code) {
+           return failure.message().find(code) != std::string::npos;
+         });
+}
+
+// Returns the first report that passes the check, or else the last answer.
+Result<StatusReport> wait_for_health(const StatusFlags& flags, const Credentials& credentials) {
+  const auto timeout = parse_duration(flags.timeout).value_or(seconds(0));
+  const steady_clock::time_point start = steady_clock::now();
+  const auto left = [&] {
+    return std::chrono::ceil<milliseconds>(timeout - (steady_clock::now() - start));
+  };
+  while (true) {
+    Result<StatusReport> report = ask_node(
+        flags, credentials, std::clamp<milliseconds>(left(), kLastAttemptTimeout, kStatusTimeout));
+    if (report.ok() ? health_exit_code(flags, *report) == kDone : is_permanent(report.status())) {
+      return report;
+    }
+    if (left() <= milliseconds(0)) {
+      const std::string waiting = report.ok() ? report->waiting_for() : "";
+      note("status", "timed out after " + flags.timeout + " (--timeout)" +
+                         (waiting.empty() ? "" : "; the node is waiting: " + waiting));
+      return report;
+    }
+    std::this_thread::sleep_for(std::min(kPollInterval, left()));  // tidy: sleep: polls a server
+  }
+}
+
+int run_status(const StatusFlags& flags) {
+  if (flags.allow_degraded && !flags.check && !flags.wait) {
+    return fail(kWrongUsage, "status", "--allow-degraded needs --check or --wait");
+  }
+  if (flags.wait && flags.address.find(':') == std::string::npos && parse_duration(flags.address)) {
+    return fail(kWrongUsage, "status",
+                "--wait takes no value; write --wait --timeout " + flags.address);
+  }
+  const Result<Credentials> credentials = flags.credentials.read();
+  if (!credentials.ok()) return fail("status", credentials.status());
+  const Result<StatusReport> report = flags.wait ? wait_for_health(flags, *credentials)
+                                                 : ask_node(flags, *credentials, kStatusTimeout);
+  if (!report.ok()) return fail("status", report.status());
+  if (!flags.check && !flags.wait) {
+    return finish("status", flags.json ? report->json() : report->table());
+  }
+  const int written =
+      finish("status", flags.json ? report->json() : printable(report->health_line()) + "\n");
+  return written == kDone ? health_exit_code(flags, *report) : written;
+}
+
+std::string check_timeout(const std::string& word) {
+  const auto timeout = parse_duration(word);
+  return timeout && *timeout >= seconds(0) ? ""
+                                           : "'" + word + "' is not a duration; write 30s or 5m";
 }
 
 }  // namespace
 
 Verb add_status(CLI::App& ram) {
-  CLI::App* app = ram.add_subcommand("status", "How a node and its cluster are");
+  CLI::App* app =
+      ram.add_subcommand("status", "Show the health and status of a node and its cluster");
   auto flags = std::make_shared<StatusFlags>();  // shared: with the function that reads it later
   app->add_option("address", flags->address, "Client address (--listen) of any node of the cluster")
       ->type_name("HOST:PORT")
       ->capture_default_str();
   app->add_flag("--json", flags->json,
-                "For programs: one object with \"status\", \"members\" and\n"
-                "\"members_from\", who knows them so: the leader, if it\n"
-                "answers within 250 ms, or else the node that is asked");
+                "Print one JSON object. The members are the leader's list\n"
+                "if it answers within 250 ms; see \"members_from\"");
+  app->add_flag("--check", flags->check, "Print only the health, and set the exit code by it");
+  CLI::Option* const wait =
+      app->add_flag("--wait", flags->wait,
+                    "As --check, but retry until the health is ok, also while\n"
+                    "the node does not listen yet");
+  app->add_option("--timeout", flags->timeout, "How long --wait retries")
+      ->type_name("DURATION")
+      ->check(check_timeout)
+      ->capture_default_str()
+      ->needs(wait);
+  app->add_flag("--allow-degraded", flags->allow_degraded,
+                "With --check or --wait: succeed if this node's state is\n"
+                "ok, even if the cluster is degraded");
   add_credentials(*app, flags->credentials);
   app->footer(
       "Examples:\n"
       "  ram status                      the node that serves clients on 127.0.0.1:6379\n"
-      "  ram status 127.0.0.1:6371       another\n"
-      "  ram status --json | jq .status.state");
+      "  ram status 127.0.0.1:6371       another node\n"
+      "  ram status --wait --timeout 5m  after a restart\n"
+      "  ram status --json | jq .status.health\n\n"
+      "Exit codes with --check or --wait: 0 ok, 1 the node could not be asked, 2 wrong usage,\n"
+      "3 degraded, 4 down. Without them the code is 0 whenever the node answers.");
   return {app, [flags] { return run_status(*flags); }};
 }
 

@@ -82,6 +82,12 @@ int64_t StatusReport::Fields::number(std::string_view name) const {
   return value;
 }
 
+void StatusReport::Fields::set(std::string_view name, std::string_view text) {
+  auto found = std::ranges::find(fields_, name, &std::pair<std::string, RespValue>::first);
+  if (found == fields_.end()) found = fields_.emplace(found, name, RespValue());
+  found->second = {.kind = RespValue::Kind::kText, .text = std::string(text)};
+}
+
 void StatusReport::Fields::write(JsonWriter& json) const {
   const auto fields = [&] {
     for (const auto& [field, value] : fields_) {
@@ -100,6 +106,39 @@ void StatusReport::Fields::write(JsonWriter& json) const {
 
 StatusReport::StatusReport(const RespValue& status, const RespValue& members) : status_(status) {
   for (const RespValue& member : members.items) members_.emplace_back(member);
+  complete_health();
+}
+
+// Nodes before 0.3 report no health, and as leaders they tell their followers nothing about the
+// other members. The state and the list of members fill those gaps.
+void StatusReport::complete_health() {
+  const std::string state = status_.text("state");
+  if (state.empty()) return;
+  if (status_.text("health").empty()) {
+    status_.set("health", serves() ? "ok" : "down");
+    status_.set("health_reason", serves() ? "" : "this node is in state " + state);
+  }
+  std::vector<std::string> unreachable;
+  for (const Fields& member : members_) {
+    if (member.text("role") == "voter" && member.text("state") == "silent") {
+      unreachable.push_back(member.text("name"));
+    }
+  }
+  if (unreachable.empty() || health() != resp::ClusterHealth::kOk) return;
+  status_.set("health", "degraded");
+  status_.set("health_reason", resp::unreachable_reason(unreachable));
+}
+
+resp::ClusterHealth StatusReport::health() const {
+  for (const auto health : {resp::ClusterHealth::kOk, resp::ClusterHealth::kDegraded}) {
+    if (status_.text("health") == resp::cluster_health_name(health)) return health;
+  }
+  return resp::ClusterHealth::kDown;
+}
+
+std::string StatusReport::health_line() const {
+  const std::string reason = status_.text("health_reason");
+  return std::string(resp::cluster_health_name(health())) + (reason.empty() ? "" : ": " + reason);
 }
 
 std::optional<StatusReport::Leader> StatusReport::leader() const {
@@ -121,6 +160,7 @@ Status StatusReport::set_leaders_answer(const RespValue& status, const RespValue
   leaders_name_ = wanted->name;
   members_.clear();
   for (const RespValue& member : members.items) members_.emplace_back(member);
+  complete_health();
   return {};
 }
 
@@ -132,8 +172,7 @@ std::chrono::milliseconds StatusReport::leave_timeout() const {
 std::string StatusReport::members_from() const {
   if (!leaders_name_.empty()) return "as the leader " + leaders_name_ + " knows them";
   if (trouble_.empty()) return "";
-  return "as " + status_.text("name") +
-         " knows them, and it hears of its leader alone: " + trouble_;
+  return "as " + status_.text("name") + " knows them; " + trouble_;
 }
 
 std::string StatusReport::own_orders() const {
@@ -155,6 +194,7 @@ std::string StatusReport::json() const {
     json.key("members").array(members, JsonWriter::Layout::kLines);
     json.key("members_from").value(leaders_name_.empty() ? status_.text("name") : leaders_name_);
     if (!trouble_.empty()) json.key("trouble").value(trouble_);
+    if (tables_) tables_->write(json.key("tables"));
   };
   return json.object(report, JsonWriter::Layout::kLines).take() + "\n";
 }
@@ -166,6 +206,7 @@ std::string StatusReport::summary() const {
   };
   row("node", status_.text("name") + ", version " + status_.text("version") + ", up " +
                   duration_of(status_.number("uptime_ms")));
+  if (!status_.text("health").empty()) row("health", health_line());
   // A node that joins does so in both.
   const std::string state = status_.text("state");
   const std::string role = status_.text("role");
@@ -179,15 +220,16 @@ std::string StatusReport::summary() const {
     }
     row("data", "revision " + status_.text("revision") + ", applied " + status_.text("applied") +
                     " of " + status_.text("commit") + " committed" + counts_of("data", ", "));
+    if (tables_) row("tables", tables_->line());
   }
   if (const std::string held = status_.text("level_waits_for"); !held.empty()) {
-    row("level", status_.text("level") + "; what newer versions brought waits for: " + held);
+    row("level", status_.text("level") + "; the upgrade is not finalized: " + held);
   }
   if (const std::string own = own_orders(); !own.empty()) {
     const bool has_none = status_.text("level") == "0";
-    row("scans", has_none ? "go on at no other node before the level has risen, and each node was "
-                            "started again"
-                          : "go on at another node once these were started again: " + own);
+    row("scans", has_none
+                     ? "must stay on one node until the level has risen and each node has restarted"
+                     : "must stay on one node until these nodes have restarted: " + own);
   }
   if (!status_.text("memory_bytes_max").empty()) row("memory", memory_taken());
   if (const std::string counts = counts_of("reads", "; so far "); !counts.empty()) {
@@ -225,23 +267,23 @@ std::string StatusReport::memory_taken() const {
   const int64_t bytes = status_.number("memory_bytes");
   const int64_t most = status_.number("memory_bytes_max");
   const std::string whose = status_.text("memory_limited_by");
-  std::string line = size_of(bytes) + " of data, of " + size_of(most) + " (--max-memory" +
-                     (whose.empty() ? "" : " of " + whose) + ")";
+  std::string line = size_of(bytes) + " of data, of " + size_of(most) + " (--max-memory of " +
+                     (whose.empty() ? status_.text("name") : whose) + ")";
   if (const int64_t hundredth = most / 100; hundredth > 0 && bytes > 90 * hundredth) {
     line += ", " + std::to_string(bytes / hundredth) + " % full";
   }
   if (const int64_t refused = status_.number("writes_refused"); refused > 0) {
-    line += "; too little for " + count_of(refused, "write");
+    line += "; " + count_of(refused, "write") + " refused so far";
   }
   return line;
 }
 
 std::string StatusReport::how_reads_are_answered() const {
   const std::string state = status_.text("state");
-  if (state == "joining" || state == "no-quorum") return "refused, but for stale ones";
+  if (state == "joining" || state == "no-quorum") return "refused, except stale reads";
   const std::string reason = status_.text("lease_reason");
-  if (reason == "off") return "through the leader, which asks a majority, as leases are off";
-  if (status_.text("reads") == "quorum") return "through the leader, which asks a majority";
+  if (reason == "off") return "through the leader, which asks a quorum, as leases are off";
+  if (status_.text("reads") == "quorum") return "through the leader, which asks a quorum";
   if (status_.text("reads") == "leader") return "through the leader";
   return status_.number("lease") != 0
              ? "from memory, under a lease for " + duration_of(status_.number("lease_ms"))

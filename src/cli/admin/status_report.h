@@ -1,7 +1,6 @@
-// What RAM.STATUS and RAM.MEMBERS answered, as a table for people or as JSON.
+// The replies to RAM.STATUS, RAM.MEMBERS and INFO keyspace, as a table for people or as JSON.
 //
-// Only a leader hears from every member, so the members are best asked of it; the asked node says
-// who that is.
+// The leader knows most about the members, so its list replaces that of the node that was asked.
 //
 // Fields that this version does not know are kept in the JSON. Values.
 #pragma once
@@ -14,8 +13,10 @@
 #include <vector>
 
 #include "base/json_writer.h"
+#include "cli/admin/table_sizes.h"
 #include "cli/client/resp_client.h"
 #include "ram/status.h"
+#include "resp/admin/health.h"
 
 namespace ram::cli {
 
@@ -38,6 +39,16 @@ class StatusReport {
   // Why the members are shown as the asked node knows them.
   void set_trouble(std::string why) { trouble_ = std::move(why); }
 
+  void set_tables(TableSizes tables) { tables_ = std::move(tables); }
+
+  resp::ClusterHealth health() const;
+  // "ok", or such as "degraded: voter n3 is unreachable".
+  std::string health_line() const;
+  // Whether the node's state is `ok`.
+  bool serves() const { return status_.text("state") == "ok"; }
+  // Empty: nothing.
+  std::string waiting_for() const { return status_.text("waiting_for"); }
+
   // For how long the node may try to leave its cluster.
   std::chrono::milliseconds leave_timeout() const;
 
@@ -51,12 +62,14 @@ class StatusReport {
     // Empty and 0 if there is no such field.
     std::string text(std::string_view name) const;
     int64_t number(std::string_view name) const;
+    void set(std::string_view name, std::string_view text);
     void write(JsonWriter& json) const;
 
    private:
     std::vector<std::pair<std::string, RespValue>> fields_;
   };
 
+  void complete_health();
   std::string summary() const;
   // Those that have a place in this line of the summary, with `before` in front; empty: none.
   std::string counts_of(std::string_view line, std::string_view before) const;
@@ -80,6 +93,7 @@ class StatusReport {
   std::string leaders_name_;  // who gave members_, if not the asked node
   std::string trouble_;       // why it was not asked
   std::vector<Fields> members_;
+  std::optional<TableSizes> tables_;  // nothing: the node was not asked, or refused
 };
 
 }  // namespace ram::cli

@@ -56,19 +56,21 @@ TEST(StatusReport, WhoseKeysHaveAnotherOrderIsNamed) {
     one->items.push_back(text("own_order"));
     one->items.push_back(number(1));
   }
-  EXPECT_THAT(StatusReport(status_of(3), array({member("n1", 1), two, three})).table(),
-              HasSubstr("scans    go on at another node once these were started again: n2, n3\n"));
+  EXPECT_THAT(
+      StatusReport(status_of(3), array({member("n1", 1), two, three})).table(),
+      HasSubstr("scans    must stay on one node until these nodes have restarted: n2, n3\n"));
   RespValue before = status_of(3);
   before.items.push_back(text("level"));
   before.items.push_back(number(0));
   EXPECT_THAT(StatusReport(before, array({member("n1", 1), two, three})).table(),
-              HasSubstr("scans    go on at no other node before the level has risen"));
+              HasSubstr("scans    must stay on one node until the level has risen"));
 }
 
 TEST(StatusReport, TheTableSaysHowTheNodeAndItsClusterAre) {
   const StatusReport report(status_of(3), array({member("n1", 1), member("n2", 0, 5000)}));
   EXPECT_EQ(report.table(),
             "node     n1, version 0.1.0, up 1m 1s\n"
+            "health   ok\n"
             "state    ok, leader\n"
             "cluster  c0ffee, 3 members, 3 voters, leader n1, term 3\n"
             "data     revision 12, applied 20 of 20 committed\n"
@@ -116,7 +118,7 @@ TEST(StatusReport, SaysHowMuchMemoryTheDataTakesAndMayTake) {
   const RespValue status = array({text("name"), text("n1"), text("memory_bytes"), number(3 << 19),
                                   text("memory_bytes_max"), number(512 << 20)});
   EXPECT_THAT(StatusReport(status, array({})).table(),
-              HasSubstr("memory  1.5 MiB of data, of 512.0 MiB (--max-memory)\n"));
+              HasSubstr("memory  1.5 MiB of data, of 512.0 MiB (--max-memory of n1)\n"));
   const RespValue limited = array({text("name"), text("n1"), text("memory_bytes_max"),
                                    number(512 << 20), text("memory_limited_by"), text("n2")});
   EXPECT_THAT(StatusReport(limited, array({})).table(), HasSubstr("(--max-memory of n2)\n"));
@@ -128,11 +130,11 @@ TEST(StatusReport, SaysThatMemoryIsNearlyFullAndWhatFoundNone) {
                                     number(percent << 20), text("memory_bytes_max"),
                                     number(100 << 20), text("writes_refused"), number(refused)});
     const std::string table = StatusReport(status, array({})).table();
-    return table.substr(table.find("(--max-memory)"));
+    return table.substr(table.find("(--max-memory of n1)"));
   };
-  EXPECT_EQ(memory(90, 0), "(--max-memory)\n");
-  EXPECT_EQ(memory(91, 0), "(--max-memory), 91 % full\n");
-  EXPECT_EQ(memory(100, 1), "(--max-memory), 100 % full; too little for 1 write\n");
+  EXPECT_EQ(memory(90, 0), "(--max-memory of n1)\n");
+  EXPECT_EQ(memory(91, 0), "(--max-memory of n1), 91 % full\n");
+  EXPECT_EQ(memory(100, 1), "(--max-memory of n1), 100 % full; 1 write refused so far\n");
 }
 
 TEST(StatusReport, HasEachMetricThatHasALineInIt) {
@@ -196,14 +198,14 @@ TEST(StatusReport, SaysHowReadsThatAreNotLocalAreAnswered) {
                    text("reads"), text(std::move(how)), text("reads_local"), number(7)}),
             array({}))
             .table();
-    const size_t begin = table.find("\nreads  ") + 8;
+    const size_t begin = table.find("\nreads   ") + 9;
     return table.substr(begin, table.find(';', begin) - begin);
   };
   EXPECT_EQ(reads("ok", "leader", ""), "through the leader");
-  EXPECT_EQ(reads("ok", "quorum", ""), "through the leader, which asks a majority");
+  EXPECT_EQ(reads("ok", "quorum", ""), "through the leader, which asks a quorum");
   EXPECT_EQ(reads("ok", "local", "off"),
-            "through the leader, which asks a majority, as leases are off");
-  EXPECT_EQ(reads("no-quorum", "local", "no-leader"), "refused, but for stale ones");
+            "through the leader, which asks a quorum, as leases are off");
+  EXPECT_EQ(reads("no-quorum", "local", "no-leader"), "refused, except stale reads");
 }
 
 TEST(StatusReport, OnlyAFollowerHasALeaderToAsk) {
@@ -235,8 +237,8 @@ TEST(StatusReport, AnAnswerThatIsNotTheLeadersChangesNothing) {
     EXPECT_FALSE(report.set_leaders_answer(wrong, array({member("n9", 0)})).ok());
   }
   report.set_trouble("the leader n1 could not be asked (why)");
-  EXPECT_THAT(report.table(), HasSubstr("members  as n2 knows them, and it hears of its leader "
-                                        "alone: the leader n1 could not be asked (why)\n"));
+  EXPECT_THAT(report.table(),
+              HasSubstr("members  as n2 knows them; the leader n1 could not be asked (why)\n"));
   EXPECT_THAT(report.table(), HasSubstr("n2      voter"));
   EXPECT_THAT(report.json(), HasSubstr("\"members_from\": \"n2\",\n  \"trouble\": \"the leader"));
 }
@@ -245,7 +247,7 @@ TEST(StatusReport, WhatIsJoiningIsSaidOnce) {
   const StatusReport report(array({text("name"), text("n1"), text("state"), text("joining"),
                                    text("role"), text("joining")}),
                             array({}));
-  EXPECT_THAT(report.table(), HasSubstr("state  joining\n"));
+  EXPECT_THAT(report.table(), HasSubstr("state   joining\n"));
 }
 
 TEST(StatusReport, ANodeWithoutAClusterSaysWhatItWaitsFor) {
@@ -271,6 +273,27 @@ TEST(StatusReport, NamesOfOthersAreTextAndNothingElse) {
   EXPECT_THAT(report.table(), HasSubstr("\nузел-1    leader  up "));
   EXPECT_THAT(report.table(), HasSubstr("\nn\\x1b[2J  voter   up "));
   EXPECT_THAT(report.json(), HasSubstr("\"n\\u001b[2J\""));
+}
+
+TEST(StatusReport, TheHealthOfAnOlderNodeComesFromItsStateAndTheLeadersMembers) {
+  StatusReport report(follower(), array({member("n1", 1), member("n2", 0)}));
+  EXPECT_EQ(report.health_line(), "ok");
+  const RespValue dead =
+      array({text("name"), text("n3"), text("role"), text("voter"), text("state"), text("silent")});
+  ASSERT_TRUE(report.set_leaders_answer(leader("id-n1", "leader"), array({dead})).ok());
+  EXPECT_EQ(report.health_line(), "degraded: voter n3 is unreachable");
+  EXPECT_THAT(report.json(), HasSubstr("\"health\": \"degraded\""));
+  EXPECT_EQ(StatusReport(array({text("state"), text("no-quorum")}), array({dead})).health(),
+            resp::ClusterHealth::kDown);
+}
+
+TEST(TableSizes, AreReadFromInfoKeyspace) {
+  EXPECT_EQ(TableSizes("# Keyspace\r\n").line(), "none");
+  const std::string info =
+      "# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\ntable_a%3Ab%:keys=9,expires=2,avg_ttl=0\r\n";
+  EXPECT_EQ(TableSizes(info).line(), "a:b% (9 keys), 0 (1 key)");
+  EXPECT_EQ(TableSizes(info + "tables_other:keys=4,expires=0,avg_ttl=0\r\n").line(),
+            "a:b% (9 keys), 0 (1 key), and 4 keys in other tables (RAM.TABLES)");
 }
 
 TEST(StatusReport, MalformedRepliesAreLeftOut) {

@@ -35,6 +35,7 @@
 #include "cli/serve/password_file.h"
 #include "cli/serve/port_check.h"
 #include "cli/serve/serve_flags.h"
+#include "cli/serve/server_status.h"
 #include "cli/serve/stop_signals.h"
 #include "cli/serve/systemd.h"
 #include "http/server.h"
@@ -125,11 +126,13 @@ resp::ServerOptions front_of(const ServeOptions& options) {
 }
 
 http::ServerOptions page_of(const ServeOptions& options) {
-  return {.listen = options.http_listen,
-          .site = {.hosts = {options.http_listen, options.listen, options.advertise,
-                             options.advertise_client, options.cluster_listen},
-                   .insecure = options.insecure},
-          .log = options.log};
+  return {
+      .listen = options.http_listen,
+      .site = {.hosts = {options.http_listen, options.listen, options.advertise,
+                         options.advertise_client, options.advertise_http, options.cluster_listen},
+               .insecure = options.insecure},
+      .advertise = options.advertise_http,
+      .log = options.log};
 }
 
 // What was told, as far as this machine allows.
@@ -245,10 +248,6 @@ void let_in_users(const Node& node, Plan& plan) {
   const auto users = std::make_shared<access::Users>(node, resp::catalogue());
   plan.page.site.users = plan.front.limits.users = users;
   plan.passwords->tell(users);
-  if (plan.options.password_file.empty()) return;
-  plan.front.limits.on_sweep = [passwords = plan.passwords](uint64_t, size_t) {
-    passwords->look();
-  };
 }
 
 // Null: there is to be none.
@@ -296,6 +295,14 @@ Status outcome_of_leaving(const Status& left, const ServeOptions& options) {
 int run(Plan plan, const OptionSources& sources, const std::vector<std::string>& unknown,
         StopSignals& signals) {
   const ServeOptions& options = plan.options;
+  const auto server_status = std::make_shared<SharedServerStatus>();  // shared: with both threads
+  plan.options.server_status = [server_status] { return server_status->get(); };
+  const auto passwords = options.password_file.empty() ? nullptr : plan.passwords;
+  plan.front.limits.on_sweep = [server_status, passwords](uint64_t commands_per_second,
+                                                          size_t clients) {
+    server_status->set_load(commands_per_second, clients);
+    if (passwords != nullptr) passwords->look();
+  };
   Result<std::unique_ptr<Node>> node = Node::start(options);
   if (!node.ok()) return fail_to_start(node.status(), sources);
 
@@ -310,6 +317,7 @@ int run(Plan plan, const OptionSources& sources, const std::vector<std::string>&
   // To the end of the process: it tells of the departure, too.
   const Result<std::unique_ptr<http::Server>> page = start_page(**node, **front, plan.page);
   if (!page.ok()) return fail_to_start(page.status(), sources);
+  if (*page != nullptr) server_status->set_http((*page)->link((*node)->address()));
 
   std::atomic<bool> gave_up = false;
   std::unique_ptr<DumpBootstrap> founding = found_from_dump(**node, plan, [&gave_up, &signals] {

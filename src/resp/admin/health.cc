@@ -3,6 +3,25 @@
 #include <string>
 
 namespace ram::resp {
+namespace {
+
+std::string_view state_reason(const NodeStatus& status) {
+  switch (status.state) {
+    case NodeState::kOk:
+      return "";
+    case NodeState::kNoQuorum:
+      return "no quorum";
+    case NodeState::kLeaving:
+      return "this node is leaving";
+    case NodeState::kJoining:
+      break;
+  }
+  if (status.role == NodeRole::kJoining) return "this node is joining";
+  const bool elects = status.leader.empty() || status.role == NodeRole::kLeader;
+  return elects ? "an election is in progress" : "this node is catching up";
+}
+
+}  // namespace
 
 Health health_of(const NodeStatus& status) {
   switch (status.state) {
@@ -34,6 +53,40 @@ Status why_unwell(const NodeStatus& status) {
       return Status::unavailable("this node is leaving the cluster" + why);
   }
   return {};
+}
+
+std::string_view cluster_health_name(ClusterHealth health) {
+  switch (health) {
+    case ClusterHealth::kOk:
+      return "ok";
+    case ClusterHealth::kDegraded:
+      return "degraded";
+    case ClusterHealth::kDown:
+      break;
+  }
+  return "down";
+}
+
+ClusterHealth cluster_health_of(const NodeStatus& status) {
+  if (health_of(status) != Health::kServes) return ClusterHealth::kDown;
+  return cluster_health_reason(status).empty() ? ClusterHealth::kOk : ClusterHealth::kDegraded;
+}
+
+std::string cluster_health_reason(const NodeStatus& status) {
+  std::string line(state_reason(status));
+  const auto add = [&line](std::string_view reason) {
+    line.append(line.empty() ? "" : "; ").append(reason);
+  };
+  if (!status.unreachable_voters.empty()) add(unreachable_reason(status.unreachable_voters));
+  if (status.memory_full) add("memory is full");
+  return line;
+}
+
+std::string unreachable_reason(const std::vector<std::string>& voters) {
+  std::string names;
+  for (const std::string& name : voters) names.append(names.empty() ? "" : ", ").append(name);
+  return voters.size() == 1 ? "voter " + names + " is unreachable"
+                            : "voters " + names + " are unreachable";
 }
 
 }  // namespace ram::resp

@@ -1,10 +1,15 @@
-// Whether a node serves, in the words that Redis has for it: what PING, ROLE and INFO go by, and so
-// the balancers, pools and monitors that decide by them where to send clients.
+// Two summaries of a node's status.
 //
-// Thread-safe: functions of what they are given.
+// Health says whether this node serves. PING, ROLE, INFO and /ready go by it, and so do the load
+// balancers and pools that read them. ClusterHealth is the field `health` of RAM.STATUS.
+//
+// Pure functions.
 #pragma once
 
 #include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
 
 #include "ram/node.h"
 #include "ram/status.h"
@@ -13,14 +18,28 @@ namespace ram::resp {
 
 enum class Health : uint8_t {
   kServes,
-  kLoads,   // it is not part of a cluster, or lacks a part of the state
-  kCutOff,  // no majority can be reached
-  kLeaves,  // it takes no writes any more; that may last, if nobody is there to let it go
+  kLoads,   // it is not a member yet, or lacks some of the data
+  kCutOff,  // it has no quorum
+  kLeaves,  // it takes no more writes; that lasts if no quorum is there to let it go
 };
 
 Health health_of(const NodeStatus& status);
 
-// Ok if it serves; else as its commands fail.
+// Ok if the node serves; otherwise the error that its commands get.
 Status why_unwell(const NodeStatus& status);
+
+enum class ClusterHealth : uint8_t {
+  kOk,
+  kDegraded,  // this node serves, but something needs attention
+  kDown,      // this node does not serve
+};
+// "ok", "degraded", "down"
+std::string_view cluster_health_name(ClusterHealth health);
+
+ClusterHealth cluster_health_of(const NodeStatus& status);
+// Why it is not kOk, one line for people; empty if it is.
+std::string cluster_health_reason(const NodeStatus& status);
+// "voter n3 is unreachable". Requires: at least one name.
+std::string unreachable_reason(const std::vector<std::string>& voters);
 
 }  // namespace ram::resp

@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdio>
 
+#include "resp/admin/health.h"
 #include "resp/admin/server_info.h"
 #include "resp/protocol/words.h"
 #include "resp/push/tracking.h"
@@ -110,6 +111,16 @@ Value fragmentation(const MetricSource& source) {
   return text;
 }
 
+Value cluster_health(const MetricSource& source) {
+  return std::string(cluster_health_name(cluster_health_of(source.node)));
+}
+
+// -1: the member reports no server.
+template <auto kField>
+Value server_figure(const Member& member) {
+  return member.server ? Value((*member.server).*kField) : Value(int64_t{-1});
+}
+
 Value role_of(const Member& member) {
   if (member.state == MemberState::kJoining) return "joining";
   return member.voter ? "voter" : "standby";
@@ -118,10 +129,10 @@ Value role_of(const Member& member) {
 // clang-format off
 constexpr Metric kMetrics[] = {
     // ---- the node and its cluster ----
-    {.name = "name", .measure = Measure::kText, .help = "What the node is called.",
+    {.name = "name", .measure = Measure::kText, .help = "The node's name.",
      .of_node = field<&NodeStatus::name>},
     {.name = "id", .measure = Measure::kText,
-     .help = "The id of this incarnation: another after each start.",
+     .help = "The id of this incarnation; it changes with each start.",
      .of_node = [](const NodeStatus& node) -> Value { return hex_of(node.id); }},
     {.name = "cluster",
      .measure = Measure::kText, .help = "The cluster's id; empty: none yet.",
@@ -130,85 +141,91 @@ constexpr Metric kMetrics[] = {
      .of_node = field<&NodeStatus::role>},
     {.name = "state", .measure = Measure::kText, .help = "ok, no-quorum, joining, leaving.",
      .of_node = field<&NodeStatus::state>},
-    {.name = "leader", .measure = Measure::kText, .help = "Who leads; empty: nobody is known to.",
+    {.name = "leader", .measure = Measure::kText,
+     .help = "The leader's name; empty: none is known.",
      .of_node = field<&NodeStatus::leader>},
-    {.name = "term", .help = "How many elections there were, about.",
+    {.name = "term", .help = "The Raft term; it grows with each election.",
      .of_node = field<&NodeStatus::term>},
-    {.name = "commit", .help = "The last entry of the log that a majority has.",
+    {.name = "commit", .help = "The last log entry that a quorum has.",
      .of_node = field<&NodeStatus::commit>},
-    {.name = "stable", .help = "The last entry that may be shown.",
+    {.name = "stable", .help = "The last log entry that may be made visible.",
      .of_node = field<&NodeStatus::stable>},
-    {.name = "applied", .help = "The last entry that this node shows.",
+    {.name = "applied", .help = "The last log entry that is visible on this node.",
      .of_node = field<&NodeStatus::applied>},
     {.name = "revision",
-     .help = "That of the data: each transaction that changes something has one.",
+     .help = "The revision of the data; each transaction that changes data adds one.",
      .of_node = field<&NodeStatus::revision>},
-    {.name = "members", .help = "How many the cluster has.",
+    {.name = "members", .help = "Members of the cluster.",
      .of_node = field<&NodeStatus::members>},
-    {.name = "voters", .help = "Those of them whose majority decides.",
+    {.name = "voters", .help = "Members that count towards the quorum.",
      .of_node = field<&NodeStatus::voters>},
 
     // ---- reads and writes ----
-    {.name = "lease", .help = "1: this node answers reads from its own memory.",
+    {.name = "lease",
+     .help = "1: this node holds a read lease, and answers reads from its own memory.",
      .of_node = field<&NodeStatus::lease>},
-    {.name = "lease_ms", .help = "For how long it may, if nobody renews it.",
+    {.name = "lease_ms", .help = "How long the read lease lasts unless it is renewed.",
      .of_node = field<&NodeStatus::lease_ms>},
     {.name = "reads", .measure = Measure::kText,
-     .help = "How it reads if a connection does not ask for more (RAM.READS).",
+     .help = "The default read mode of connections (RAM.READS).",
      .of_node = field<&NodeStatus::reads>},
     {.name = "complete_until", .prometheus = "complete_until_timestamp_seconds",
-     .help = "Until when this node has every acknowledged write, by its wall clock: since 1970, in "
-             "milliseconds (in /metrics, seconds). 0: not known.",
+     .help = "The time up to which this node has every acknowledged write, in Unix milliseconds "
+             "(seconds in /metrics). 0: unknown.",
      .of_node = [](const NodeStatus& node) -> Value { return node.complete_until_ms; }},
     {.name = "reads_local", .measure = Measure::kCount,
-     .help = "Reads that were answered from memory.", .line = "reads", .words = "from memory",
+     .help = "Reads answered from memory.",
+     .line = "reads", .words = "from memory",
      .of_node = field<&NodeStatus::reads_local>},
     {.name = "reads_waited", .measure = Measure::kCount,
      .help = "Reads that waited for a write of their key.",
      .line = "reads", .words = "waited for a write", .of_node = field<&NodeStatus::reads_waited>},
     {.name = "reads_asked", .measure = Measure::kCount,
-     .help = "Questions to the leader, each for all reads that waited.",
+     .help = "Read barriers requested from the leader; waiting reads share one.",
      .line = "reads", .words = "asked", .of_node = field<&NodeStatus::reads_asked>},
     {.name = "reads_refused", .measure = Measure::kCount, .help = "Reads that failed.",
      .line = "reads", .words = "refused", .of_node = field<&NodeStatus::reads_refused>},
-    {.name = "writes", .measure = Measure::kCount, .help = "Writes that were acknowledged here.",
+    {.name = "writes", .measure = Measure::kCount, .help = "Writes acknowledged by this node.",
      .of_node = field<&NodeStatus::writes>},
     {.name = "writes_refused", .measure = Measure::kCount,
-     .help = "Writes of clients for which there was no memory (OOM).",
+     .help = "Client writes refused for lack of memory (OOM).",
      .of_server = [](const MetricSource& source) -> Value { return writes_refused(source.front); }},
 
     // ---- the process ----
     {.section = Section::kServer, .redis = "redis_version",
-     .measure = Measure::kText, .help = "Whose commands and replies ram's follow.",
+     .measure = Measure::kText,
+     .help = "The version of Redis whose commands and replies ram follows.",
      .of_server = [](const MetricSource&) -> Value { return std::string(kRedisVersion); }},
     {.name = "version", .section = Section::kServer, .redis = "ram_version",
      .measure = Measure::kText, .help = "The version of ram.",
      .of_node = field<&NodeStatus::version>},
-    {.name = "uptime_ms", .help = "For how long this node has run.",
+    {.name = "uptime_ms", .help = "How long this node has run.",
      .of_node = field<&NodeStatus::uptime_ms>},
-    {.name = "leave_timeout_ms", .help = "How long it may take to leave its cluster.",
+    {.name = "leave_timeout_ms", .help = "How long this node may take to leave its cluster.",
      .of_server = leave_timeout},
 
     // ---- memory ----
     {.name = "memory_bytes", .section = Section::kMemory, .redis = "used_memory",
-     .measure = Measure::kBytes, .help = "What the data takes, with its index.",
+     .measure = Measure::kBytes, .help = "Memory used by the data and its index.",
      .of_node = field<&NodeStatus::memory_bytes>},
     {.section = Section::kMemory, .redis = "used_memory_rss",
      .prometheus = "resident_memory_bytes", .measure = Measure::kBytes,
-     .help = "What the whole process has in memory.",
+     .help = "Resident memory of the process.",
      .of_server = [](const MetricSource&) -> Value { return resident_bytes(); }},
     {.section = Section::kMemory, .redis = "used_memory_peak",
      .prometheus = "memory_peak_bytes", .measure = Measure::kBytes,
-     .help = "The most that the data took.", .of_server = memory_peak},
-    {.section = Section::kMemory, .redis = "used_memory_dataset", .help = "As used_memory.",
+     .help = "The peak of used_memory.",
+     .of_server = memory_peak},
+    {.section = Section::kMemory, .redis = "used_memory_dataset",
+     .help = "The same as used_memory.",
      .of_node = field<&NodeStatus::memory_bytes>},
     {.section = Section::kMemory, .redis = "total_system_memory",
      .prometheus = "system_memory_bytes", .measure = Measure::kBytes,
-     .help = "What the machine has.",
+     .help = "Memory of the machine.",
      .of_server = [](const MetricSource&) -> Value { return system_memory_bytes(); }},
     {.name = "memory_bytes_max", .section = Section::kMemory,
      .prometheus = "memory_max_bytes", .measure = Measure::kBytes,
-     .help = "What the data may take: the least `--max-memory` of all members.",
+     .help = "The memory limit: the lowest `--max-memory` of all members.",
      .of_node = field<&NodeStatus::memory_bytes_max>},
     {.section = Section::kMemory, .redis = "maxmemory", .measure = Measure::kBytes,
      .help = "The same, but 0 if there is no limit.",
@@ -231,50 +248,51 @@ constexpr Metric kMetrics[] = {
      .help = "Those from `SCRIPT LOAD`, which are never evicted.",
      .of_node = field<&NodeStatus::scripts_loaded>},
     {.section = Section::kMemory, .redis = "maxmemory_policy",
-     .measure = Measure::kText, .help = "What goes when memory runs short (`--when-full`).",
+     .measure = Measure::kText, .help = "The eviction policy (`--when-full`).",
      .of_server =
          [](const MetricSource& source) -> Value {
            return std::string(policy_of(source.front.options()));
          }},
     {.section = Section::kMemory, .redis = "mem_fragmentation_ratio",
-     .measure = Measure::kText, .help = "What the process has in memory by what it uses.",
+     .measure = Measure::kText, .help = "Resident memory divided by used memory.",
      .of_server = fragmentation},
     {.section = Section::kMemory, .redis = "mem_clients_normal",
-     .help = "Bytes of requests and replies under way.", .of_server = buffered},
+     .help = "Bytes in the input and output buffers of clients.",
+     .of_server = buffered},
     {.section = Section::kMemory, .redis = "mem_allocator",
      .measure = Measure::kText, .help = "The allocator's name and version.",
      .of_server =
          [](const MetricSource& source) -> Value { return source.front.options().allocator; }},
 
-    // ---- what keeps it from more ----
+    // ---- what the node waits for ----
     {.name = "waiting_for", .measure = Measure::kText,
-     .help = "What is wrong or waited for, a line for people; empty: nothing.",
+     .help = "What this node is waiting for, as one line; empty: nothing.",
      .of_node = field<&NodeStatus::waiting_for>},
     {.name = "ancestor", .measure = Measure::kText,
      .help = "The cluster that this one was recovered from; empty: none.",
      .of_node = field<&NodeStatus::ancestor>},
-    {.name = "age_ms", .help = "How old a stale read here may be; -1: not known.",
+    {.name = "age_ms", .help = "How old a stale read on this node may be; -1: unknown.",
      .of_node = field<&NodeStatus::age_ms>},
     {.name = "lease_reason", .measure = Measure::kText,
      .help = "Why this node holds no lease: off, clock, joining, installing, no-leader, not-ready, "
              "no-majority, not-granted.",
      .of_node = field<&NodeStatus::lease_reason>},
     {.name = "delayed_by", .measure = Measure::kText,
-     .help = "At the leader: for whose lease writes wait now, or the address of who receives a "
-             "state and slows them.",
+     .help = "On the leader: the member whose read lease delays writes now, or the address of a "
+             "node whose snapshot transfer causes backpressure.",
      .of_node = field<&NodeStatus::delayed_by>},
     {.name = "delayed_ms", .measure = Measure::kCount,
-     .help = "At the leader: for how long writes have waited for leases, for all members together.",
+     .help = "On the leader: how long writes have waited for the read leases of all members.",
      .of_node = field<&NodeStatus::delayed_ms>},
-    {.name = "level", .help = "What all members use together; 0: that of 0.1.",
+    {.name = "level", .help = "The cluster version: 0 for ram 0.1, 1 for 0.2, 2 for 0.3.",
      .of_node = field<&NodeStatus::level>},
     {.name = "level_waits_for", .measure = Measure::kText,
-     .help = "What keeps it from being this version's; empty: nothing.",
+     .help = "What holds the cluster version back; empty: nothing.",
      .of_node = field<&NodeStatus::level_waits_for>},
 
     {.name = "certificate_until", .prometheus = "certificate_until_timestamp_seconds",
-     .help = "Until when the certificate of `--tls-cert` is good, by the wall clock: since 1970, "
-             "in milliseconds (in /metrics, seconds). 0: there is none.",
+     .help = "When the certificate of `--tls-cert` expires, in Unix milliseconds (seconds in "
+             "/metrics). 0: there is none.",
      .of_server =
          [](const MetricSource& source) -> Value {
            return source.front.options().certificate_until_ms;
@@ -286,34 +304,50 @@ constexpr Metric kMetrics[] = {
            return uint64_t{source.front.options().certificate_trouble.empty() ? 0U : 1U};
          }},
     {.name = "certificate_trouble", .measure = Measure::kText,
-     .help = "What is wrong with it, a line for people; empty: nothing.",
+     .help = "What is wrong with that certificate, as one line; empty: nothing.",
      .of_server =
          [](const MetricSource& source) -> Value {
            return source.front.options().certificate_trouble;
          }},
 
+    // ---- health ----
+    {.name = "health", .measure = Measure::kText,
+     .help = "ok, degraded, down: the cluster's health as this node sees it.",
+     .of_server = cluster_health},
+    {.name = "health_reason", .measure = Measure::kText,
+     .help = "Why the health is not ok, as one line; empty: it is.",
+     .of_server =
+         [](const MetricSource& source) -> Value { return cluster_health_reason(source.node); }},
+    {.name = "unreachable_voters", .help = "Voters that are unreachable.",
+     .of_node =
+         [](const NodeStatus& node) -> Value { return uint64_t{node.unreachable_voters.size()}; }},
+    {.name = "memory_full", .help = "1: memory is full, and writes that need more are refused.",
+     .of_node = field<&NodeStatus::memory_full>},
+
     // ---- clients ----
     {.section = Section::kClients, .redis = "connected_clients",
-     .prometheus = "clients", .help = "Connections of clients.",
+     .prometheus = "clients", .help = "Client connections.",
      .of_server =
          [](const MetricSource& source) -> Value {
            return uint64_t{source.front.connections().size()};
          }},
     {.section = Section::kClients, .redis = "maxclients", .prometheus = "clients_max",
-     .help = "How many connections there may be.",
+     .help = "The limit on client connections.",
      .of_server =
          [](const MetricSource& source) -> Value {
            return uint64_t{source.front.options().clients_max};
          }},
     {.section = Section::kClients, .redis = "client_recent_max_input_buffer",
-     .help = "The most bytes of requests that one has under way.", .of_server = largest_input},
+     .help = "The largest input buffer of a client, in bytes.",
+     .of_server = largest_input},
     {.section = Section::kClients, .redis = "client_recent_max_output_buffer",
-     .help = "The most bytes of replies that one has not read.", .of_server = largest_output},
+     .help = "The largest output buffer of a client, in bytes.",
+     .of_server = largest_output},
     {.section = Section::kClients, .redis = "blocked_clients", .prometheus = "clients_blocked",
-     .help = "Connections that are in WAIT.",
+     .help = "Connections blocked in WAIT.",
      .of_server = blocked},
     {.section = Section::kClients, .redis = "tracking_clients",
-     .help = "Connections that are told which of their keys change.",
+     .help = "Connections that use client-side caching (CLIENT TRACKING).",
      .of_server =
          [](const MetricSource& source) -> Value {
            return uint64_t{source.front.tracking().clients()};
@@ -327,66 +361,71 @@ constexpr Metric kMetrics[] = {
      .of_server =
          [](const MetricSource& source) -> Value { return uint64_t{source.front.unread_bytes()}; }},
 
-    // ---- what happened so far ----
+    // ---- counters ----
     {.section = Section::kStats, .redis = "total_connections_received",
      .prometheus = "connections_received", .measure = Measure::kCount,
-     .help = "Connections that were taken.",
+     .help = "Connections accepted.",
      .of_server = counted<&FrontStats::connections_received>},
     {.section = Section::kStats, .redis = "total_commands_processed",
      .prometheus = "commands_processed", .measure = Measure::kCount,
-     .help = "Commands that were answered.", .of_server = counted<&FrontStats::commands_processed>},
+     .help = "Commands answered.",
+     .of_server = counted<&FrontStats::commands_processed>},
     {.section = Section::kStats, .redis = "instantaneous_ops_per_sec",
-     .help = "Commands in a second, of late.",
+     .help = "Commands in the last second.",
      .of_server = counted<&FrontStats::commands_per_second>},
     {.section = Section::kStats, .redis = "total_net_input_bytes",
      .prometheus = "input_bytes", .measure = Measure::kCount,
-     .help = "Bytes from clients.", .of_server = counted<&FrontStats::input_bytes>},
+     .help = "Bytes received from clients.",
+     .of_server = counted<&FrontStats::input_bytes>},
     {.section = Section::kStats, .redis = "total_net_output_bytes",
      .prometheus = "output_bytes", .measure = Measure::kCount,
-     .help = "Bytes to clients.", .of_server = counted<&FrontStats::output_bytes>},
+     .help = "Bytes sent to clients.",
+     .of_server = counted<&FrontStats::output_bytes>},
     {.section = Section::kStats, .redis = "tracking_total_keys",
-     .help = "Keys that they have read, and that have not changed since.",
+     .help = "Keys tracked for client-side caching.",
      .of_server =
          [](const MetricSource& source) -> Value {
            return uint64_t{source.front.tracking().keys().size()};
          }},
     {.section = Section::kStats, .redis = "rejected_connections",
      .prometheus = "connections_rejected", .measure = Measure::kCount,
-     .help = "Connections that were one too many.",
+     .help = "Connections rejected because of `--max-clients`.",
      .of_server = counted<&FrontStats::connections_rejected>},
     {.name = "expired_keys", .section = Section::kStats, .redis = "expired_keys",
-     .measure = Measure::kCount, .help = "Keys that this node removed as their time was up.",
+     .measure = Measure::kCount, .help = "Keys removed on this node because their TTL ran out.",
      .line = "data", .words = "expired", .of_node = field<&NodeStatus::expired_keys>},
     {.name = "evicted_keys", .section = Section::kStats, .redis = "evicted_keys",
      .measure = Measure::kCount,
-     .help = "Keys that this node had removed before their time, to make room for writes.",
+     .help = "Keys that this node evicted to free memory.",
      .of_node = field<&NodeStatus::evicted_keys>},
     {.name = "memory_limited_by", .measure = Measure::kText,
-     .help = "Whose `--max-memory` is the least; empty: this node's own.",
+     .help = "The member whose `--max-memory` is the lowest; empty: this node.",
      .of_node = field<&NodeStatus::memory_limited_by>},
     {.section = Section::kStats, .redis = "evicted_clients",
      .prometheus = "clients_evicted", .measure = Measure::kCount,
-     .help = "Connections that were closed for what they left unread.",
+     .help = "Connections closed because too many replies were unread.",
      .of_server = counted<&FrontStats::connections_evicted>},
     {.section = Section::kStats, .redis = "client_output_buffer_limit_disconnections",
      .prometheus = "subscribers_closed", .measure = Measure::kCount,
-     .help = "Connections that were closed as they did not read what they subscribe to.",
+     .help = "Subscribers closed because they reached the output buffer limit.",
      .of_server = counted<&FrontStats::subscribers_closed>},
     {.section = Section::kStats, .redis = "pubsub_channels", .prometheus = "subscribed_channels",
      .help = "Channels that clients of this node subscribe to.",
      .of_server = topics<ChannelKind::kPlain>},
     {.section = Section::kStats, .redis = "pubsub_patterns", .prometheus = "subscribed_patterns",
-     .help = "Patterns of channels, the same.", .of_server = topics<ChannelKind::kPattern>},
+     .help = "Patterns that clients of this node subscribe to.",
+     .of_server = topics<ChannelKind::kPattern>},
     {.section = Section::kStats, .redis = "pubsubshard_channels",
-     .help = "Channels of SSUBSCRIBE, the same.", .of_server = topics<ChannelKind::kSharded>},
+     .help = "Shard channels that clients of this node subscribe to.",
+     .of_server = topics<ChannelKind::kSharded>},
     {.section = Section::kStats, .redis = "keyspace_hits",
      .prometheus = "keyspace_hits", .measure = Measure::kCount,
-     .help = "Keys that reads found.",
+     .help = "Lookups that found their key.",
      .of_server =
          [](const MetricSource& source) -> Value { return source.front.stats().lookups.hits; }},
     {.section = Section::kStats, .redis = "keyspace_misses",
      .prometheus = "keyspace_misses", .measure = Measure::kCount,
-     .help = "Keys that reads looked for, and there were none.",
+     .help = "Lookups that did not find their key.",
      .of_server =
          [](const MetricSource& source) -> Value { return source.front.stats().lookups.misses; }},
     {.section = Section::kStats, .redis = "total_error_replies",
@@ -417,6 +456,10 @@ constexpr MemberField kMemberFields[] = {
     {"level", [](const Member& member) -> Value { return member.level; }},
     {"holds_level", [](const Member& member) -> Value { return uint64_t{member.holds_level}; }},
     {"own_order", [](const Member& member) -> Value { return uint64_t{member.own_order}; }},
+    {"http",
+     [](const Member& member) -> Value { return member.server.value_or(ServerStatus()).http; }},
+    {"commands_per_second", server_figure<&ServerStatus::commands_per_second>},
+    {"clients", server_figure<&ServerStatus::clients>},
 };
 // clang-format on
 

@@ -1,8 +1,8 @@
-// What a server tells about itself, a row for each metric. RAM.STATUS, INFO, /metrics, the page,
-// `ram status` and the list in docs/commands.md are views of these rows.
+// The table of metrics. RAM.STATUS, INFO, /metrics, the web page, `ram status` and the list in
+// docs/commands.md are views of its rows.
 //
-// To add one: a row in metrics.cc, and where it is counted. One of the node also takes a field of
-// NodeStatus (include/ram/node.h), and the line of node/core_report.cc that fills it.
+// To add a metric, add a row in metrics.cc. A metric of the node also needs a field of NodeStatus
+// (include/ram/node.h), and a line in node/core_report.cc that fills it.
 //
 // Loop thread of the front only.
 #pragma once
@@ -22,13 +22,17 @@ namespace ram::resp {
 
 class Front;
 
-// What there is to be looked at.
+// What metrics are read from.
 struct MetricSource {
   const Front& front;
   const NodeStatus& node;
 };
 
 using Value = std::variant<std::string, uint64_t, int64_t>;
+
+// In INFO keyspace: the prefix of a named table, and the sum of those that are not listed.
+inline constexpr std::string_view kNamedTablePrefix = "table_";
+inline constexpr std::string_view kOtherTablesField = "tables_other";
 
 // The sections of INFO.
 enum class Section : uint8_t {
@@ -77,13 +81,13 @@ struct Metric {
   }
 };
 
-// In the order in which they are told.
+// In the order of the output.
 std::span<const Metric> all_metrics();
 
-// Those of clients for which there was no memory.
+// Client writes that were refused for lack of memory.
 uint64_t writes_refused(const Front& front);
 
-// What a node tells of a member, in RAM.MEMBERS and on the page. Names are a contract, too.
+// A field of RAM.MEMBERS and of the web page. These names are never changed either.
 struct MemberField {
   std::string_view name;
   Value (*get)(const Member& member);

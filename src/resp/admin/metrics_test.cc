@@ -8,6 +8,8 @@
 #include <sstream>
 #include <string>
 
+#include "resp/admin/health.h"
+#include "resp/admin/server_info.h"
 #include "resp/testing/test_support.h"
 
 namespace ram::resp {
@@ -119,6 +121,42 @@ TEST_F(MetricTable, WhatWasToldOnceIsToldForEver) {
   for (std::string field; lines >> field;) {
     EXPECT_NE(info.find("\n" + field + ":"), std::string::npos) << field;
   }
+}
+
+TEST_F(MetricTable, HealthHasItsReasons) {
+  NodeStatus& node = fake_node().status;
+  const auto health = [&] {
+    return std::string(cluster_health_name(cluster_health_of(node))) + ": " +
+           cluster_health_reason(node);
+  };
+  node.state = NodeState::kOk;
+  node.role = NodeRole::kFollower;
+  EXPECT_EQ(health(), "ok: ");
+  node.memory_full = true;
+  EXPECT_EQ(health(), "degraded: memory is full");
+  node.unreachable_voters = {"n3"};
+  EXPECT_EQ(health(), "degraded: voter n3 is unreachable; memory is full");
+  node.memory_full = false;
+  node.state = NodeState::kJoining;
+  node.leader = "";
+  EXPECT_EQ(health(), "degraded: an election is in progress; voter n3 is unreachable");
+  node.state = NodeState::kNoQuorum;
+  node.unreachable_voters = {"n2", "n3"};
+  EXPECT_EQ(health(), "down: no quorum; voters n2, n3 are unreachable");
+  EXPECT_NE(ask("INFO ram").find("\r\nram_health:down\r\n"), std::string::npos);
+}
+
+TEST_F(MetricTable, KeyspaceListsTheLargestNamedTablesAndSumsTheRest) {
+  std::vector<TableInfo> tables = {{"0", 1, 0}, {"a:b,c=\r\n%\xff", 9, 2}, {"empty", 0, 0}};
+  for (int i = 0; i < 1'001; ++i) tables.push_back({"t" + std::to_string(i), 2, 1});
+  const std::vector<std::string> section = {"keyspace"};
+  const std::string info = info_text(*front_, fake_node().status, tables, section);
+  EXPECT_TRUE(
+      info.starts_with("# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\n"
+                       "table_a%3Ab%2Cc%3D%0D%0A%25%FF:keys=9,expires=2,avg_ttl=0\r\n"
+                       "table_t0:keys=2,expires=1,avg_ttl=0\r\n"));
+  EXPECT_TRUE(info.ends_with("\r\ntables_other:keys=4,expires=2,avg_ttl=0\r\n"));
+  EXPECT_EQ(info.find("empty"), std::string::npos);
 }
 
 TEST_F(MetricTable, KeysThatEndedAreCounted) {

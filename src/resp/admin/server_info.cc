@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <tuple>
 #include <variant>
 
 #include "base/ascii.h"
@@ -121,17 +122,59 @@ void cluster(const Told&, Lines lines) {
   lines.add("cluster_enabled", 0);
 }
 
-// Tables that have a number for a name are what Redis' tools know as databases; the others are
-// shown by RAM.TABLES.
+// Monitors poll INFO, and a cluster may have tens of thousands of tables.
+constexpr ptrdiff_t kNamedTablesInInfo = 1'000;
+
+// As in a URL, so that no byte of a name can be taken for a separator.
+std::string percent_encoded(std::string_view name) {
+  constexpr std::string_view kDigits = "0123456789ABCDEF";
+  std::string out;
+  for (const char c : name) {
+    const auto byte = static_cast<unsigned char>(c);
+    if ((c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || c == '_' ||
+        c == '-' || c == '.') {
+      out += c;
+    } else {
+      out += {'%', kDigits[byte / 16U], kDigits[byte % 16U]};
+    }
+  }
+  return out;
+}
+
+std::string keyspace_counts(const TableInfo& table) {
+  return "keys=" + std::to_string(table.size) + ",expires=" + std::to_string(table.ending) +
+         ",avg_ttl=0";
+}
+
+// Numbered tables are Redis' databases. The others get lines of the same shape, but not the prefix
+// "db", after which tools expect a number.
 void keyspace(const Told& told, Lines lines) {
+  std::vector<const TableInfo*> named;
   for (const TableInfo& table : told.tables) {
+    if (table.size == 0) continue;
     const bool numbered = !table.name.empty() && table.name.size() <= 5 &&
                           std::all_of(table.name.begin(), table.name.end(),
                                       [](char c) { return c >= '0' && c <= '9'; });
-    if (!numbered || table.size == 0) continue;
-    lines.add("db" + table.name, "keys=" + std::to_string(table.size) +
-                                     ",expires=" + std::to_string(table.ending) + ",avg_ttl=0");
+    if (numbered) {
+      lines.add("db" + table.name, keyspace_counts(table));
+    } else {
+      named.push_back(&table);
+    }
   }
+  const auto listed = named.begin() + std::min(std::ssize(named), kNamedTablesInInfo);
+  std::partial_sort(named.begin(), listed, named.end(), [](const TableInfo* a, const TableInfo* b) {
+    return std::tie(b->size, a->name) < std::tie(a->size, b->name);
+  });
+  for (const TableInfo* table : std::span(named.begin(), listed)) {
+    lines.add(std::string(kNamedTablePrefix) + percent_encoded(table->name),
+              keyspace_counts(*table));
+  }
+  TableInfo others;
+  for (const TableInfo* table : std::span(listed, named.end())) {
+    others.size += table->size;
+    others.ending += table->ending;
+  }
+  if (others.size > 0) lines.add(kOtherTablesField, keyspace_counts(others));
 }
 
 // ---- metrics ----

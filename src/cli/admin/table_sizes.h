@@ -1,0 +1,36 @@
+// The tables of a node and their sizes, read from INFO keyspace.
+//
+// A value.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/json_writer.h"
+
+namespace ram::cli {
+
+class TableSizes {
+ public:
+  // Lines that are not about a table are ignored.
+  explicit TableSizes(std::string_view info);
+
+  // The largest few, for people.
+  std::string line() const;
+  // An array of all that INFO lists, the largest first.
+  void write(JsonWriter& json) const;
+
+ private:
+  struct Table {
+    std::string name;
+    uint64_t keys = 0;
+    uint64_t expires = 0;  // keys with a TTL
+  };
+
+  std::vector<Table> tables_;
+  uint64_t unlisted_keys_ = 0;
+};
+
+}  // namespace ram::cli

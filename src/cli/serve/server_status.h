@@ -1,0 +1,36 @@
+// What `ram serve` reports to the other members about its servers (NodeOptions::server_status).
+//
+// Thread-safe: the node reads it, the RESP server's thread and main's write it.
+#pragma once
+
+#include <cstdint>
+#include <mutex>
+#include <string>
+#include <utility>
+
+#include "ram/options.h"
+
+namespace ram::cli {
+
+class SharedServerStatus {
+ public:
+  ServerStatus get() const {
+    const std::lock_guard lock(mutex_);
+    return status_;
+  }
+  void set_http(std::string address) {
+    const std::lock_guard lock(mutex_);
+    status_.http = std::move(address);
+  }
+  void set_load(uint64_t commands_per_second, uint64_t clients) {
+    const std::lock_guard lock(mutex_);
+    status_.commands_per_second = commands_per_second;
+    status_.clients = clients;
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  ServerStatus status_;
+};
+
+}  // namespace ram::cli
