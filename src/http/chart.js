@@ -1,4 +1,4 @@
-// ---- the last minutes: calls in a second, how long they took, and what happened ----
+// ---- the last minutes: commands per second, their latency, and events ----
 
 // The width of the drawing, whatever it shows.
 const kWidth = 300;
@@ -22,6 +22,13 @@ const roundUp = (value) => {
   return power * [1, 2, 5, 10].find((step) => step * power >= value);
 };
 
+// Labels and grid lines. `ticks`: [y, text], with y from 0 (top) to 100.
+const drawAxis = (plot, ticks) => {
+  draw($(plot), 'grid', ticks.map(([y]) => `M0,${y.toFixed(1)}H${kWidth}`).join(''));
+  each($(`${plot}-axis`), ticks, ([, text]) => text, ([, text]) => make('span', '', text),
+      (label, [y]) => { label.style.top = `${y}%`; });
+};
+
 class Chart {
   constructor(root) {
     this.root = root;
@@ -43,7 +50,7 @@ class Chart {
     });
   }
 
-  // `beats`: [at_ms, calls, failures, median, what 99 % did not exceed], the oldest first.
+  // `beats`: [at_ms, commands, failures, p50, p99], the oldest first.
   show(now, beats, events) {
     Object.assign(this, {now, beats, events});
     // Whole minutes, up to five: a node that has just begun fills them, too.
@@ -55,10 +62,10 @@ class Chart {
     const under = (curve) => curve.length === 0 ? ''
         : `M${curve[0][0].toFixed(1)},100L${points(curve)}L${curve.at(-1)[0].toFixed(1)},100Z`;
     const calls = document.getElementById('calls');
+    drawAxis('calls', [1, 0.5, 0].map((share) => [100 - 96 * share, amount(most * share)]));
     draw(calls, 'area', under(line));
     draw(calls, 'failed', beats.some((beat) => beat[2] > 0) ? under(failed) : '');
     draw(calls, 'edge', line.length > 0 ? `M${points(line)}` : '');
-    put(document.getElementById('calls-scale'), `${amount(most)} a second`);
 
     // Powers of ten from 10 µs on; seconds without a call leave a gap.
     const slowest = 10 ** Math.ceil(Math.log10(Math.max(10000, ...beats.map((beat) => beat[4]))));
@@ -67,11 +74,16 @@ class Chart {
     for (const beat of beats) beat[1] > 0 ? runs.at(-1).push(beat) : runs.push([]);
     const full = runs.filter((run) => run.length > 1);
     const waits = document.getElementById('waits');
+    const decades = [];
+    for (let micros = slowest; micros >= 10; micros /= slowest > 1e4 ? 100 : 10) decades.push(micros);
+    drawAxis('waits', decades.map((micros) => [y(micros), waited(micros)]));
     draw(waits, 'band', full.map((run) => `M${points(run.map((beat) => [x(beat[0]), y(beat[4])]))}L${
         points(run.toReversed().map((beat) => [x(beat[0]), y(beat[3])]))}Z`).join(''));
     draw(waits, 'median',
         full.map((run) => `M${points(run.map((beat) => [x(beat[0]), y(beat[3])]))}`).join(''));
-    put(document.getElementById('waits-scale'), `half and 99 % within, 10 µs to ${waited(slowest)}`);
+    const ago = [1, 0.5, 0].map((share) => share * this.seconds);
+    each($('time-axis'), ago, (seconds) => seconds, () => make('span'),
+        (label, seconds) => put(label, clock(now - 1000 * seconds)));
     this.mark();
     this.point(this.at);
   }
@@ -90,7 +102,7 @@ class Chart {
       moment.className = 'moment';
       moment.style.left = `${100 * share}%`;
       const needs = 8 * words.length + 8;
-      if (share * width <= free && share * width - needs > 140) {
+      if (share * width <= free && share * width - needs > 220) {
         const label = document.createElement('span');
         label.textContent = words;
         moment.append(label);
@@ -112,10 +124,10 @@ class Chart {
     const near = (ms) => Math.abs(ms - wanted) < 1000;
     const beat = this.beats.findLast((each) => near(each[0]));
     const words = [this.at === 0 ? 'now' : clock(wanted)];
-    if (beat) words.push(`${rate(beat[1])} calls a second`);
+    if (beat) words.push(`${rate(beat[1])} commands/s`);
     if (beat?.[2] > 0) words.push(`${rate(beat[2])} failed`);
-    if (beat?.[1] > 0) words.push(`half within ${waited(beat[3])}`, `99 % within ${waited(beat[4])}`);
-    if (!beat && this.at < 0) words.push('nothing is known of it');
+    if (beat?.[1] > 0) words.push(`p50 ${waited(beat[3])}`, `p99 ${waited(beat[4])}`);
+    if (!beat && this.at < 0) words.push('no data');
     words.push(...(this.events ?? []).filter((event) => this.at < 0 && near(event.at_ms)).map(told));
     put(document.getElementById('reading'), words.join(' · '));
     this.root.setAttribute('aria-valuemin', -this.seconds);

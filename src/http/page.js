@@ -11,6 +11,17 @@ const $ = (id) => document.getElementById(id);
 function put(node, text) {
   if (node.textContent !== String(text)) node.textContent = text;
 }
+// Server messages mark commands with backticks.
+function putMessage(node, text) {
+  if (node.dataset.message === text) return;
+  node.dataset.message = text;
+  node.replaceChildren(...text.split('`').map((part, i) => i % 2 ? make('code', '', part) : part));
+}
+function rowHead(...children) {
+  const head = make('th', '', ...children);
+  head.scope = 'row';
+  return head;
+}
 function make(name, kind, ...children) {
   const made = document.createElement(name);
   if (kind) made.className = kind;
@@ -92,21 +103,21 @@ function showCommands(data) {
   const {known, ms, commands} = recent.add(data);
   const busy = commands.filter((command) => command.calls + command.failed > 0);
   const idle = commands.filter((command) => !busy.includes(command)).map((each) => each.name);
+  const period = known ? `in the last ${time(ms)}` : `since this node started ${time(ms)} ago`;
   put($('commands-note'), [
-    known ? `In the last ${time(ms)}, from when a command was read until its reply was sent.`
-        : `Since this node began, ${time(ms)} ago.`,
-    idle.length > 0 ? `Not called: ${list(idle)}.` : ''].join(' '));
+    busy.length > 0 ? `Commands ${period}. Latency runs from reading a command to sending its reply.`
+        : `No commands ${period}.`,
+    idle.length > 0 ? `Called earlier: ${list(idle)}.` : ''].join(' '));
   each($('commands'), busy, (command) => command.name, (command) => {
-    const name = make('th', '', command.name.replace('|', ' '));
-    name.scope = 'row';
+    const name = rowHead(command.name.replace('|', ' '));
     const cell = make('td', 'spread', svg('svg', {viewBox: '0 0 70 20', preserveAspectRatio: 'none',
       'aria-hidden': 'true'}));
-    return make('tr', '', name, make('td'), make('td'), make('td'), cell, make('td'));
+    return make('tr', '', name, make('td'), make('td', 'medium'), make('td'), cell, make('td'));
   }, (row, command) => {
-    const [, calls, half, most, cell, failed] = row.children;
+    const [, calls, p50, p99, cell, failed] = row.children;
     put(calls, rate(command.calls / ms * 1000));
-    put(half, command.calls > 0 ? waited(within(0.5, command)) : '');
-    put(most, command.calls > 0 ? waited(within(0.99, command)) : '');
+    put(p50, command.calls > 0 ? waited(within(0.5, command)) : '');
+    put(p99, command.calls > 0 ? waited(within(0.99, command)) : '');
     draw(cell.firstChild, 'bars', spread(command));
     put(failed, command.failed > 0 ? amount(command.failed) : '–');
     failed.className = command.failed > 0 ? 'bad' : '';
@@ -115,62 +126,87 @@ function showCommands(data) {
 
 // ---- nodes ----
 
-const markOf = (member, status) => member.state === 'silent' ? 'mark silent'
-    : status.role !== 'leader' && !member.leader && member.id !== status.id ? 'mark unknown'
+const markOf = (member) => member.state === 'silent' ? 'mark silent'
     : member.state === 'joining' ? 'mark joining'
     : member.state !== 'up' ? 'mark care'
     : member.role === 'standby' ? 'mark standby' : 'mark';
 
-// How a node answers reads; what only a leader knows is left open elsewhere.
-const readsOf = (member, status) => {
-  const self = member.id === status.id;
+const stateOf = (member) => {
+  if (member.state === 'silent') return `unreachable for ${time(member.since_ms)}`;
   if (member.state === 'joining') return `waits for ${member.waiting_for || 'the leader'}`;
-  if (member.state === 'silent') return `silent for ${time(member.since_ms)}`;
-  if (!self && status.role !== 'leader') return '';
-  const {lease, lease_reason: why} = self ? status : member;
-  return lease ? 'reads from its memory' : `asks before it reads: ${kNoLease[why] ?? why}`;
+  return member.delaying_ms > 0 ? 'delays writes' : member.state.replace('-', ' ');
 };
-const logOf = (member, status) => {
-  if (member.delaying_ms > 0) return 'writes wait for it';
-  if (member.state === 'catching-up') return `catching up, ${amount(member.lag)} entries behind`;
-  if (member.state === 'leaving') return 'leaving';
-  if (member.delayed_ms >= 1000) return `writes waited ${time(member.delayed_ms)} for it`;
-  if (status.role !== 'leader' || member.state !== 'up' || member.leader) return '';
-  return member.lag > 1000 ? `${amount(member.lag)} entries behind` : 'in step';
+
+// Empty if this node does not know.
+const readsOf = ({state, lease, lease_reason: why}) => {
+  if (state === 'silent' || state === 'joining') return '';
+  return lease ? 'from memory' : why && `through the leader: ${kNoLease[why] ?? why}`;
 };
+
+// The address comes from another machine: it becomes a link only if it is a plain HOST:PORT.
+const linkOf = ({http}) => /^([\w.-]+|\[[\da-f:.]+\]):\d+$/i.test(http) ? `http://${http}/` : '';
 
 function showNodes({status, members}) {
   each($('marks'), members, (member) => member.id, () => make('span'),
-      (mark, member) => { mark.className = `${markOf(member, status)}${member.leader ? ' leads' : ''}`; });
-  each($('nodes'), members, (member) => member.id, (member) => make('li', '', make('span'),
-      make('span', '', make('span', 'name', member.name), ' ', make('span')), make('span'),
-      make('span'), make('span', 'where')), (row, member) => {
-    const [mark, name, reads, log, where] = row.children;
-    mark.className = markOf(member, status);
-    put(name.lastChild, member.leader ? 'leads' : {voter: 'votes', joining: 'wants to join'}[
-        member.role] ?? member.role);
-    put(reads, readsOf(member, status));
-    reads.className = member.state === 'silent' ? 'bad' : '';
-    put(log, logOf(member, status));
-    log.className = member.delaying_ms > 0 || member.state === 'catching-up' ? 'care' : '';
-    put(where, `${member.client || member.address} · ${member.version || '?'}`);
+      (mark, member) => { mark.className = `${markOf(member)}${member.leader ? ' leads' : ''}`; });
+  const hrefOf = (member) => member.id === status.id ? '' : linkOf(member);
+  each($('nodes'), members, (member) => `${member.id} ${hrefOf(member)}`, (member) => {
+    const name = make(hrefOf(member) ? 'a' : 'span', '', member.name);
+    if (hrefOf(member)) name.href = hrefOf(member);
+    const cells = ['text', 'text', 'text wide', 'medium', 'medium', 'wide', 'wide', 'wide where'];
+    return make('tr', '', rowHead(make('span'), name), ...cells.map((kind) => make('td', kind)));
+  }, (row, member) => {
+    const [head, role, state, reads, commands, clients, lag, delay, where] = row.children;
+    const answers = member.state !== 'silent' && member.state !== 'joining';
+    const figure = (value) => answers && value >= 0 ? amount(value) : '–';
+    head.firstChild.className = markOf(member);
+    put(role, `${member.leader ? 'leader' : member.role}${member.id === status.id ? ', this node' : ''}`);
+    put(state, stateOf(member));
+    state.classList.toggle('bad', member.state === 'silent');
+    state.classList.toggle('care', member.delaying_ms > 0 || member.state === 'catching-up');
+    put(reads, readsOf(member) || '–');
+    put(commands, figure(member.commands_per_second));
+    put(clients, figure(member.clients));
+    put(lag, figure(status.leader ? member.lag : -1));
+    put(delay, member.delayed_ms > 0 ? waited(1000 * member.delayed_ms) : '–');
+    put(where, `${member.client || member.address}, ${member.version || '?'}`);
   });
-  put($('nodes-note'), status.role === 'leader' || !status.leader ? ''
-      : `As ${status.name} sees them. ${status.leader} leads, and its page says how each of them does.`);
+  put($('nodes-note'), members.length === 0 ? 'This node is not in a cluster yet.'
+      : 'Total write delay: how long writes have waited for a node under the current leader.');
 }
 
 // ---- the rest ----
 
-function showFigures({status, pulse}) {
-  const [, calls, , median, most] = pulse.at(-1) ?? [0, 0, 0, 0, 0];
-  pairs($('figures'), [
-    ['calls a second', rate(calls)],
-    ['half within', calls > 0 ? waited(median) : '–'],
-    ['99 % within', calls > 0 ? waited(most) : '–'],
+function showFigures({status, members, pulse}) {
+  const [, calls, , p50, p99] = pulse.at(-1) ?? [0, 0, 0, 0, 0];
+  // Nodes inside programs have no server to report on, and ram 0.2 reports nothing.
+  const reporting = members.filter((member) => member.state !== 'silent' && member.clients >= 0);
+  const sum = (field) => reporting.reduce((all, member) => all + member[field], 0);
+  const scope = reporting.length < members.length ? `, ${reporting.length} of ${members.length} nodes` : '';
+  pairs($('cluster-figures'), [
+    [`commands/s${scope}`, amount(sum('commands_per_second'))],
+    [`clients${scope}`, amount(sum('clients'))],
     ['keys', amount(status.keys)],
-    [`of ${bytes(status.memory_bytes_max)} for data`, bytes(status.memory_bytes)],
+    [`data, of ${bytes(status.memory_bytes_max)}`, bytes(status.memory_bytes)],
+  ]);
+  put($('node-title'), `This node, ${status.name}`);
+  pairs($('node-figures'), [
+    ['commands/s', rate(calls)],
+    ['p50', calls > 0 ? waited(p50) : '–'],
+    ['p99', calls > 0 ? waited(p99) : '–'],
     ['clients', amount(status.connected_clients)],
   ]);
+}
+
+function showTables({status, tables}) {
+  put($('tables-note'), tables.length === 0 ? 'There are no keys.'
+      : tables.length < status.tables ? `The ${tables.length} largest of ${amount(status.tables)} tables.`
+      : 'Every node holds every table.');
+  each($('tables'), tables, (table) => table.name,
+      (table) => make('tr', '', rowHead(table.name), make('td'), make('td')), (row, table) => {
+        put(row.children[1], amount(table.keys));
+        put(row.children[2], amount(table.expires));
+      });
 }
 
 function showEvents({events, at_ms: now}) {
@@ -186,7 +222,7 @@ function showEvents({events, at_ms: now}) {
 function say(mood, headline, detail) {
   $('news').className = mood;
   put($('headline'), headline);
-  put($('detail'), detail);
+  putMessage($('detail'), detail);
   const color = {fine: '0d7a70', care: 'c98a1b'}[mood] ?? 'c4372c';
   const icon = `data:image/svg+xml,${encodeURIComponent(`<svg xmlns="http://www.w3.org/2000/svg"
       viewBox="0 0 16 16"><path fill="#${color}" d="M1 2h4v12H1zM6 2h4v12H6zM11 2h4v12h-4z"/></svg>`)}`;
@@ -201,9 +237,10 @@ function show(data) {
   showFigures(data);
   chart.show(data.at_ms, data.pulse, data.events);
   showNodes(data);
+  showTables(data);
   showCommands(data);
   showEvents(data);
-  pairs($('facts'), Object.entries(data.status).map(([name, value]) => [name, value === '' ? '–' : value]));
+  pairs($('metrics'), Object.entries(data.status).map(([name, value]) => [name, value === '' ? '–' : value]));
 }
 
 // ---- asking, and saying when nobody answers ----
@@ -223,8 +260,8 @@ function life() {
   $('life').className = gone ? 'gone' : '';
   put($('life'), paused ? `as of ${clock(heardAt)}` : gone ? `no answer since ${clock(heardAt)}` : 'live');
   if (gone) {
-    say('bad', `${name} does not answer`, `${trouble || 'It has been silent'} for ${
-      time(Date.now() - heardAt)}. ${latest ? `What stands below is as of ${clock(heardAt)}.` : ''}`);
+    say('bad', `${name} does not answer`, `${trouble || 'It has been unreachable'} for ${
+      time(Date.now() - heardAt)}. ${latest ? `The figures below are from ${clock(heardAt)}.` : ''}`);
   }
 }
 
@@ -238,7 +275,7 @@ async function ask() {
     if (answer.ok) return await answer.json();
     trouble = `It has answered “${(await answer.text()).trim()}”`;
   } catch {
-    // Who is gone says nothing.
+    // life() reports it.
   }
   return null;
 }

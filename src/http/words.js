@@ -3,7 +3,6 @@
 const two = new Intl.NumberFormat('en', {maximumSignificantDigits: 2});
 const three = new Intl.NumberFormat('en', {maximumSignificantDigits: 3});
 const whole = new Intl.NumberFormat('en', {maximumFractionDigits: 0});
-const kCounts = ['No', 'One', 'Two', 'Three', 'Four', 'Five', 'Six', 'Seven', 'Eight', 'Nine'];
 
 const scaled = (value, step, units, digits) => {
   let unit = 0;
@@ -27,71 +26,63 @@ const clock = (ms) => new Date(ms).toLocaleTimeString('en-GB');
 
 const list = (names) => names.length < 2 ? names.join('')
     : `${names.slice(0, -1).join(', ')} and ${names.at(-1)}`;
-const nodes = (count) => `${kCounts[count] ?? count} ${count === 1 ? 'node' : 'nodes'}`;
+const counted = (count, noun) => `${amount(count)} ${noun}${count === 1 ? '' : 's'}`;
 
 // Why a node holds no lease, and so asks the leader before it answers a read.
 const kNoLease = {
   'off': 'leases are off',
   'clock': 'its clock misbehaves',
   'joining': 'it is joining',
-  'installing': 'it receives the state',
+  'installing': 'it is receiving a snapshot',
   'no-leader': 'there is no leader',
-  'not-ready': 'it has just begun to lead',
-  'no-majority': 'no majority answers it',
+  'not-ready': 'it has just become the leader',
+  'no-majority': 'no quorum answers it',
   'not-granted': 'it has no lease',
-  'silent': 'it is silent',
+  'silent': 'it is unreachable',
   'not-asked': 'it wants no lease',
   'leader-has-none': 'the leader has no lease',
   'lags': 'it lags',
   'readmission': 'it lagged a moment ago',
-  'behind': 'it lacks what others show',
+  'behind': 'it is behind',
 };
 
 const kEvents = {
   'member-joined': (name) => `${name} joined`,
   'member-left': (name) => `${name} left`,
-  'member-lost': (name) => `${name} fell silent`,
-  'member-found': (name) => `${name} is back`,
-  'leader-changed': (name) => `${name} leads`,
-  'quorum-lost': () => 'the majority is gone',
-  'quorum-regained': () => 'a majority is there again',
+  'member-lost': (name) => `${name} is unreachable`,
+  'member-found': (name) => `${name} is reachable again`,
+  'leader-changed': (name) => `${name} became the leader`,
+  'quorum-lost': () => 'the quorum was lost',
+  'quorum-regained': () => 'the quorum is back',
   'current': (name) => `${name} serves reads and writes`,
-  'stale': (name) => `${name} does not serve`,
+  'stale': (name) => `${name} stopped serving`,
 };
 const told = (event) => (kEvents[event.kind] ?? ((name) => `${event.kind} ${name}`))(event.member);
 
-// The state of things in a line, and what follows from it in another: [mood, headline, detail].
-const newsOf = (status, members) => {
-  const name = status.name;
-  const waits = status.waiting_for ? `It waits for ${status.waiting_for}.` : '';
-  if (status.state === 'no-quorum') return ['bad', `${name} reaches no majority`, waits];
-  if (status.state === 'leaving') return ['care', `${name} is leaving`, waits];
-  if (status.state === 'joining') {
-    return status.role === 'joining' ? ['care', `${name} is joining`, waits]
-        : ['care', 'Nobody leads just now', waits];
-  }
-  const full = status.memory_bytes > 0.9 * status.memory_bytes_max
-      ? 'The memory for data is nearly full.' : '';
-  // Who follows hears from the leader alone, and cannot say whether the others are well.
-  if (status.role !== 'leader') {
-    return ['fine', `${name} ${status.role === 'standby' ? 'stands by' : `follows ${status.leader}`}`,
-      `It serves reads and writes. Whether the others are well, the page of ${status.leader} says. ${
-        full} ${waits}`];
-  }
-  const inside = members.filter((member) => member.state !== 'joining');
-  const silent = inside.filter((member) => member.state === 'silent');
-  const voters = inside.filter((member) => member.role === 'voter');
-  const there = voters.filter((member) => member.state !== 'silent');
-  const spare = there.length - (Math.floor(voters.length / 2) + 1);
-  const leads = inside.length > 1 ? `${name} leads.` : '';
-  const safety = inside.length === 1 ? 'Nobody else has its data.'
-      : spare > 0 ? `${kCounts[spare] ?? spare} may fail, and nothing is lost.`
-      : 'No other may fail now.';
-  const slowed = status.delayed_by ? `Writes wait for ${status.delayed_by}.` : '';
-  const detail = [leads, safety, slowed, full, waits].filter(Boolean).join(' ');
-  if (silent.length > 0) {
-    return ['care', `${list(silent.map((member) => member.name))} ${silent.length > 1 ? 'are' : 'is'
-        } silent`, detail];
-  }
-  return ['fine', `${nodes(inside.length)}, one table`, detail];
+// How many more voters may fail.
+const toleranceOf = (members) => {
+  const voters = members.filter((member) => member.role === 'voter');
+  const reachable = voters.filter((member) => member.state !== 'silent');
+  const spare = reachable.length - (Math.floor(voters.length / 2) + 1);
+  if (members.length === 1) return 'No other node has the data.';
+  return spare > 0 ? `${counted(spare, 'voter')} can fail without losing the quorum.`
+      : 'If one more voter fails, the quorum is lost.';
+};
+
+// The cluster's health: [mood, headline, detail].
+const newsOf = (status, all) => {
+  const waiting = status.waiting_for ? `Waiting: ${status.waiting_for}.` : '';
+  if (status.health === 'down') return ['bad', `Down: ${status.health_reason}`, waiting];
+  const members = all.filter((member) => member.state !== 'joining');
+  const nearlyFull = !status.memory_full && status.maxmemory_policy === 'noeviction' &&
+      status.memory_bytes > 0.9 * status.memory_bytes_max;
+  const detail = [
+    `${counted(members.length, 'node')}${status.leader ? `; ${status.leader} is the leader` : ''}.`,
+    toleranceOf(members),
+    status.delayed_by && `Writes are waiting for ${status.delayed_by}.`,
+    nearlyFull && 'Memory is nearly full.',
+    waiting,
+  ].filter(Boolean).join(' ');
+  return status.health === 'ok' ? ['fine', 'The cluster is healthy', detail]
+      : ['care', `Degraded: ${status.health_reason}`, detail];
 };

@@ -45,11 +45,14 @@ class Page(unittest.TestCase):
         for i in range(300):
             leader.ask("SET", f"key:{i}", "value")
             leader.ask("GET", f"key:{i}")
+        leader.ask("RAM.IN", "<u>colors", "SET", "sky", "blue")
         page.open(f"http://127.0.0.1:{port_of(leader)}/")
-        page.wait_for("#headline", "Three nodes, one table")
+        page.wait_for("#headline", "The cluster is healthy")
         page.wait_for("#commands", "get")
-        page.wait_for("#figures", "300")
-        self.assertIn(f"{leader.name} leads", page.text("#nodes"))
+        page.wait_for("#cluster-figures", "301")
+        page.wait_for("#tables", "<u>colors")
+        self.assertIn(f"{leader.name} is the leader", page.text("#detail"))
+        self.assertEqual(len(page.text("#time-axis").split()), 3)
         self.save("light")
         self.assertEqual(page.complaints(), [])
 
@@ -69,15 +72,19 @@ class Page(unittest.TestCase):
         # What others are called stays text.
         name = "<u>n4"
         last.kill()
-        page.wait_for("#headline", f"{last.name} is silent")
-        page.wait_for("#detail", "No other may fail now")
+        page.wait_for("#headline", f"Degraded: voter {last.name} is unreachable")
+        page.wait_for("#detail", "If one more voter fails")
         self.nodes.add(name, *nodes.free_ports(2), [leader.peer]).start()
         page.wait_for("#nodes", name)
         self.save("dark-one-dead")
         self.assertEqual(page.run("return document.querySelectorAll('u').length"), 0)
 
+        # A follower's page is a link away, and shows the same health.
+        links = page.run("return [...document.querySelectorAll('#nodes a')].map((a) => a.href)")
+        self.assertCountEqual(links, [f"http://127.0.0.1:{port_of(node)}/"
+                                      for node in (follower, last)])
         page.open(f"http://127.0.0.1:{port_of(follower)}/")
-        page.wait_for("#nodes-note", f"{leader.name} leads")
+        page.wait_for("#headline", f"Degraded: voter {last.name} is unreachable")
         self.save("follower")
         follower.pause()
         page.wait_for("#headline", f"{follower.name} does not answer")
@@ -85,6 +92,13 @@ class Page(unittest.TestCase):
         self.save("gone")
         follower.resume()
         page.wait_for("#life", "live")
+
+        for node in self.nodes.all:
+            if node is not follower:
+                node.kill()
+        page.wait_for("#headline", "Down: no quorum")
+        self.assertEqual(page.text("#detail code"), "ram recover")
+        self.save("no-quorum")
 
 
 if __name__ == "__main__":
