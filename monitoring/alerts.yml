@@ -12,7 +12,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          description: "Start it again; it comes back whole by itself."
+          description: "Restart it; it rejoins and catches up by itself."
 
       # The series of a node vanish with it, so the rules below see nothing when all nodes are down.
       # With service discovery even `up` vanishes; the last line stands in for it.
@@ -46,7 +46,7 @@ groups:
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has no majority: no writes, no reads"
+          summary: "{{ $labels.job }} has no quorum: reads and writes fail"
           description: >-
             Bring the network or the paused machines back. If nodes were killed, see
             docs/operating/quorum-loss.md before you start anything.
@@ -60,8 +60,25 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "If {{ $labels.job }} loses one more voter, its data is lost"
-          description: "Bring back who is silent, or start a node in its place."
+          summary: "If {{ $labels.job }} loses one more voter, it loses its quorum"
+          description: "Bring the unreachable voter back, or start a node in its place."
+
+      # The two reasons for the health `degraded` that last.
+      - alert: RamVoterUnreachable
+        expr: max by (job) (ram_unreachable_voters and on (job, instance) ram_state{state="ok"} == 1) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} is degraded: {{ $value }} of its voters are unreachable"
+          description: "`ram status` at any node names them. Restart them, or repair the network."
+
+      - alert: RamMemoryFull
+        expr: max by (job) (ram_memory_full) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} is degraded: memory is full, and writes are refused"
+          description: "Delete keys, or raise the memory limit (docs/operating/memory.md)."
 
       - alert: RamNodeNotServing
         expr: ram_state{state="ok"} == 0
@@ -76,10 +93,10 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The data takes {{ $value | humanizePercentage }} of what it may"
+          summary: "The data takes {{ $value | humanizePercentage }} of the memory limit"
           description: >-
-            At 100 % writes are refused (OOM), or keys that have an end go before it, as --when-full
-            says. The least --max-memory of all nodes counts.
+            At 100 % writes are refused (OOM), or keys with a TTL are evicted, as --when-full
+            says. The lowest --max-memory of all nodes counts.
 
       - alert: RamWritesWait
         expr: rate(ram_member_delayed_seconds_total[5m]) > 0.05
@@ -104,11 +121,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires soon, or has expired"
-          description: "Put a new one in its place: the node shows it without a restart."
+          description: "Replace the file; the node reloads it without a restart."
 
       - alert: RamClientsRefused
         expr: increase(ram_connections_rejected_total[5m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has refused clients: it has as many as it takes"
+          summary: "{{ $labels.instance }} has refused clients: it is at its connection limit"
           description: "Raise its hard limit of open files, or spread clients over all nodes."

@@ -102,6 +102,16 @@ class Rules(unittest.TestCase):
         self.assert_fires(cluster(3, 1), RamNoneMayFail="critical")
         self.assert_fires(cluster(1, 1, 1, 0), RamNoneMayFail="critical")
 
+    def test_a_degraded_cluster_alerts_by_its_reason(self):
+        def node(ok, unreachable, full=0):
+            return [series("ram_state", f"0 {ok}x4" if ok else "1 1 0x3", instance=1, state="ok"),
+                    series("ram_unreachable_voters", f"{unreachable}x5", instance=1),
+                    series("ram_memory_full", f"{full}x5", instance=1)]
+        self.assert_fires(node(1, 0))
+        self.assert_fires(node(1, 1), RamVoterUnreachable="warning")
+        self.assert_fires(node(0, 2))  # a node that is cut off says nothing about the others
+        self.assert_fires(node(1, 0, full=1), RamMemoryFull="critical")
+
     def test_a_certificate_expires_soon_when_its_node_says_so(self):
         week = series("ram_certificate_until_timestamp_seconds", f"{7 * 86400}x5")
         self.assert_fires([week, series("ram_certificate_expiring", "0x5")])
