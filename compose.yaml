@@ -32,7 +32,7 @@ x-node: &node
   # Longer than --leave-timeout (5 s), so that a node leaves the cluster before it is killed.
   stop_grace_period: 15s
   healthcheck:
-    test: [CMD, sh, -c, "ram status --json | grep -q '\"state\": \"ok\"'"]
+    test: [CMD, ram, status, --check, --allow-degraded]
     interval: 2s
     timeout: 5s
     retries: 5
@@ -55,17 +55,23 @@ services:
 
   n1:
     <<: *node
-    command: serve --name n1 --advertise n1:7379 --advertise-client n1:6379
+    command: >-
+      serve --name n1 --advertise n1:7379 --advertise-client n1:6379
+      --advertise-http 127.0.0.1:8381
     ports: ["127.0.0.1:6381:6379", "127.0.0.1:8381:8080"]
 
   n2:
     <<: *node
-    command: serve --name n2 --advertise n2:7379 --advertise-client n2:6379
+    command: >-
+      serve --name n2 --advertise n2:7379 --advertise-client n2:6379
+      --advertise-http 127.0.0.1:8382
     ports: ["127.0.0.1:6382:6379", "127.0.0.1:8382:8080"]
 
   n3:
     <<: *node
-    command: serve --name n3 --advertise n3:7379 --advertise-client n3:6379
+    command: >-
+      serve --name n3 --advertise n3:7379 --advertise-client n3:6379
+      --advertise-http 127.0.0.1:8383
     ports: ["127.0.0.1:6383:6379", "127.0.0.1:8383:8080"]
 
 volumes:
