@@ -77,7 +77,6 @@ FOLDERS = {
 }
 # Folders that still include a folder above them, against the table. Add none.
 UPWARD = {
-    "resp/data": {"push"},
     "resp/exec": {"admin", "push", "session"},
 }
 

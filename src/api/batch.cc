@@ -318,9 +318,14 @@ Outcome public_outcome(value::Outcome outcome) {
       return Outcome::kNotANumber;
     case value::Outcome::kOverflow:
       return Outcome::kOverflow;
-    default:
+    case value::Outcome::kApplied:
       return Outcome::kApplied;
+    case value::Outcome::kTooManyTables:
+    case value::Outcome::kTooLarge:
+    case value::Outcome::kOverloaded:
+      break;  // these fail the whole batch (failure_of), and never one step
   }
+  return Outcome::kConditionFailed;  // whatever it is, it had no effect
 }
 
 // Outcomes that no caller asked about are failures.
@@ -335,9 +340,13 @@ Status failure_of(value::Outcome outcome) {
     case value::Outcome::kOverloaded:
       return Status::overloaded(
           "others had too much answered or written again at that moment; try again after a pause");
-    default:
-      return {};
+    case value::Outcome::kApplied:
+    case value::Outcome::kConditionFailed:
+    case value::Outcome::kNotANumber:
+    case value::Outcome::kOverflow:
+      break;
   }
+  return {};
 }
 
 }  // namespace

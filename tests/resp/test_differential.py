@@ -359,22 +359,64 @@ class Differential(unittest.TestCase):
             with self.subTest(line):
                 self.same(*line.split())
 
-    def test_what_commands_are(self):
-        """Arity, keys and categories, where Redis has the command; the rest is our own."""
+    def shared_commands(self):
+        """Clients of both servers, and the names of the commands that both have."""
         ours = self.enterContext(support.nodes.resp.Client(self.node.client_port))
         theirs = self.enterContext(support.nodes.resp.Client(self.redis.port))
-        # Channels of shards are keys to Redis, as they are on one node of many.
-        others = (b"cluster", b"spublish", b"ssubscribe", b"sunsubscribe")
-        names = [name for name in ours.call("COMMAND", "LIST") if name not in others]
-        compared = 0
+        names = set(ours.call("COMMAND", "LIST")) & set(theirs.call("COMMAND", "LIST"))
+        names.remove(b"cluster")  # has no subcommands here
+        self.assertGreater(len(names), 150)
+        return ours, theirs, sorted(names)
+
+    def test_what_commands_are(self):
+        """Arity, flags, keys, categories and key specs."""
+        ours, theirs, names = self.shared_commands()
+
+        def described(info):
+            compared = (b"write", b"readonly", b"denyoom", b"admin", b"pubsub", b"fast", b"no_auth",
+                        b"no_mandatory_keys", b"movablekeys")
+            flags = [flag for flag in info[2] if flag in compared]
+            specs = [spec[2:] if spec[0] == b"notes" else spec for spec in info[8]]
+            return [*info[:2], flags, *info[3:7], specs]
+
         for mine, redis in zip(ours.call("COMMAND", "INFO", *names),
                                theirs.call("COMMAND", "INFO", *names), strict=True):
-            if redis is None:
-                continue
-            compared += 1
             with self.subTest(mine[0]):
-                self.assertEqual([mine[0], mine[1], *mine[3:7]], [redis[0], redis[1], *redis[3:7]])
-        self.assertGreater(compared, 50)
+                self.assertEqual(described(mine), described(redis))
+                # Scripts cannot read or reset the slow log.
+                refused = b"noscript" in redis[2] or re.match(rb"slowlog\|[glr]", mine[0])
+                self.assertEqual(b"noscript" in mine[2], bool(refused))
+
+    def test_key_arguments_name_their_key_spec(self):
+        ours, theirs, names = self.shared_commands()
+
+        def spec_indexes(docs):
+            fields = dict(zip(docs[::2], docs[1::2]))
+            own = {fields[b"key_spec_index"]} if b"key_spec_index" in fields else set()
+            return own.union(*map(spec_indexes, fields.get(b"arguments", ())))
+
+        for name in names:
+            with self.subTest(name):
+                self.assertEqual(spec_indexes(ours.call("COMMAND", "DOCS", name)[1]),
+                                 spec_indexes(theirs.call("COMMAND", "DOCS", name)[1]))
+
+    def test_keys_of_requests(self):
+        for line in ("SET a b", "SET a b get", "BITFIELD a GET u8 0", "BITFIELD a SET u8 0 1",
+                     "EVAL s 2 a b c", "EVAL_RO s 1 a", "EVAL s 0", "EVAL s 5 a", "EVAL s x a",
+                     "MSET a 1 b 2", "BITOP AND a b c", "RENAME a b", "COPY a b DB 1", "DEL a b",
+                     "LCS a b", "OBJECT ENCODING a", "SPUBLISH a b", "PING a", "GET a b",
+                     "nosuch a"):
+            for subcommand in ("GETKEYS", "GETKEYSANDFLAGS"):
+                with self.subTest(line):
+                    self.same("COMMAND", subcommand, *line.split())
+
+    def test_command_info_in_resp3(self):
+        with support.Raw(self.node.client_port) as ours, support.Raw(self.redis.port) as theirs:
+            for raw in (ours, theirs):
+                raw.ask("HELLO", 3)
+            for words in (("INFO", "get", "bitop"), ("GETKEYSANDFLAGS", "RENAME", "a", "b")):
+                self.assertEqual(ours.ask("COMMAND", *words), theirs.ask("COMMAND", *words))
+            self.assertIn(b"~0\r\n~0\r\n*5\r\n*10\r\n", ours.ask("COMMAND", "INFO", "object"))
 
     def test_what_is_missing_is_explained(self):
         ours = self.enterContext(support.nodes.resp.Client(self.node.client_port))

@@ -32,15 +32,15 @@ constexpr size_t kScanned = 1'024;
 
 // Has `write` reply, on the front's thread, once this node has all that was acknowledged.
 template <class Write>
-bool reply_when_current(NodeCall& call, const Finish& finish, Write write) {
-  Front* const front = &call.front;  // outlives the reply, which is made on its thread
-  call.node.fence(call.read_options, [front, finish, write](const Status& status) {
+void reply_when_current(ControlCall& call, Write write) {
+  const Finish finish = call.later();
+  Front* const front = &call.front();  // outlives the reply, which is made on its thread
+  call.node().fence(call.read_options(), [front, finish, write](const Status& status) {
     finish([front, status, write](Reply& reply) {
       if (!status.ok()) return reply.error(status);
       write(*front, reply);
     });
   });
-  return true;
 }
 
 // ---- SETUSER, DELUSER ----
@@ -198,43 +198,40 @@ void attempt(const std::shared_ptr<Change>& change) {
   });
 }
 
-bool setuser(NodeCall& call, Finish finish, Reply& error) {
+void setuser(ControlCall& call, Reply& error) {
   const string_view name = call.words[2];
   if (access::has_blanks(name) || name.size() > access::kUserNameBytesMax) {
-    error.error(access::has_blanks(name) ? "ERR Usernames can't contain spaces or null characters"
-                                         : "ERR a user's name has at most 255 bytes");
-    return false;
+    return error.error(access::has_blanks(name)
+                           ? "ERR Usernames can't contain spaces or null characters"
+                           : "ERR a user's name has at most 255 bytes");
   }
   const Words rules = call.words.subspan(3);
-  attempt(std::make_shared<Change>(Change{.front = &call.front,
-                                          .node = call.node,
-                                          .users = call.front.guard().shared_users(),
-                                          .finish = finish,
-                                          .options = call.read_options,
+  attempt(std::make_shared<Change>(Change{.front = &call.front(),
+                                          .node = call.node(),
+                                          .users = call.front().guard().shared_users(),
+                                          .finish = call.later(),
+                                          .options = call.read_options(),
                                           .names = {std::string(name)},
                                           .rules = {rules.begin(), rules.end()},
                                           .prepare = prepare_user,
                                           .answer = [](int64_t, Reply& reply) { reply.ok(); }}));
-  return true;
 }
 
-bool deluser(NodeCall& call, Finish finish, Reply& error) {
+void deluser(ControlCall& call, Reply& error) {
   const Words names = call.words.subspan(2);
   if (std::ranges::find(names, kDefaultUser) != names.end()) {
-    error.error("ERR The 'default' user cannot be removed");
-    return false;
+    return error.error("ERR The 'default' user cannot be removed");
   }
   attempt(std::make_shared<Change>(
-      Change{.front = &call.front,
-             .node = call.node,
-             .users = call.front.guard().shared_users(),
-             .finish = finish,
-             .options = call.read_options,
+      Change{.front = &call.front(),
+             .node = call.node(),
+             .users = call.front().guard().shared_users(),
+             .finish = call.later(),
+             .options = call.read_options(),
              .names = {names.begin(), names.end()},
              .rules = {},
              .prepare = prepare_deletion,
              .answer = [](int64_t sum, Reply& reply) { reply.integer(sum); }}));
-  return true;
 }
 
 // ---- what there is ----
@@ -252,16 +249,16 @@ std::map<std::string, Account> all_users(Front& front) {
   return all;
 }
 
-bool list(NodeCall& call, Finish finish, Reply&) {
-  return reply_when_current(call, finish, [](Front& front, Reply& reply) {
+void list(ControlCall& call, Reply&) {
+  reply_when_current(call, [](Front& front, Reply& reply) {
     const std::map<std::string, Account> all = all_users(front);
     reply.array(all.size());
     for (const auto& [name, account] : all) reply.bulk("user " + name + " " + account.rules.text());
   });
 }
 
-bool users(NodeCall& call, Finish finish, Reply&) {
-  return reply_when_current(call, finish, [](Front& front, Reply& reply) {
+void users(ControlCall& call, Reply&) {
+  reply_when_current(call, [](Front& front, Reply& reply) {
     const std::map<std::string, Account> all = all_users(front);
     reply.array(all.size());
     for (const auto& [name, account] : all) reply.bulk(name);
@@ -299,13 +296,12 @@ void write_user(const access::Rules& rules, Reply& reply) {
   }
 }
 
-bool getuser(NodeCall& call, Finish finish, Reply&) {
-  return reply_when_current(
-      call, finish, [name = std::string(call.words[2])](Front& front, Reply& reply) {
-        const Moment moment = front.node().moment();
-        const std::optional<Account> found = front.guard().users().account(moment, name);
-        found ? write_user(found->rules, reply) : reply.null();
-      });
+void getuser(ControlCall& call, Reply&) {
+  reply_when_current(call, [name = std::string(call.words[2])](Front& front, Reply& reply) {
+    const Moment moment = front.node().moment();
+    const std::optional<Account> found = front.guard().users().account(moment, name);
+    found ? write_user(found->rules, reply) : reply.null();
+  });
 }
 
 // As Redis words it, which names what it is about here, and not where it happens.
@@ -342,22 +338,21 @@ void write_dry_run(Front& front, const std::vector<std::string>& asked, string_v
       : reply.bulk(told(verdict, *command));
 }
 
-bool dryrun(NodeCall& call, Finish finish, Reply&) {
+void dryrun(ControlCall& call, Reply&) {
   const Words asked = call.words.subspan(2);
-  return reply_when_current(call, finish,
-                            [words = std::vector<std::string>(asked.begin(), asked.end()),
-                             table = std::string(call.table)](Front& front, Reply& reply) {
-                              write_dry_run(front, words, table, reply);
-                            });
+  reply_when_current(call, [words = std::vector<std::string>(asked.begin(), asked.end()),
+                            table = std::string(call.table)](Front& front, Reply& reply) {
+    write_dry_run(front, words, table, reply);
+  });
 }
 
 // ---- about this connection, and this node ----
 
-void whoami(LocalCall& call, Reply& reply) {
-  reply.bulk(call.connection.client().identity.visitor->name);
+void whoami(ControlCall& call, Reply& reply) {
+  reply.bulk(call.connection().client().identity.visitor->name);
 }
 
-void cat(LocalCall& call, Reply& reply) {
+void cat(ControlCall& call, Reply& reply) {
   if (call.words.size() == 2) {
     reply.array(access::kCategories.size());
     for (const string_view name : access::kCategories) reply.bulk(name);
@@ -377,7 +372,7 @@ void cat(LocalCall& call, Reply& reply) {
   for (const string_view name : names) reply.bulk(name);
 }
 
-void genpass(LocalCall& call, Reply& reply) {
+void genpass(ControlCall& call, Reply& reply) {
   constexpr int64_t kBitsMax = 4096;
   if (call.words.size() > 3) return reply.error(wrong_arity(*find_command(call.words)));
   const std::optional<int64_t> bits = call.words.size() == 2 ? 256 : parse_i64(call.words[2]);
@@ -402,9 +397,9 @@ void write_denied(const Denied& denied, Instant now, Reply& reply) {
   reply.field("client-info", denied.client);
 }
 
-void log(LocalCall& call, Reply& reply) {
+void log(ControlCall& call, Reply& reply) {
   if (call.words.size() > 3) return reply.error(wrong_arity(*find_command(call.words)));
-  Denials& denials = call.front.denials();
+  Denials& denials = call.front().denials();
   if (call.words.size() == 3 && is_word(call.words[2], "RESET")) {
     denials.clear();
     return reply.ok();
@@ -415,7 +410,7 @@ void log(LocalCall& call, Reply& reply) {
       std::min(static_cast<size_t>(std::max<int64_t>(*wanted, 0)), denials.all().size());
   reply.array(count);
   for (size_t i = 0; i < count; ++i) {
-    write_denied(denials.all()[i], call.front.clock().now(), reply);
+    write_denied(denials.all()[i], call.front().clock().now(), reply);
   }
 }
 

@@ -16,23 +16,23 @@ namespace ram::resp {
 namespace {
 namespace client_family {
 
-void client_id(LocalCall& call, Reply& reply) {
-  reply.integer(call.connection.client().id);
+void client_id(ControlCall& call, Reply& reply) {
+  reply.integer(call.connection().client().id);
 }
 
-void client_getname(LocalCall& call, Reply& reply) {
-  const std::string& name = call.connection.client().name;
+void client_getname(ControlCall& call, Reply& reply) {
+  const std::string& name = call.connection().client().name;
   name.empty() ? reply.null() : reply.bulk(name);
 }
 
-void client_setname(LocalCall& call, Reply& reply) {
+void client_setname(ControlCall& call, Reply& reply) {
   if (!is_client_name(call.words[2])) return reply.error(kBadClientName);
-  call.connection.client().name = call.words[2];
+  call.connection().client().name = call.words[2];
   reply.ok();
 }
 
-void client_setinfo(LocalCall& call, Reply& reply) {
-  Client& client = call.connection.client();
+void client_setinfo(ControlCall& call, Reply& reply) {
+  Client& client = call.connection().client();
   const bool is_name = is_word(call.words[2], "LIB-NAME");
   if (!is_name && !is_word(call.words[2], "LIB-VER")) {
     return reply.error("ERR Unrecognized option '" + one_word(call.words[2].substr(0, 64)) + "'");
@@ -52,22 +52,22 @@ std::optional<bool> switch_of(std::string_view word) {
   return std::nullopt;
 }
 
-void client_no_evict(LocalCall& call, Reply& reply) {
+void client_no_evict(ControlCall& call, Reply& reply) {
   const std::optional<bool> on = switch_of(call.words[2]);
   if (!on) return reply.error(kSyntaxError);
-  call.connection.client().no_evict = *on;
+  call.connection().client().no_evict = *on;
   reply.ok();
 }
 
-void client_no_touch(LocalCall& call, Reply& reply) {
+void client_no_touch(ControlCall& call, Reply& reply) {
   const std::optional<bool> on = switch_of(call.words[2]);
   if (!on) return reply.error(kSyntaxError);
-  call.connection.client().no_touch = *on;
+  call.connection().client().no_touch = *on;
   reply.ok();
 }
 
-void client_reply(LocalCall& call, Reply& reply) {
-  Client& client = call.connection.client();
+void client_reply(ControlCall& call, Reply& reply) {
+  Client& client = call.connection().client();
   if (is_word(call.words[2], "SKIP")) {
     // Silent replies stay silent; there is nothing to skip.
     client.skip_next_reply = !client.replies_off;
@@ -126,8 +126,8 @@ std::string client_line(const Connection& connection, Instant now) {
 namespace {
 namespace client_family {
 
-void client_info(LocalCall& call, Reply& reply) {
-  reply.text(client_line(call.connection, call.front.clock().now()) + "\n");
+void client_info(ControlCall& call, Reply& reply) {
+  reply.text(client_line(call.connection(), call.front().clock().now()) + "\n");
 }
 
 // What Redis has. Of ours each is normal, or subscribes to something.
@@ -141,7 +141,7 @@ bool is_of_type(const Client& client, std::string_view type) {
   return type.empty() || is_word(type, client.topics.empty() ? "NORMAL" : "PUBSUB");
 }
 
-void client_list(LocalCall& call, Reply& reply) {
+void client_list(ControlCall& call, Reply& reply) {
   const Words words = call.words;
   bool all = true;
   std::string_view type;
@@ -156,19 +156,19 @@ void client_list(LocalCall& call, Reply& reply) {
     return reply.error(kSyntaxError);
   }
 
-  const Instant now = call.front.clock().now();
+  const Instant now = call.front().clock().now();
   std::string lines;
   const auto add = [&](const Connection& connection) {
     if (!connection.gone()) lines += client_line(connection, now) + "\n";
   };
-  for (const auto& [id, connection] : call.front.connections()) {
+  for (const auto& [id, connection] : call.front().connections()) {
     if (all && is_of_type(connection->client(), type)) add(*connection);
   }
   for (size_t i = 3; !all && i < words.size(); ++i) {
     const std::optional<int64_t> id = parse_i64(words[i]);
     if (!id) return reply.error("ERR Invalid client ID");
-    const auto found = call.front.connections().find(static_cast<uint64_t>(*id));
-    if (found != call.front.connections().end()) add(*found->second);
+    const auto found = call.front().connections().find(static_cast<uint64_t>(*id));
+    if (found != call.front().connections().end()) add(*found->second);
   }
   reply.text(lines);
 }
@@ -221,7 +221,7 @@ std::optional<std::string> parse_kill(Words options, KillFilter& filter) {
   return std::nullopt;
 }
 
-void client_kill(LocalCall& call, Reply& reply) {
+void client_kill(ControlCall& call, Reply& reply) {
   KillFilter filter;
   const bool by_address = call.words.size() == 3;
   if (by_address) {
@@ -231,8 +231,8 @@ void client_kill(LocalCall& call, Reply& reply) {
     return reply.error(*error);
   }
   uint64_t killed = 0;
-  for (const auto& [id, connection] : call.front.connections()) {
-    const bool is_me = connection == &call.connection;
+  for (const auto& [id, connection] : call.front().connections()) {
+    const bool is_me = connection == &call.connection();
     if (connection->gone() || !filter.matches(connection->client(), is_me)) continue;
     ++killed;
     is_me ? connection->close_after_reply() : connection->kill();
@@ -241,14 +241,14 @@ void client_kill(LocalCall& call, Reply& reply) {
   killed > 0 ? reply.ok() : reply.error("ERR No such client");
 }
 
-constexpr uint32_t kAboutUs = kLoading | kStale;
+constexpr uint32_t kAboutUs = kLoading | kStale | kKeepsCaching;
 
 const Command kRows[] = {
     row("client", "subcommand ...", -2, kContainer, "", "About this connection and the others.", "",
         {}),
     row("client|getname", "", 2, kAboutUs, "O(1)", "The name of this connection.",
         "bulk; null if it has none", client_getname),
-    help_row("client|help"),
+    help_row("client|help", kKeepsCaching),
     row("client|id", "", 2, kAboutUs, "O(1)",
         "The id of this connection. It is unique in the cluster, also across restarts, and below "
         "10^14.",

@@ -17,51 +17,42 @@ Callback<Status> answer_status(const Finish& finish) {
   };
 }
 
-bool evict(NodeCall& call, Finish finish, Reply&) {
-  call.node.evict(call.words[1], {}, answer_status(finish));
-  return true;
+void evict(ControlCall& call, Reply&) {
+  call.node().evict(call.words[1], {}, answer_status(call.later()));
 }
 
-bool transfer(NodeCall& call, Finish finish, Reply& error) {
+void transfer(ControlCall& call, Reply& error) {
   if (call.words.size() > 2) {
-    error.error(wrong_arity(*find_command("ram.transfer")));
-    return false;
+    return error.error(wrong_arity(*find_command("ram.transfer")));
   }
   if (call.words.size() > 1 && call.words[1].empty()) {
-    error.error("ERR the name is empty; leave it out, and whoever is ready takes over");
-    return false;
+    return error.error("ERR the name is empty; leave it out, and whoever is ready takes over");
   }
-  call.node.transfer(call.words.size() > 1 ? call.words[1] : std::string_view(), {},
-                     answer_status(finish));
-  return true;
+  call.node().transfer(call.words.size() > 1 ? call.words[1] : std::string_view(), {},
+                       answer_status(call.later()));
 }
 
-bool raise(NodeCall& call, Finish finish, Reply&) {
-  call.node.raise({}, answer_status(finish));
-  return true;
+void raise(ControlCall& call, Reply&) {
+  call.node().raise({}, answer_status(call.later()));
 }
 
-bool recover(NodeCall& call, Finish finish, Reply& error) {
+void recover(ControlCall& call, Reply& error) {
   const bool dead = call.words.size() > 1;
   if (call.words.size() > 2 || (dead && !is_word(call.words[1], "OTHERS-ARE-DEAD"))) {
-    error.error("ERR syntax error");
-    return false;
+    return error.error("ERR syntax error");
   }
-  call.node.recover(dead, answer_with(finish, [](const std::string& report, Reply& reply) {
-                      reply.bulk(report);
-                    }));
-  return true;
+  call.node().recover(dead, answer_with(call.later(), [](const std::string& report, Reply& reply) {
+                        reply.bulk(report);
+                      }));
 }
 
 // Whoever has the process stop has the front answer this before its connections close.
-bool leave(NodeCall& call, Finish finish, Reply& error) {
-  const FrontOptions& options = call.front.options();
+void leave(ControlCall& call, Reply& error) {
+  const FrontOptions& options = call.front().options();
   if (!options.leave) {
-    error.error("ERR this node is stopped by the program it is part of");
-    return false;
+    return error.error("ERR this node is stopped by the program it is part of");
   }
-  options.leave(answer_status(finish));
-  return true;
+  options.leave(answer_status(call.later()));
 }
 
 constexpr uint32_t kByOperators = kAdmin | kLoading | kStale;

@@ -147,8 +147,8 @@ std::vector<std::pair<std::string, std::string>> all_settings(Front& front) {
   return all;
 }
 
-void config_get(LocalCall& call, Reply& reply) {
-  auto found = all_settings(call.front);
+void config_get(ControlCall& call, Reply& reply) {
+  auto found = all_settings(call.front());
   const Words patterns = call.words.subspan(2);
   std::erase_if(found, [patterns](const auto& setting) {
     return std::ranges::none_of(patterns, [&setting](std::string_view pattern) {
@@ -159,11 +159,9 @@ void config_get(LocalCall& call, Reply& reply) {
   for (const auto& [name, value] : found) reply.field(name, value);
 }
 
-// False: there is no more to come.
-bool refuse(Reply& reply, std::string_view name, std::string_view why) {
+void refuse(Reply& reply, std::string_view name, std::string_view why) {
   reply.error("ERR CONFIG SET failed (possibly related to argument '" + std::string(name) +
               "') - " + std::string(why));
-  return false;
 }
 
 // Why `value` is none for the parameter; empty: it is one.
@@ -204,8 +202,8 @@ void keep(Front& front, const std::map<std::string, std::string>& kept) {
 // All of it or nothing; but what is this node's own stays changed if the cluster cannot be reached
 // for the rest. What has the value already may be set to it, though it is fixed: so do programs
 // that make sure of what they need.
-bool config_set(NodeCall& call, Finish finish, Reply& reply) {
-  const auto all = all_settings(call.front);
+void config_set(ControlCall& call, Reply& reply) {
+  const auto all = all_settings(call.front());
   std::set<std::string> named;
   std::map<std::string, std::string> kept;
   std::map<std::string, std::string> options;
@@ -215,8 +213,8 @@ bool config_set(NodeCall& call, Finish finish, Reply& reply) {
     const auto setting = std::ranges::find_if(
         all, [&typed](const auto& each) { return glob_match_nocase(each.first, typed); });
     if (setting == all.end() || i + 1 == pairs.size()) {
-      reply.error("ERR Unknown option or number of arguments for CONFIG SET - '" + typed + "'");
-      return false;
+      return reply.error("ERR Unknown option or number of arguments for CONFIG SET - '" + typed +
+                         "'");
     }
     const auto& [name, current] = *setting;
     const std::string_view value = pairs[i + 1];
@@ -235,11 +233,11 @@ bool config_set(NodeCall& call, Finish finish, Reply& reply) {
     next = has_own_words ? parameter->to_option(value) : value;
   }
   if (!options.empty()) {
-    ProgramOptions* const program = call.front.options().program.get();
+    ProgramOptions* const program = call.front().options().program.get();
     if (program == nullptr) {
       return refuse(reply, options.begin()->first, "can't set immutable config");
     }
-    const Status changed = program->change(options, call.front.options());
+    const Status changed = program->change(options, call.front().options());
     if (!changed.ok()) {
       const std::string_view why = changed.message();  // "NAME: why"
       const size_t name = std::min(why.find(": "), why.size());
@@ -247,28 +245,27 @@ bool config_set(NodeCall& call, Finish finish, Reply& reply) {
     }
   }
   const auto events = kept.extract(std::string(kEventsName));
-  keep(call.front, kept);
+  keep(call.front(), kept);
   if (events.empty()) {
-    reply.ok();
-    return false;
+    return reply.ok();
   }
   const std::string letters = value::KeyEvents::read(events.mapped())->letters();
   Batch batch;
   letters.empty() ? batch.erase(value::kSettingsTable, kEventsName)
                   : batch.put(value::kSettingsTable, kEventsName, letters);
   std::vector<Node::Call> commits;
+  const Finish finish = call.later();
   commits.push_back(
       {std::move(batch), answer_with(finish, [](const BatchResult&, Reply& done) { done.ok(); })});
-  call.node.commit(std::move(commits), {.timeout = call.read_options.timeout});
-  return true;
+  call.node().commit(std::move(commits), {.timeout = call.read_options().timeout});
 }
 
-void config_resetstat(LocalCall& call, Reply& reply) {
-  call.front.reset_stats();
+void config_resetstat(ControlCall& call, Reply& reply) {
+  call.front().reset_stats();
   reply.ok();
 }
 
-void config_rewrite(LocalCall&, Reply& reply) {
+void config_rewrite(ControlCall&, Reply& reply) {
   reply.error(
       "ERR ram writes no configuration file: what CONFIG SET changed holds until the node ends; "
       "write it into the file of --config yourself");

@@ -34,51 +34,50 @@ void pong(const std::optional<std::string>& message, bool listens, Reply& reply)
 // PONG means that this node serves: balancers and pools send clients to who says it. A lease proves
 // it at once. Without one the node says what it knows of itself: the question must not wait for
 // other nodes, or it would fail with them.
-bool ping(NodeCall& call, Finish finish, Reply& now) {
+void ping(ControlCall& call, Reply& now) {
   if (call.words.size() > 2) {
-    now.error(wrong_arity(*find_command(call.words)));
-    return false;
+    return now.error(wrong_arity(*find_command(call.words)));
   }
   std::optional<std::string> message;
   if (call.words.size() > 1) message = call.words[1];
-  const bool listens = call.connection.client().only_listens();
-  if (call.node.may_read_all(call.read_options)) {
+  if (call.in_script()) return pong(message, /*listens=*/false, now);
+  const bool listens = call.connection().client().only_listens();
+  if (call.node().may_read_all(call.read_options())) {
     pong(message, listens, now);
-    return false;
+    return;
   }
-  call.node.status(answer_with(
-      finish, [message = std::move(message), listens](const NodeStatus& status, Reply& reply) {
-        const Status unwell = why_unwell(status);
-        unwell.ok() ? pong(message, listens, reply) : reply.error(unwell);
-      }));
-  return true;
+  call.node().status(answer_with(call.later(), [message = std::move(message), listens](
+                                                   const NodeStatus& status, Reply& reply) {
+    const Status unwell = why_unwell(status);
+    unwell.ok() ? pong(message, listens, reply) : reply.error(unwell);
+  }));
 }
 
-void echo(LocalCall& call, Reply& reply) {
+void echo(ControlCall& call, Reply& reply) {
   reply.bulk(call.words[1]);
 }
 
-void quit(LocalCall& call, Reply& reply) {
+void quit(ControlCall& call, Reply& reply) {
   reply.ok();
-  call.connection.close_after_reply();
+  call.connection().close_after_reply();
 }
 
-void reset(LocalCall& call, Reply& reply) {
-  call.connection.reset();
+void reset(ControlCall& call, Reply& reply) {
+  call.connection().reset();
   reply.set_version(Version::k2);
   reply.simple("RESET");
 }
 
-void say_ok(LocalCall&, Reply& reply) {
+void say_ok(ControlCall&, Reply& reply) {
   reply.ok();
 }
 
-void select(LocalCall& call, Reply& reply) {
+void select(ControlCall& call, Reply& reply) {
   const std::string_view name = call.words[1];
   if (!is_clients_table(name)) {
     return reply.error(kNoTable);
   }
-  call.connection.client().table = name;
+  call.table = name;
   reply.ok();
 }
 
@@ -87,22 +86,22 @@ constexpr std::string_view kFirstAuthenticate =
     "<user> <pass> option can be used to authenticate the client and select the RESP protocol "
     "version at the same time";
 
-void auth(LocalCall& call, Reply& reply) {
+void auth(ControlCall& call, Reply& reply) {
   if (call.words.size() > 3) return reply.error(kSyntaxError);
   const bool is_named = call.words.size() == 3;
-  if (!is_named && call.front.guard().lets_anybody_in()) {
+  if (!is_named && call.front().guard().lets_anybody_in()) {
     return reply.error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");
   }
   const std::string_view name = is_named ? call.words[1] : access::kDefaultUser;
-  const std::string_view refused = call.connection.log_in(name, call.words.back());
+  const std::string_view refused = call.connection().log_in(name, call.words.back());
   refused.empty() ? reply.ok() : reply.error(refused);
 }
 
-void hello(LocalCall& call, Reply& reply) {
+void hello(ControlCall& call, Reply& reply) {
   const Words words = call.words;
-  Client& client = call.connection.client();
+  Client& client = call.connection().client();
   Version version = client.version;
   std::optional<std::string_view> name;
   if (words.size() > 1) {
@@ -117,7 +116,7 @@ void hello(LocalCall& call, Reply& reply) {
   }
   for (size_t i = 2; i < words.size(); ++i) {
     if (is_word(words[i], "AUTH") && i + 2 < words.size()) {
-      const std::string_view refused = call.connection.log_in(words[i + 1], words[i + 2]);
+      const std::string_view refused = call.connection().log_in(words[i + 1], words[i + 2]);
       if (!refused.empty()) return reply.error(refused);
       i += 2;
     } else if (is_word(words[i], "SETNAME") && i + 1 < words.size()) {
@@ -128,8 +127,8 @@ void hello(LocalCall& call, Reply& reply) {
                          "'");
     }
   }
-  if (call.connection.user() == nullptr) {
-    const std::string_view why = call.connection.why_strange();
+  if (call.connection().user() == nullptr) {
+    const std::string_view why = call.connection().why_strange();
     return reply.error(why.starts_with("NOAUTH") ? kFirstAuthenticate : why);
   }
   if (name) client.name = *name;
@@ -148,17 +147,31 @@ void hello(LocalCall& call, Reply& reply) {
   reply.field("ram", ram::kVersion);
 }
 
+AccessNeeds needs_of_auth(Words words) {
+  return {.login = words.size() > 2 ? words[1] : access::kDefaultUser};
+}
+
+// HELLO 3 AUTH name password
+AccessNeeds needs_of_hello(Words words) {
+  for (size_t i = 2; i + 1 < words.size(); ++i) {
+    if (is_word(words[i], "AUTH")) return {.login = words[i + 1]};
+  }
+  return {};
+}
+
 constexpr uint32_t kAlways = kNoAuth | kLoading | kStale | kFast;
-constexpr uint32_t kAboutUs = kLoading | kStale;
+constexpr uint32_t kAboutUs = kLoading | kStale | kInScripts;
 
 const Command kRows[] = {
     row("auth", "[username] password", -2, kAlways, "O(1)",
-        "Says who the client is; without a name, `default`.", "OK, or an error", auth),
+        "Says who the client is; without a name, `default`.", "OK, or an error", auth)
+        .inspected_by(needs_of_auth),
     row("echo", "message", 2, kFast | kAboutUs, "O(1)", "Answers with its argument.", "bulk", echo),
     row("hello", "[version [AUTH username password] [SETNAME name]]", -1, kAlways, "O(1)",
         "Switches this connection to RESP2 or RESP3, and tells about the server.",
-        "map: server version proto id mode role modules ram", hello),
-    row("ping", "[message]", -1, kFast | kListening, "O(1)",
+        "map: server version proto id mode role modules ram", hello)
+        .inspected_by(needs_of_hello),
+    row("ping", "[message]", -1, kFast | kListening | kInScripts, "O(1)",
         "Answers if this node serves. `LOADING`: it is not yet, or no longer, part of a cluster. "
         "`CLUSTERDOWN`: it is leaving, or has known for a while that it reaches no majority.",
         "PONG, or the message as a bulk; else an error", ping),
@@ -170,7 +183,7 @@ const Command kRows[] = {
         "Accepted; every node reads and writes always.", "OK", say_ok),
     row("reset", "", 1, kAlways | kUnqueued | kListening, "O(1)",
         "Makes this connection what it was when it began.", "RESET", reset),
-    row("select", "table", 2, kFast | kAboutUs, "O(1)",
+    row("select", "table", 2, kFast | kAboutUs | kNamesTable, "O(1)",
         "Switches this connection to another table, by any name; the first is `0`.", "OK", select),
 };
 

@@ -57,21 +57,22 @@ void begin_dump(Front& front, uint64_t client, const NodeStatus& node, Reply& re
   reply.ok();
 }
 
-bool start(NodeCall& call, Finish finish, Reply&) {
-  const auto begin = [front = &call.front, id = call.connection.client().id](const NodeStatus& node,
-                                                                             Reply& reply) {
+void start(ControlCall& call, Reply&) {
+  const auto begin = [front = &call.front(), id = call.connection().client().id](
+                         const NodeStatus& node, Reply& reply) {
     begin_dump(*front, id, node, reply);
   };
-  call.node.fence(call.read_options, [finish, begin, node = &call.node](const Status& current) {
-    if (current.ok()) return node->status(answer_with(finish, begin));
-    finish([current](Reply& reply) { reply.error(current); });
-  });
-  return true;
+  const Finish finish = call.later();
+  call.node().fence(call.read_options(),
+                    [finish, begin, node = &call.node()](const Status& current) {
+                      if (current.ok()) return node->status(answer_with(finish, begin));
+                      finish([current](Reply& reply) { reply.error(current); });
+                    });
 }
 
 // Answered in the next turn, so that others have theirs between two pieces.
-bool next(NodeCall& call, Finish finish, Reply&) {
-  finish([front = &call.front, id = call.connection.client().id](Reply& reply) {
+void next(ControlCall& call, Reply&) {
+  call.later()([front = &call.front(), id = call.connection().client().id](Reply& reply) {
     std::unique_ptr<DumpStream>& dump = client_of(*front, id).dump;
     if (dump == nullptr) return reply.error("ERR no dump is under way; RAM.DUMP START begins one");
     if (dump->has_users() && !dump->is_over() && !may_list_users(*front, id)) {
@@ -82,49 +83,27 @@ bool next(NodeCall& call, Finish finish, Reply&) {
     dump->why_over().empty() ? reply.null() : reply.error("ERR " + dump->why_over());
     dump.reset();
   });
-  return true;
 }
 
 // ---- RAM.IN ----
 
-bool in(WriteCall& call, Reply& error) {
+void in(WriteCall& call, Reply& error) {
   const Words words = call.words.subspan(2);
-  if (!is_clients_table(call.words[1])) {
-    error.error(kNoTable);
-    return false;
-  }
+  if (!is_clients_table(call.words[1])) return error.error(kNoTable);
   const Command* const command = find_command(words);
-  if (command == nullptr) {
-    error.error(unknown_command(words));
-    return false;
-  }
-  if (command->name == "acl|setuser") {
-    error.error("ERR the users of a dump are restored by ram load --users");
-    return false;
+  if (command == nullptr) return error.error(unknown_command(words));
+  if (command == find_command("acl|setuser")) {
+    return error.error("ERR the users of a dump are restored by ram load --users");
   }
   const auto* const write = std::get_if<WriteHandler>(&command->handler);
-  const KeyWords& keys = command->keys;
-  if (write == nullptr || keys.first != 1 || keys.last != 1) {
-    error.error("ERR RAM.IN is for writes of one key; SELECT the table for others");
-    return false;
+  const KeySpecs& keys = command->keys;
+  if (write == nullptr || keys.first != 1 || keys.last != 1 || keys.are_scattered) {
+    return error.error("ERR RAM.IN is for writes of one key; SELECT the table for others");
   }
-  if (!arity_fits(*command, words)) {
-    error.error(wrong_arity(*command));
-    return false;
-  }
-  WriteCall inner{.table = call.words[1],
-                  .words = words,
-                  .batch = call.batch,
-                  .clock = call.clock,
-                  .in_transaction = call.in_transaction,
-                  .names_events = call.names_events};
-  if (!(*write)(inner, error)) return false;
-  if (inner.exclusive) {  // its answer would look for the key in the connection's table
-    error.error("ERR RAM.IN takes no SET with NX and GET; SELECT the table for it");
-    return false;
-  }
-  call.answer = inner.answer;
-  return true;
+  if (!arity_fits(*command, words)) return error.error(wrong_arity(*command));
+  call.table = call.words[1];
+  call.words = words;
+  (*write)(call, error);
 }
 
 const Command kRows[] = {
@@ -132,16 +111,17 @@ const Command kRows[] = {
         "All tables as of one moment, as commands (docs/formats/dump.md); `ram dump` writes them "
         "to a file.",
         "", {}, "0.2.0"),
-    row("ram.dump|next", "", 2, kReadonly | kAdmin, "O(n), n: bytes",
+    row("ram.dump|next", "", 2, kReadonly | kAdmin | kAllTables | kReadsAllKeys, "O(n), n: bytes",
         "The next commands, some 512 KiB of them, or none for now. A reader that takes nothing for "
         "20 s is given up.",
         "bulk; null at the end", next, "0.2.0"),
-    row("ram.dump|start", "", 2, kReadonly | kAdmin | kAsksOthers, "O(n), n: tables",
+    row("ram.dump|start", "", 2, kReadonly | kAdmin | kAsksOthers | kAllTables | kReadsAllKeys,
+        "O(n), n: tables",
         "Begins a dump of this moment, for this connection. One at a time at each node. It "
         "contains the users only if the connection may run ACL LIST.",
         "OK", start, "0.2.0"),
-    row("ram.in", "table command key [argument [argument ...]]", -4, kWrite | kDenyOom, {3, 3, 1},
-        "O(1)",
+    row("ram.in", "table command key [argument [argument ...]]", -4,
+        kWrite | kDenyOom | kWraps | kNamesTable, {key_at(3, use::kRW)}, "O(1)",
         "Runs a write of one key in that table, by any name, whichever table the connection is at.",
         "that of the command", in, "0.2.0"),
 };

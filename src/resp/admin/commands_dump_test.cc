@@ -180,8 +180,8 @@ TEST_F(Dump, InWritesToATableByName) {
   EXPECT_EQ(ask("RAM.IN colors SET sky"), "-ERR wrong number of arguments for 'set' command\r\n");
   EXPECT_EQ(ask("RAM.IN colors SETEX sky 5"),
             "-ERR wrong number of arguments for 'setex' command\r\n");
-  EXPECT_EQ(ask("RAM.IN colors SET sky red NX GET"),
-            "-ERR RAM.IN takes no SET with NX and GET; SELECT the table for it\r\n");
+  EXPECT_EQ(ask("RAM.IN other SET sky red NX GET"), "$-1\r\n");
+  EXPECT_EQ(ask("RAM.IN other SET sky green NX GET"), "$3\r\nred\r\n");
   EXPECT_TRUE(ask("RAM.IN colors HSET a b c").starts_with("-ERR unknown command 'HSET'"));
   ask("SELECT colors");
   EXPECT_EQ(ask("GET sky"), "$5\r\nblue!\r\n");

@@ -1,15 +1,15 @@
-// COMMAND: what the commands are, for programs that ask.
+// COMMAND: the command table, for programs.
 #include <algorithm>
 #include <functional>
 #include <optional>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "base/ascii.h"
 #include "base/glob.h"
-#include "resp/protocol/numbers.h"
 #include "resp/protocol/words.h"
 #include "resp/registry/command_arguments.h"
-#include "resp/registry/command_categories.h"
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
@@ -32,26 +32,88 @@ size_t count_commands() {
 
 // ---- INFO ----
 
+void write_names(const std::vector<std::string_view>& names, std::string_view prefix,
+                 Reply& reply) {
+  reply.set(names.size());
+  for (const std::string_view name : names) reply.simple(std::string(prefix).append(name));
+}
+
+void write_key_use(KeyUse how, Reply& reply) {
+  constexpr std::pair<KeyUse, std::string_view> kNames[] = {
+      {use::kRO, "RO"},          {use::kRW, "RW"},
+      {use::kOW, "OW"},          {use::kRM, "RM"},
+      {use::kAccess, "access"},  {use::kUpdate, "update"},
+      {use::kInsert, "insert"},  {use::kDelete, "delete"},
+      {use::kNotKey, "not_key"}, {use::kVariable, "variable_flags"}};
+  std::vector<std::string_view> names;
+  for (const auto& [bit, name] : kNames) {
+    if ((how & bit) != 0) names.push_back(name);
+  }
+  write_names(names, "", reply);
+}
+
+// Writes the field `name` up to the header of its "spec", which has `fields` fields.
+void begin_spec(std::string_view name, std::string_view type, size_t fields, Reply& reply) {
+  reply.bulk(name);
+  reply.map(2);
+  reply.field("type", type);
+  reply.bulk("spec");
+  reply.map(fields);
+}
+
+void write_key_spec(const KeySpec& spec, Reply& reply) {
+  const auto number = [&reply](std::string_view name, int value) {
+    reply.bulk(name);
+    reply.integer(int64_t{value});
+  };
+  reply.map(3);
+  reply.bulk("flags");
+  write_key_use(spec.use, reply);
+  if (spec.keyword.empty()) {
+    begin_spec("begin_search", "index", 1, reply);
+    number("index", spec.start);
+  } else {
+    begin_spec("begin_search", "keyword", 2, reply);
+    reply.field("keyword", spec.keyword);
+    number("startfrom", spec.start);
+  }
+  if (spec.is_counted) {
+    begin_spec("find_keys", "keynum", 3, reply);
+    number("keynumidx", 0);
+    number("firstkey", 1);
+    number("keystep", spec.step);
+  } else {
+    begin_spec("find_keys", "range", 3, reply);
+    number("lastkey", spec.last);
+    number("keystep", spec.step);
+    number("limit", spec.limit);
+  }
+}
+
+// The first key, last key and step, which clients from before Redis 7 read.
+void write_key_range(const KeySpecs& keys, Reply& reply) {
+  KeySpecs shown = keys;
+  if (keys.size() == 1 && keys.begin()->use == use::kNotKey) {
+    KeySpec channels = *keys.begin();
+    channels.use = use::kRead;
+    shown = {channels};
+  }
+  for (const int number : {shown.first, shown.last, shown.step}) reply.integer(int64_t{number});
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): subcommands have none of their own
 void write_info(const Command& command, Reply& reply) {
   reply.array(10);
   reply.bulk(command.name);
   reply.integer(int64_t{command.arity});
-  size_t flags = 0;
-  for (const auto& [flag, name] : flag_names()) flags += command.has(flag) ? 1 : 0;
-  reply.set(flags);
-  for (const auto& [flag, name] : flag_names()) {
-    if (command.has(flag)) reply.simple(name);
-  }
-  reply.integer(int64_t{command.keys.first});
-  reply.integer(int64_t{command.keys.last});
-  reply.integer(int64_t{command.keys.step});
-  const std::vector<std::string_view> categories = categories_of(command);
-  reply.set(categories.size());
-  for (const std::string_view category : categories) reply.simple("@" + std::string(category));
+  write_names(flags_of(command), "", reply);
+  write_key_range(command.keys, reply);
+  write_names(categories_of(command), "@", reply);
   reply.set(0);  // tips
-  reply.set(0);  // key specifications
-  reply.set(count_subcommands(command));
+  reply.set(command.keys.size());
+  for (const KeySpec& spec : command.keys) write_key_spec(spec, reply);
+  // In RESP3, Redis sends an array of subcommands, but an empty set for none.
+  command.is_container() ? reply.array(count_subcommands(command)) : reply.set(0);
   if (command.is_container()) {
     for_each_subcommand(command, [&](const Command& row) { write_info(row, reply); });
   }
@@ -64,11 +126,11 @@ void write_all_info(Reply& reply) {
   }
 }
 
-void command(LocalCall&, Reply& reply) {
+void command(ControlCall&, Reply& reply) {
   write_all_info(reply);
 }
 
-void command_info(LocalCall& call, Reply& reply) {
+void command_info(ControlCall& call, Reply& reply) {
   if (call.words.size() == 2) return write_all_info(reply);
   reply.array(call.words.size() - 2);
   for (const std::string_view name : call.words.subspan(2)) {
@@ -79,16 +141,20 @@ void command_info(LocalCall& call, Reply& reply) {
 
 // ---- DOCS ----
 
+// The nth key argument belongs to the nth key spec, or to the last one. `keys_seen` counts them.
 // NOLINTNEXTLINE(misc-no-recursion): as deep as the brackets of a line of syntax
-void write_arguments(const std::vector<Argument>& arguments, Reply& reply) {
+void write_arguments(const std::vector<Argument>& arguments, const KeySpecs& keys,
+                     size_t& keys_seen, Reply& reply) {
   reply.array(arguments.size());
   for (const Argument& argument : arguments) {
     const size_t flags =
         size_t{argument.optional} + size_t{argument.multiple} + size_t{argument.multiple_token};
-    reply.map(2 + size_t{!argument.token.empty()} + size_t{flags > 0} +
+    const bool has_spec = argument.type == "key" && keys.size() > 0;
+    reply.map(2 + size_t{has_spec} + size_t{!argument.token.empty()} + size_t{flags > 0} +
               size_t{!argument.parts.empty()});
     reply.field("name", argument.name);
     reply.field("type", argument.type);
+    if (has_spec) reply.field("key_spec_index", uint64_t{std::min(keys_seen++, keys.size() - 1)});
     if (!argument.token.empty()) reply.field("token", argument.token);
     if (flags > 0) {
       reply.bulk("flags");
@@ -99,7 +165,7 @@ void write_arguments(const std::vector<Argument>& arguments, Reply& reply) {
     }
     if (argument.parts.empty()) continue;
     reply.bulk("arguments");
-    write_arguments(argument.parts, reply);
+    write_arguments(argument.parts, keys, keys_seen, reply);
   }
 }
 
@@ -116,7 +182,8 @@ void write_docs(const Command& command, Reply& reply) {
   reply.field("syntax", command.syntax);
   if (!arguments.empty()) {
     reply.bulk("arguments");
-    write_arguments(arguments, reply);
+    size_t keys_seen = 0;
+    write_arguments(arguments, command.keys, keys_seen, reply);
   }
   if (subcommands == 0) return;
   reply.bulk("subcommands");
@@ -124,7 +191,7 @@ void write_docs(const Command& command, Reply& reply) {
   for_each_subcommand(command, [&](const Command& row) { write_docs(row, reply); });
 }
 
-void command_docs(LocalCall& call, Reply& reply) {
+void command_docs(ControlCall& call, Reply& reply) {
   std::vector<const Command*> rows;
   if (call.words.size() == 2) {
     for (const Command& row : command_table()) {
@@ -140,37 +207,40 @@ void command_docs(LocalCall& call, Reply& reply) {
 
 // ---- GETKEYS ----
 
-// Requires: the words fit its arity.
-std::vector<std::string_view> keys_of(const Command& command, Words words) {
-  std::vector<std::string_view> keys;
-  for_each_key(command, words, [&keys](std::string_view key) { keys.push_back(key); });
-  if (runs_script(command)) {
-    const Words named = keys_of_script(words);
-    keys.assign(named.begin(), named.end());
-  }
-  return keys;
+bool names_keys(const Command& command) {
+  return command.keys.any() || runs_script(command);
 }
 
-void command_getkeys(LocalCall& call, Reply& reply) {
+template <bool with_flags>
+void command_getkeys(ControlCall& call, Reply& reply) {
   Words words = call.words.subspan(2);
-  // What it runs has them.
-  if (is_word(words[0], "RAM.ONCE") && words.size() > 2) words = words.subspan(2);
-  const Command* const found = find_command(words);
-  if (found == nullptr) return reply.error("ERR Invalid command specified");
-  if (found->keys.first == 0 && !runs_script(*found)) {
-    return reply.error("ERR The command has no key arguments");
+  const Command* found = find_command(words);
+  // RAM.IN and RAM.ONCE use the keys of the command that they run.
+  while (found != nullptr && found->has(kWraps) && arity_fits(*found, words)) {
+    words = words.subspan(2);
+    found = find_command(words);
   }
+  if (found == nullptr) return reply.error("ERR Invalid command specified");
+  if (!names_keys(*found)) return reply.error("ERR The command has no key arguments");
   if (!arity_fits(*found, words)) {
     return reply.error("ERR Invalid number of arguments specified for command");
   }
-  const std::vector<std::string_view> keys = keys_of(*found, words);
+  const std::optional<KeyUse> narrowed = found->needs(words).key_use;
+  std::vector<std::pair<std::string_view, KeyUse>> keys;
+  for_each_named_key(*found, words, [&](std::string_view key, KeyUse how) {
+    keys.emplace_back(key, narrowed.value_or(how));
+  });
   reply.array(keys.size());
-  for (const std::string_view key : keys) reply.bulk(key);
+  for (const auto& [key, how] : keys) {
+    if (with_flags) reply.array(2);
+    reply.bulk(key);
+    if (with_flags) write_key_use(how, reply);
+  }
 }
 
 // ---- the rest ----
 
-void command_count(LocalCall&, Reply& reply) {
+void command_count(ControlCall&, Reply& reply) {
   reply.integer(uint64_t{count_commands()});
 }
 
@@ -194,7 +264,7 @@ Filter parse_filter(Words words) {
   return {};
 }
 
-void command_list(LocalCall& call, Reply& reply) {
+void command_list(ControlCall& call, Reply& reply) {
   const Filter shown = parse_filter(call.words.subspan(2));
   if (!shown) return reply.error(kSyntaxError);
   std::vector<std::string_view> names;
@@ -205,27 +275,38 @@ void command_list(LocalCall& call, Reply& reply) {
   for (const std::string_view name : names) reply.bulk(name);
 }
 
-constexpr uint32_t kAlways = kLoading | kStale;
+constexpr uint32_t kAlways = kLoading | kStale | kInScripts;
 
 const Command kRows[] = {
     row("command", "[subcommand ...]", -1, kAlways | kContainer, "O(n), n: commands",
-        "What all commands are.", "array", command),
-    row("command|count", "", 2, kAlways, "O(1)", "How many commands there are.", "integer",
-        command_count),
+        "Describes all commands, like COMMAND INFO.", "array", command)
+        .also_in("connection"),
+    row("command|count", "", 2, kAlways, "O(1)", "The number of commands.", "integer",
+        command_count)
+        .also_in("connection"),
     row("command|docs", "[name [name ...]]", -2, kAlways, "O(n), n: commands",
-        "What commands are for: summary since group complexity syntax arguments.", "map of maps",
-        command_docs),
+        "The documentation of commands: summary, since, group, complexity, syntax and arguments.",
+        "map of maps", command_docs)
+        .also_in("connection"),
     row("command|getkeys", "command [argument [argument ...]]", -4, kAlways, "O(n), n: arguments",
-        "Which words of a request are keys; it is not run.", "array of bulks", command_getkeys,
-        "0.2.0"),
-    help_row("command|help"),
+        "The keys in a request. The request is not run.", "array of bulks", command_getkeys<false>,
+        "0.2.0")
+        .also_in("connection"),
+    row("command|getkeysandflags", "command [argument [argument ...]]", -4, kAlways,
+        "O(n), n: arguments", "Like COMMAND GETKEYS, and also says how the command uses each key.",
+        "array of pairs: the key, and its flags", command_getkeys<true>, "0.3.0")
+        .also_in("connection"),
+    help_row("command|help").also_in("connection"),
     row("command|info", "[name [name ...]]", -2, kAlways, "O(n), n: commands",
-        "What commands are: name arity flags first-key last-key step categories.", "array",
-        command_info),
+        "Describes commands: name, arity, flags, first key, last key, step, ACL categories, tips, "
+        "key specs and subcommands.",
+        "array", command_info)
+        .also_in("connection"),
     row("command|list",
         "[FILTERBY PATTERN pattern | FILTERBY ACLCAT category | FILTERBY MODULE name]", -2, kAlways,
         "O(n), n: commands", "The names of commands and subcommands.", "array of bulks",
-        command_list),
+        command_list)
+        .also_in("connection"),
 };
 
 }  // namespace introspection_family

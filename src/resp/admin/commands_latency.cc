@@ -31,8 +31,8 @@ void write(const Command& command, const Latencies& latencies, Reply& reply) {
   });
 }
 
-void histogram(LocalCall& call, Reply& reply) {
-  const CommandStats& stats = call.front.command_stats();
+void histogram(ControlCall& call, Reply& reply) {
+  const CommandStats& stats = call.front().command_stats();
   std::vector<const Command*> wanted;
   const auto want = [&](const Command& command) {
     if (stats.of(command).latencies.count() > 0) wanted.push_back(&command);
@@ -53,19 +53,19 @@ void histogram(LocalCall& call, Reply& reply) {
 
 // ---- events, of which there are none ----
 
-void no_events(LocalCall&, Reply& reply) {
+void no_events(ControlCall&, Reply& reply) {
   reply.array(0);
 }
 
-void reset(LocalCall&, Reply& reply) {
+void reset(ControlCall&, Reply& reply) {
   reply.integer(int64_t{0});
 }
 
-void graph(LocalCall& call, Reply& reply) {
+void graph(ControlCall& call, Reply& reply) {
   reply.error("ERR No samples available for event '" + one_word(call.words[2].substr(0, 64)) + "'");
 }
 
-void doctor(LocalCall&, Reply& reply) {
+void doctor(ControlCall&, Reply& reply) {
   reply.text(
       "This node watches no single events. How long commands take is in LATENCY HISTOGRAM, "
       "SLOWLOG GET and INFO latencystats; what writes and reads wait for is in RAM.STATUS.\n");

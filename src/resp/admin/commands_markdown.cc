@@ -104,8 +104,8 @@ from Redis:
   client libraries do.
 - One for whose writes there is no memory is refused whole, with `OOM`, also where `redis.pcall`
   would have another way: that is known when it has ended, and takes effect.
-- Of commands that are not about keys it may run `ECHO`, `PING`, `SELECT` and `TIME`. `RAM.CAS` and
-  `RAM.OWN` it may not: the revision that they answer is known only when it has ended.
+- It may run every command without the flag `noscript`. `RAM.CAS` and `RAM.OWN` have that flag,
+  because their reply is a revision that is known only after the script has ended.
 - What it sets of `cjson`, such as `cjson.encode_sparse_array`, holds until it ends, and not for the
   scripts after it.
 
@@ -118,15 +118,14 @@ void append_row(const Command& row, std::string& out) {
   out += "`\n\n";
   out.append(row.summary).append("\n\n");
   if (!row.reply.empty()) out.append("- Reply: ").append(row.reply).append("\n");
-  if (std::holds_alternative<AttemptHandler>(row.handler)) {
+  if (row.is<UpdateHandler>()) {
     out += "- May run again, by itself, when others change what it looked at\n";
   }
   if (!row.complexity.empty()) out.append("- Cost: ").append(row.complexity).append("\n");
   out.append("- Since: ").append(row.since).append("\n");
   std::string flags;
-  for (const auto& [flag, name] : flag_names()) {
-    if (row.has(flag)) flags.append(flags.empty() ? "" : " ").append(name);
-  }
+  for (const std::string_view name : flags_of(row))
+    flags.append(flags.empty() ? "" : " ").append(name);
   if (!flags.empty()) out.append("- Flags: ").append(flags).append("\n");
   out += "\n";
 }

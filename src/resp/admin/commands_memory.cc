@@ -5,9 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "base/ascii.h"
 #include "resp/admin/server_info.h"
-#include "resp/protocol/numbers.h"
 #include "resp/protocol/words.h"
 #include "resp/push/completions.h"
 #include "resp/registry/command_help.h"
@@ -23,24 +21,19 @@ namespace memory_family {
 // costs.
 constexpr uint64_t kBytesPerKey = 64;
 
-bool usage(ReadCall& call, Reply& reply) {
-  const Words options = call.words.subspan(3);
-  for (size_t i = 0; i < options.size(); i += 2) {
-    const bool is_known = is_word(options[i], "SAMPLES") && i + 1 < options.size();
-    const std::optional<int64_t> samples = is_known ? parse_i64(options[i + 1]) : std::nullopt;
-    if (samples && *samples >= 0) continue;
-    reply.error(is_known && !samples ? kNotAnInteger : kSyntaxError);
-    return true;
-  }
+void usage(ReadCall& call, Reply& reply) {
+  Args args(call.words, reply, 3);
+  while (args.option("SAMPLES")) args.integer_in(0, INT64_MAX, kSyntaxError);
+  if (!args.finish()) return;
   const std::string_view key = call.words[2];
   const std::optional<Found> found = call.get(key);
   found ? reply.integer(kBytesPerKey + key.size() + found->value.size()) : reply.null();
-  return true;
 }
 
-bool stats(NodeCall& call, Finish finish, Reply&) {
-  const Front* const front = &call.front;  // outlives the reply, which is made on its thread
-  Node* const node = &call.node;
+void stats(ControlCall& call, Reply&) {
+  const Front* const front = &call.front();  // outlives the reply, which is made on its thread
+  Node* const node = &call.node();
+  const Finish finish = call.later();
   node->status([front, node, finish](const Result<NodeStatus>& status) {
     if (!status.ok()) {
       return finish([why = status.status()](Reply& reply) { reply.error(why); });
@@ -62,43 +55,42 @@ bool stats(NodeCall& call, Finish finish, Reply&) {
       for (const auto& [name, number] : fields) reply.field(name, number);
     }));
   });
-  return true;
 }
 
-bool doctor(NodeCall& call, Finish finish, Reply&) {
-  call.node.status(answer_with(finish, [](const NodeStatus& status, Reply& reply) {
+void doctor(ControlCall& call, Reply&) {
+  call.node().status(answer_with(call.later(), [](const NodeStatus& status, Reply& reply) {
     reply.text("The data takes " + human_bytes(status.memory_bytes) + " of at most " +
                human_bytes(status.memory_bytes_max) + ", the whole process " +
                human_bytes(resident_bytes()) + " of memory.\n");
   }));
-  return true;
 }
 
-void purge(LocalCall&, Reply& reply) {
+void purge(ControlCall&, Reply& reply) {
   reply.ok();
 }
 
-void malloc_stats(LocalCall&, Reply& reply) {
+void malloc_stats(ControlCall&, Reply& reply) {
   reply.bulk("Stats not supported for the current allocator");
 }
 
 const Command kRows[] = {
     row("memory", "subcommand ...", -2, kContainer, "", "What takes memory.", "", {}, "0.2.0"),
-    row("memory|doctor", "", 2, 0, "O(1)", "What the data and the process take, and may take.",
-        "text", doctor, "0.2.0"),
+    row("memory|doctor", "", 2, kInScripts, "O(1)",
+        "What the data and the process take, and may take.", "text", doctor, "0.2.0"),
     help_row("memory|help"),
-    row("memory|malloc-stats", "", 2, 0, "O(1)", "Says that there are none.", "bulk", malloc_stats,
-        "0.2.0"),
-    row("memory|purge", "", 2, 0, "O(1)",
+    row("memory|malloc-stats", "", 2, kInScripts, "O(1)", "Says that there are none.", "bulk",
+        malloc_stats, "0.2.0"),
+    row("memory|purge", "", 2, kInScripts, "O(1)",
         "Accepted: memory that was given up goes back to the system by itself.", "OK", purge,
         "0.2.0"),
-    row("memory|stats", "", 2, 0, "O(n), n: tables",
+    row("memory|stats", "", 2, kInScripts, "O(n), n: tables",
         "Those of Redis' figures that ram has: peak.allocated total.allocated startup.allocated "
         "clients.normal keys.count keys.bytes-per-key dataset.bytes. INFO memory has more.",
         "map", stats, "0.2.0"),
-    row("memory|usage", "key [SAMPLES count]", -3, kReadonly, {2, 2, 1}, "O(1)",
+    row("memory|usage", "key [SAMPLES count]", -3, kReadonly, {key_at(2, use::kMetadata)}, "O(1)",
         "What a key takes with its value, in bytes, about.", "integer; null if there is none",
-        usage, "0.2.0"),
+        usage, "0.2.0")
+        .capturing(Capture::kSmallValue),
 };
 
 }  // namespace memory_family

@@ -18,18 +18,16 @@ namespace {
 namespace messages_family {
 
 template <Batch& (Batch::*publish)(std::string_view, std::string_view)>
-bool say(WriteCall& call, Reply& error) {
+void say(WriteCall& call, Reply& error) {
   if (call.words[1].size() > kKeyBytesMax) {
-    error.error("ERR a channel's name is at most " + std::to_string(kKeyBytesMax) + " bytes");
-    return false;
+    return error.error("ERR a channel's name is at most " + std::to_string(kKeyBytesMax) +
+                       " bytes");
   }
   if (call.words[1] == value::kCalledChannel) {
-    error.error("ERR this channel is the system's own, and nobody hears it");
-    return false;
+    return error.error("ERR this channel is the system's own, and nobody hears it");
   }
   (call.batch.*publish)(call.words[1], call.words[2]);
   call.answer = answer_count;
-  return true;
 }
 
 // Subscribers act on what they hear there, and cannot tell who sent it.
@@ -39,60 +37,64 @@ bool is_servers_channel(std::string_view channel) {
          MasterNews::is_known({ChannelKind::kPlain, std::string(channel)});
 }
 
-bool publish(WriteCall& call, Reply& error) {
+void publish(WriteCall& call, Reply& error) {
   if (!is_servers_channel(call.words[1])) return say<&Batch::publish>(call, error);
   error.error("ERR only the server publishes on this channel; use another name");
-  return false;
 }
 
-void list(LocalCall& call, ChannelKind kind, Reply& reply) {
+void list(ControlCall& call, ChannelKind kind, Reply& reply) {
   if (call.words.size() > 3) return reply.error(wrong_arity(*find_command(call.words)));
   std::vector<std::string> names;
-  call.front.node().subscribed(kind, [&](std::string_view name, uint64_t) {
+  call.front().node().subscribed(kind, [&](std::string_view name, uint64_t) {
     if (call.words.size() == 2 || glob_match(call.words[2], name)) names.emplace_back(name);
   });
   reply.array(names.size());
   for (const std::string& name : names) reply.bulk(name);
 }
 
-void count(LocalCall& call, ChannelKind kind, Reply& reply) {
+void count(ControlCall& call, ChannelKind kind, Reply& reply) {
   const Words names = call.words.subspan(2);
   reply.array(2 * names.size());
   for (const std::string_view name : names) {
     reply.bulk(name);
-    reply.integer(call.front.node().subscribers(name, kind));
+    reply.integer(call.front().node().subscribers(name, kind));
   }
 }
 
-void channels(LocalCall& call, Reply& reply) {
+void channels(ControlCall& call, Reply& reply) {
   list(call, ChannelKind::kPlain, reply);
 }
-void shard_channels(LocalCall& call, Reply& reply) {
+void shard_channels(ControlCall& call, Reply& reply) {
   list(call, ChannelKind::kSharded, reply);
 }
-void numsub(LocalCall& call, Reply& reply) {
+void numsub(ControlCall& call, Reply& reply) {
   count(call, ChannelKind::kPlain, reply);
 }
-void shard_numsub(LocalCall& call, Reply& reply) {
+void shard_numsub(ControlCall& call, Reply& reply) {
   count(call, ChannelKind::kSharded, reply);
 }
 
-void numpat(LocalCall& call, Reply& reply) {
+void numpat(ControlCall& call, Reply& reply) {
   uint64_t patterns = 0;
-  call.front.node().subscribed(ChannelKind::kPattern,
-                               [&](std::string_view, uint64_t) { ++patterns; });
+  call.front().node().subscribed(ChannelKind::kPattern,
+                                 [&](std::string_view, uint64_t) { ++patterns; });
   reply.integer(patterns);
 }
 
-constexpr uint32_t kFlags = kLoading | kStale;
+AccessNeeds needs_of_publish(Words words) {
+  return {.channels = words.subspan(1, 1)};
+}
+
+constexpr uint32_t kFlags = kPubsub | kLoading | kStale | kInScripts;
 
 const Command kRows[] = {
-    row("publish", "channel message", 3, kFast, "O(n), n: patterns, beside a write",
+    row("publish", "channel message", 3, kFast | kPubsub, "O(n), n: patterns, beside a write",
         "Sends a message to all that subscribe to the channel. It is a write, in its place among "
         "the others; nothing is kept of it.",
         "integer: how many subscribers it reaches in the whole cluster, as far as this node has "
         "heard",
-        publish, "0.2.0"),
+        publish, "0.2.0")
+        .inspected_by(needs_of_publish),
     row("pubsub", "subcommand ...", -2, kContainer, "",
         "Who subscribes to what, in the whole cluster. Nodes tell each other with their "
         "heartbeats: a tenth of `--failover-after`.",
@@ -109,10 +111,12 @@ const Command kRows[] = {
         "As CHANNELS, of SSUBSCRIBE.", "array", shard_channels, "0.2.0"),
     row("pubsub|shardnumsub", "[channel [channel ...]]", -2, kFlags, "O(n), n: channels",
         "As NUMSUB, of SSUBSCRIBE.", "array: channel, number, ...", shard_numsub, "0.2.0"),
-    row("spublish", "channel message", 3, kFast, "O(1), beside a write",
+    row("spublish", "channel message", 3, kFast | kPubsub, one_key(use::kNotKey),
+        "O(1), beside a write",
         "As PUBLISH, to those that SSUBSCRIBE. In a cluster of Redis each shard has such channels; "
         "here they are merely apart from the others.",
-        "integer: how many subscribers it reaches", say<&Batch::publish_sharded>, "0.2.0"),
+        "integer: how many subscribers it reaches", say<&Batch::publish_sharded>, "0.2.0")
+        .inspected_by(needs_of_publish),
 };
 
 }  // namespace messages_family

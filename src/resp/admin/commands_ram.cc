@@ -67,70 +67,54 @@ void write_tables(const std::vector<TableInfo>& all, Reply& reply) {
   }
 }
 
-bool status(NodeCall& call, Finish finish, Reply&) {
-  const Front* const front = &call.front;  // outlives the reply, which is made on its thread
-  call.node.status(answer_with(finish, [front](const NodeStatus& node, Reply& reply) {
+void status(ControlCall& call, Reply&) {
+  const Front* const front = &call.front();  // outlives the reply, which is made on its thread
+  call.node().status(answer_with(call.later(), [front](const NodeStatus& node, Reply& reply) {
     write_status({*front, front->as_served(node)}, reply);
   }));
-  return true;
 }
 
-bool members(NodeCall& call, Finish finish, Reply&) {
-  call.node.members(answer_with(finish, write_members));
-  return true;
+void members(ControlCall& call, Reply&) {
+  call.node().members(answer_with(call.later(), write_members));
 }
 
-bool digest(NodeCall& call, Finish finish, Reply&) {
-  call.node.digest(answer_with(finish, write_digest));
-  return true;
+void digest(ControlCall& call, Reply&) {
+  call.node().digest(answer_with(call.later(), write_digest));
 }
 
-bool tables(NodeCall& call, Finish finish, Reply&) {
-  call.node.tables(answer_with(finish, write_tables));
-  return true;
+void tables(ControlCall& call, Reply&) {
+  call.node().tables(answer_with(call.later(), write_tables));
 }
 
-bool getrev(ReadCall& call, Reply& reply) {
-  const std::optional<Found> found = call.moment.get(call.table, call.words[1]);
-  if (!found) {
-    reply.null();
-    return true;
-  }
+void getrev(ReadCall& call, Reply& reply) {
+  const std::optional<Found> found = call.moment->get(call.table, call.words[1]);
+  if (!found) return reply.null();
   reply.map(2);
   reply.field("value", found->value);
   reply.field("revision", found->revision);
-  return true;
 }
 
-bool answer_revision(const WriteAnswer& answer, Reply& reply) {
-  if (is_beyond(answer, reply)) return true;
-  answer.result.outcome == Outcome::kApplied ? reply.integer(answer.result.revision) : reply.null();
-  return true;
+void answer_revision(const BatchResult& result, Reply& reply) {
+  if (is_beyond(result, reply)) return;
+  result.outcome == Outcome::kApplied ? reply.integer(result.revision) : reply.null();
 }
 
-bool cas(WriteCall& call, Reply& error) {
+void cas(WriteCall& call, Reply& error) {
   const std::optional<uint64_t> revision = parse_u64(call.words[2]);
-  if (!revision) {
-    error.error(kNotAnInteger);
-    return false;
-  }
+  if (!revision) return error.error(kNotAnInteger);
+  Args args(call.words, error, 4);
   EndWords words;
   bool keeps = false;
-  const Words options = call.words.subspan(4);
-  for (size_t i = 0; i < options.size(); ++i) {
-    if (is_word(options[i], "KEEPTTL")) {
+  while (args.more()) {
+    if (args.flag("KEEPTTL")) {
       keeps = true;
-    } else if (!words.take(options, i)) {
-      error.error(kSyntaxError);
-      return false;
+    } else {
+      words.take(args);
     }
   }
-  if (keeps && words.unit) {
-    error.error(kSyntaxError);
-    return false;
-  }
+  args.require(!(keeps && words.unit));
   std::optional<Until> end;
-  if (!read_end(call, words, end, error)) return false;
+  if (!args.ok() || !read_end(call, words, end, error)) return;
   if (*revision == 0) {
     call.batch.if_absent(call.table, call.words[1]);
   } else {
@@ -138,32 +122,26 @@ bool cas(WriteCall& call, Reply& error) {
   }
   put_until(call, call.words[3], end, keeps);
   call.answer = answer_revision;
-  return true;
 }
 
-bool own(WriteCall& call, Reply& error) {
+void own(WriteCall& call, Reply& error) {
   const std::string_view key = call.words[1];
-  const Words options = call.words.subspan(3);
-  const bool if_absent = options.size() == 1 && is_word(options[0], "NX");
-  const bool if_present = options.size() == 1 && is_word(options[0], "XX");
-  if (!options.empty() && !if_absent && !if_present) {
-    error.error(kSyntaxError);
-    return false;
-  }
+  Args args(call.words, error, 3);
+  const bool if_absent = args.flag("NX");
+  const bool if_present = !if_absent && args.flag("XX");
+  if (!args.finish()) return;
   if (call.owner == nullptr) {
-    error.error(
+    return error.error(
         "ERR RAM.OWN needs its connection: it runs in no script, nor by RAM.IN and RAM.ONCE");
-    return false;
   }
   if (if_absent) call.batch.if_absent(call.table, key);
   if (if_present) call.batch.if_present(call.table, key);
   call.batch.put(call.table, key, call.words[2]).own(call.table, key, *call.owner);
   call.answer = answer_revision;
-  return true;
 }
 
-void reads(LocalCall& call, Reply& reply) {
-  Client& client = call.connection.client();
+void reads(ControlCall& call, Reply& reply) {
+  Client& client = call.connection().client();
   if (call.words.size() == 1) {
     return reply.bulk(reads_name(client.reads));
   }
@@ -176,7 +154,7 @@ void reads(LocalCall& call, Reply& reply) {
                                                           {"STALE", Reads::kStale}};
   for (const auto& [name, reads] : kWays) {
     if (!is_word(call.words[1], name)) continue;
-    const Reads least = call.front.options().reads;
+    const Reads least = call.front().options().reads;
     if (reads < least) {
       return reply.error("ERR this node's reads are " + std::string(reads_name(least)) +
                          "; a connection may only ask for more");
@@ -193,15 +171,16 @@ const Command kRows[] = {
     row("ram.cas",
         "key revision value [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
         "unix-time-milliseconds | KEEPTTL]",
-        -4, kWrite | kDenyOom | kFast, kOneKey, "O(1)",
+        -4, kWrite | kDenyOom | kFast | kRepliesRevision, one_key(use::kModify), "O(1)",
         "Sets a key if `revision` last changed it; 0: if it is absent. It ends as after SET.",
         "integer: the revision of the write; null if the key has another", cas),
     row("ram.digest", "", 1, kAlways, {}, "O(1)",
         "A hash of the whole state: two nodes with equal `applied` have equal `digest`.",
         "map: applied revision digest", digest),
-    row("ram.getrev", "key", 2, kReadonly | kFast, kOneKey, "O(1)",
+    row("ram.getrev", "key", 2, kReadonly | kFast | kReadsRevision, one_key(use::kRead), "O(1)",
         "The value of a key, and the revision that last changed it.",
-        "map: value revision; null if there is none", getrev),
+        "map: value revision; null if there is none", getrev)
+        .capturing(Capture::kNothing),
     row("ram.members", "", 1, kAlways, {}, "O(n), n: members",
         "The members of the cluster, as this node knows them. role: voter, standby. state: up, "
         "silent, catching-up, leaving. At the leader, and not counted as members, also those that "
@@ -215,7 +194,8 @@ const Command kRows[] = {
         "lease_ms lease_reason readmit_ms delayed_ms delaying_ms waiting_for level holds_level "
         "own_order",
         members),
-    row("ram.own", "key value [NX|XX]", -3, kWrite | kDenyOom | kFast | kOwns, kOneKey, "O(1)",
+    row("ram.own", "key value [NX|XX]", -3, kWrite | kDenyOom | kFast | kOwns | kRepliesRevision,
+        one_key(use::kModify), "O(1)",
         "Sets a key that goes when this connection does, for whatever reason: within a second, or, "
         "if its node dies, after --owner-timeout. With NX only if it is absent, with XX only if it "
         "exists. Any other write of it, by anybody, has it stay; so does a new end. A connection "
@@ -232,7 +212,7 @@ const Command kRows[] = {
         "OK; without an argument a bulk: how it reads", reads),
     row("ram.status", "", 1, kAlways | kFast, {}, "O(1)", "What this node is and does.",
         "map: those of the facts (below) that have a name there", status),
-    row("ram.tables", "", 1, kAlways, {}, "O(n), n: tables",
+    row("ram.tables", "", 1, kAlways | kAllTables, {}, "O(n), n: tables",
         "All tables and how many keys each has, as of now on this node.",
         "array of maps: name size", tables),
 };

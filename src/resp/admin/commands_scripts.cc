@@ -14,12 +14,12 @@ namespace ram::resp {
 namespace {
 namespace scripts_family {
 
-void kill(LocalCall& call, Reply& reply) {
-  call.front.scripts().kill() ? reply.ok()
-                              : reply.error("NOTBUSY No scripts in execution right now.");
+void kill(ControlCall& call, Reply& reply) {
+  call.front().scripts().kill() ? reply.ok()
+                                : reply.error("NOTBUSY No scripts in execution right now.");
 }
 
-void script_debug(LocalCall& call, Reply& reply) {
+void script_debug(ControlCall& call, Reply& reply) {
   const std::string_view mode = call.words[2];
   if (is_word(mode, "NO")) return reply.ok();
   const bool is_known = is_word(mode, "YES") || is_word(mode, "SYNC");
@@ -27,7 +27,7 @@ void script_debug(LocalCall& call, Reply& reply) {
                        : "ERR Use SCRIPT DEBUG YES/SYNC/NO");
 }
 
-void function_list(LocalCall& call, Reply& reply) {
+void function_list(ControlCall& call, Reply& reply) {
   const Words options = call.words.subspan(2);
   for (size_t i = 0; i < options.size(); ++i) {
     if (is_word(options[i], "WITHCODE")) continue;
@@ -38,14 +38,14 @@ void function_list(LocalCall& call, Reply& reply) {
   }
   reply.array(0);
 }
-void function_flush(LocalCall& call, Reply& reply) {
+void function_flush(ControlCall& call, Reply& reply) {
   const Words how = call.words.subspan(2);
   const bool is_known =
       how.empty() || (how.size() == 1 && (is_word(how[0], "SYNC") || is_word(how[0], "ASYNC")));
   is_known ? reply.ok() : reply.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
 }
 
-void function_stats(LocalCall&, Reply& reply) {
+void function_stats(ControlCall&, Reply& reply) {
   reply.map(2);
   reply.bulk("running_script");
   reply.null();
@@ -56,7 +56,7 @@ void function_stats(LocalCall&, Reply& reply) {
   reply.field("libraries_count", uint64_t{0});
   reply.field("functions_count", uint64_t{0});
 }
-void function_dump(LocalCall&, Reply& reply) {
+void function_dump(ControlCall&, Reply& reply) {
   std::string none;
   seal(none);
   reply.bulk(none);
@@ -66,17 +66,19 @@ constexpr std::string_view kCost = "that of the script";
 constexpr std::string_view kReply = "what the script returns";
 
 const Command kRows[] = {
-    row("eval", "script numkeys [key [key ...]] [argument [argument ...]]", -3, kAsksOthers, kCost,
+    row("eval", "script numkeys [key [key ...]] [argument [argument ...]]", -3, kAsksOthers,
+        {counted_keys(2, use::kModify | use::kDeclared)}, kCost,
         "Runs a script, in one transaction.", kReply, Scripted::kSource, "0.2.0"),
     row("eval_ro", "script numkeys [key [key ...]] [argument [argument ...]]", -3,
-        kReadonly | kAsksOthers, kCost, "Runs a script that may not write.", kReply,
-        Scripted::kSource, "0.2.0"),
-    row("evalsha", "sha1 numkeys [key [key ...]] [argument [argument ...]]", -3, kAsksOthers, kCost,
+        kReadonly | kAsksOthers, {counted_keys(2, use::kRead | use::kDeclared)}, kCost,
+        "Runs a script that may not write.", kReply, Scripted::kSource, "0.2.0"),
+    row("evalsha", "sha1 numkeys [key [key ...]] [argument [argument ...]]", -3, kAsksOthers,
+        {counted_keys(2, use::kModify | use::kDeclared)}, kCost,
         "Runs a script that is known, by the SHA-1 of its source.", kReply, Scripted::kName,
         "0.2.0"),
     row("evalsha_ro", "sha1 numkeys [key [key ...]] [argument [argument ...]]", -3,
-        kReadonly | kAsksOthers, kCost, "Runs a known script that may not write.", kReply,
-        Scripted::kName, "0.2.0"),
+        kReadonly | kAsksOthers, {counted_keys(2, use::kRead | use::kDeclared)}, kCost,
+        "Runs a known script that may not write.", kReply, Scripted::kName, "0.2.0"),
     row("function", "subcommand ...", -2, kContainer, "",
         "There are no functions; what libraries ask before they do without is answered.", "", {},
         "0.2.0"),

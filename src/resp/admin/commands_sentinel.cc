@@ -84,10 +84,11 @@ class WatchedCluster {
 
 // Calls `write` with what is WatchedCluster, on the front's thread.
 template <class Write>
-bool look(const NodeCall& call, Finish finish, Write write) {
-  Node& node = call.node;
+void look(ControlCall& call, Write write) {
+  const Finish finish = call.later();
+  Node& node = call.node();
   node.status([&node, finish, write = std::move(write),
-               own_way = call.connection.client().own_way](const Result<NodeStatus>& status) {
+               own_way = call.connection().client().own_way](const Result<NodeStatus>& status) {
     if (!status.ok()) {
       return finish([why = status.status()](Reply& reply) { reply.error(why); });
     }
@@ -96,7 +97,6 @@ bool look(const NodeCall& call, Finish finish, Write write) {
       write(WatchedCluster(status, members, own_way), reply);
     }));
   });
-  return true;
 }
 
 // ---- replies ----
@@ -144,31 +144,31 @@ void write_replica(const Member& member, const Member& master, Reply& reply) {
 
 // ---- commands ----
 
-bool get_master_address(NodeCall& call, Finish finish, Reply&) {
-  return look(call, finish, [](const WatchedCluster& watched, Reply& reply) {
+void get_master_address(ControlCall& call, Reply&) {
+  look(call, [](const WatchedCluster& watched, Reply& reply) {
     if (watched.master() == nullptr) return reply.null();
     reply.array(2);
     write_address(*watched.master(), reply);
   });
 }
 
-bool masters(NodeCall& call, Finish finish, Reply&) {
-  return look(call, finish, [](const WatchedCluster& watched, Reply& reply) {
+void masters(ControlCall& call, Reply&) {
+  look(call, [](const WatchedCluster& watched, Reply& reply) {
     reply.array(watched.master() == nullptr ? 0 : 1);
     if (watched.master() != nullptr) write_master(kMasterName, watched, reply);
   });
 }
 
-bool master(NodeCall& call, Finish finish, Reply&) {
+void master(ControlCall& call, Reply&) {
   const std::string name(call.words[2]);
-  return look(call, finish, [name](const WatchedCluster& watched, Reply& reply) {
+  look(call, [name](const WatchedCluster& watched, Reply& reply) {
     if (watched.master() == nullptr) return reply.error("ERR No such master with that name");
     write_master(name, watched, reply);
   });
 }
 
-bool replicas(NodeCall& call, Finish finish, Reply&) {
-  return look(call, finish, [](const WatchedCluster& watched, Reply& reply) {
+void replicas(ControlCall& call, Reply&) {
+  look(call, [](const WatchedCluster& watched, Reply& reply) {
     const Member* const master = watched.master();
     reply.array(master == nullptr ? 0 : watched.members().size() - 1);
     if (master == nullptr) return;
@@ -178,8 +178,8 @@ bool replicas(NodeCall& call, Finish finish, Reply&) {
   });
 }
 
-bool sentinels(NodeCall& call, Finish finish, Reply&) {
-  return look(call, finish, [](const WatchedCluster& watched, Reply& reply) {
+void sentinels(ControlCall& call, Reply&) {
+  look(call, [](const WatchedCluster& watched, Reply& reply) {
     const auto& all = watched.members();
     const auto is_self = [&](const Member& member) { return watched.is_self(member); };
     reply.array(all.size() - static_cast<size_t>(std::ranges::count_if(all, is_self)));
@@ -189,8 +189,8 @@ bool sentinels(NodeCall& call, Finish finish, Reply&) {
   });
 }
 
-bool check_quorum(NodeCall& call, Finish finish, Reply&) {
-  return look(call, finish, [](const WatchedCluster& watched, Reply& reply) {
+void check_quorum(ControlCall& call, Reply&) {
+  look(call, [](const WatchedCluster& watched, Reply& reply) {
     const std::string usable = std::to_string(watched.voters_up()) + " usable Sentinels. ";
     watched.has_quorum()
         ? reply.simple("OK " + usable + "Quorum and failover authorization can be reached")
@@ -199,10 +199,9 @@ bool check_quorum(NodeCall& call, Finish finish, Reply&) {
   });
 }
 
-bool my_id(NodeCall& call, Finish finish, Reply&) {
-  call.node.status(answer_with(
-      finish, [](const NodeStatus& status, Reply& reply) { reply.bulk(hex_of(status.id)); }));
-  return true;
+void my_id(ControlCall& call, Reply&) {
+  call.node().status(answer_with(
+      call.later(), [](const NodeStatus& status, Reply& reply) { reply.bulk(hex_of(status.id)); }));
 }
 
 constexpr uint32_t kAboutUs = kLoading | kStale;

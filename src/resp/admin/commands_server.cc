@@ -9,7 +9,6 @@
 #include "resp/admin/health.h"
 #include "resp/admin/replica_wait.h"
 #include "resp/admin/server_info.h"
-#include "resp/protocol/numbers.h"
 #include "resp/protocol/words.h"
 #include "resp/push/completions.h"
 #include "resp/registry/command_help.h"
@@ -30,11 +29,12 @@ std::vector<TableInfo> tables_for(const std::shared_ptr<const access::User>& use
   return tables;
 }
 
-bool info(NodeCall& call, Finish finish, Reply&) {
-  Front* const front = &call.front;  // outlives the reply, which is made on its thread
-  const std::shared_ptr<const access::User> user = call.connection.client().identity.visitor->user;
-  Node* const node = &call.node;
+void info(ControlCall& call, Reply&) {
+  Front* const front = &call.front();  // outlives the reply, which is made on its thread
+  const std::shared_ptr<const access::User> user = call.user();
+  Node* const node = &call.node();
   std::vector<std::string> names(call.words.begin() + 1, call.words.end());
+  const Finish finish = call.later();
   node->status([front, node, user, finish,
                 names = std::move(names)](const Result<NodeStatus>& status) {
     if (!status.ok()) {
@@ -45,11 +45,10 @@ bool info(NodeCall& call, Finish finish, Reply&) {
           reply.text(info_text(*front, front->as_served(status), tables_for(user, tables), names));
         }));
   });
-  return true;
 }
 
-bool role(NodeCall& call, Finish finish, Reply&) {
-  call.node.status(answer_with(finish, [](const NodeStatus& status, Reply& reply) {
+void role(ControlCall& call, Reply&) {
+  call.node().status(answer_with(call.later(), [](const NodeStatus& status, Reply& reply) {
     const Health health = health_of(status);
     if (health == Health::kServes) {
       reply.array(3);
@@ -66,51 +65,46 @@ bool role(NodeCall& call, Finish finish, Reply&) {
     reply.bulk(health == Health::kLoads ? "sync" : "connect");
     reply.integer(status.applied);
   }));
-  return true;
 }
 
-void time(LocalCall& call, Reply& reply) {
-  answer_time(call.front.clock().wall_us(), reply);
+void time(ControlCall& call, Reply& reply) {
+  constexpr int64_t kSecondUs = 1'000'000;
+  const int64_t now_us = call.wall_us();
+  reply.array(2);
+  reply.bulk(std::to_string(now_us / kSecondUs));
+  reply.bulk(std::to_string(now_us % kSecondUs));
 }
 
-bool wait(NodeCall& call, Finish finish, Reply& error) {
-  const std::optional<int64_t> wanted = parse_i64(call.words[1]);
-  const std::optional<int64_t> timeout = parse_i64(call.words[2]);
+void wait(ControlCall& call, Reply& error) {
   constexpr int64_t kYearMs = int64_t{365} * 86'400'000;
-  if (!wanted) {
-    error.error(kNotAnInteger);
-    return false;
-  }
-  if (!timeout || *timeout > kYearMs) {
-    error.error("ERR timeout is not an integer or out of range");
-    return false;
-  }
-  if (*timeout < 0) {
-    error.error("ERR timeout is negative");
-    return false;
-  }
+  constexpr std::string_view kBadTimeout = "ERR timeout is not an integer or out of range";
+  Args args(call.words, error);
+  const int64_t wanted = args.integer();
+  const int64_t timeout = args.integer(kBadTimeout);
+  args.require(timeout <= kYearMs, kBadTimeout);
+  args.require(timeout >= 0, "ERR timeout is negative");
+  if (!args.finish()) return;
   std::optional<Duration> most;  // 0 is for ever
-  if (*timeout != 0) most = std::chrono::milliseconds(*timeout);
-  if (!call.may_wait) most = Duration::zero();
+  if (timeout != 0) most = std::chrono::milliseconds(timeout);
+  if (!call.may_wait()) most = Duration::zero();
   const auto waiting = std::make_shared<ReplicaWait>(
-      call.node, call.front.clock(), static_cast<size_t>(std::max<int64_t>(*wanted, 0)), most,
-      finish);
+      call.node(), call.front().clock(), static_cast<size_t>(std::max<int64_t>(wanted, 0)), most,
+      call.later());
   waiting->start();
-  if (call.may_wait) {
-    Connection& connection = *call.front.connections().at(call.connection.client().id);
-    connection.block(std::make_unique<BlockedCommand>(most, [waiting] { waiting->cancel(); }));
+  if (call.may_wait()) {
+    call.connection().block(
+        std::make_unique<BlockedCommand>(most, [waiting] { waiting->cancel(); }));
   }
-  return true;
 }
 
-void cluster(LocalCall&, Reply& reply) {
+void cluster(ControlCall&, Reply& reply) {
   // The first words are what clients look for.
   reply.error(
       "ERR This instance has cluster support disabled: ram is no Redis Cluster, every node takes "
       "every command (see RAM.MEMBERS)");
 }
 
-void module_list(LocalCall&, Reply& reply) {
+void module_list(ControlCall&, Reply& reply) {
   reply.array(0);
 }
 
@@ -119,12 +113,14 @@ constexpr uint32_t kAlways = kLoading | kStale;
 const Command kRows[] = {
     row("cluster", "subcommand [argument [argument ...]]", -2, kAlways, "O(1)",
         "Refused: ram is no Redis Cluster, and no key is elsewhere.", "error", cluster),
-    row("info", "[section [section ...]]", -1, kAlways, "O(n), n: connections and tables",
+    row("info", "[section [section ...]]", -1, kAlways | kInScripts,
+        "O(n), n: connections and tables",
         "Facts about the server: server clients memory persistence stats replication cpu "
         "errorstats cluster keyspace ram; and if asked for, or with `all`, commandstats "
         "latencystats, where a command "
         "takes from when it was read until its reply is sent, a write so as long as its majority.",
-        "text", info),
+        "text", info)
+        .also_in("dangerous"),
     row("module", "subcommand ...", -2, kContainer, "", "There are no modules.", "", {}, "0.2.0"),
     help_row("module|help"),
     row("module|list", "", 2, kAdmin, "O(1)", "There are none.", "array: empty", module_list,
@@ -134,13 +130,15 @@ const Command kRows[] = {
         "majority, looks like a replica without a master. RAM.STATUS has the role in the cluster.",
         "array: `master`, the applied index, an empty array; or `slave`, `?`, 0, `sync` or "
         "`connect`, the applied index",
-        role),
-    row("time", "", 1, kAlways | kFast, "O(1)", "The wall clock of this node.",
+        role)
+        .also_in("admin dangerous"),
+    row("time", "", 1, kAlways | kFast | kInScripts, "O(1)", "The wall clock of this node.",
         "array: seconds and microseconds", time),
-    row("wait", "copies timeout", 3, 0, "O(1)",
+    row("wait", "copies timeout", 3, kBlocks, "O(1)",
         "Waits until so many other nodes hold everything this connection wrote, or the timeout (in "
         "milliseconds; 0: none). An acknowledged write is on a majority without it.",
-        "integer: how many do", wait),
+        "integer: how many do", wait)
+        .also_in("connection"),
 };
 
 }  // namespace server_family

@@ -23,8 +23,8 @@ void write(const SlowLog::Entry& entry, Reply& reply) {
   reply.bulk(entry.name);
 }
 
-void get(LocalCall& call, Reply& reply) {
-  const auto& entries = call.front.slow_log().entries();
+void get(ControlCall& call, Reply& reply) {
+  const auto& entries = call.front().slow_log().entries();
   size_t count = std::min<size_t>(entries.size(), 10);
   if (call.words.size() > 2) {
     const std::optional<int64_t> wanted = parse_i64(call.words[2]);
@@ -37,12 +37,12 @@ void get(LocalCall& call, Reply& reply) {
   for (size_t i = 0; i < count; ++i) write(entries[i], reply);
 }
 
-void len(LocalCall& call, Reply& reply) {
-  reply.integer(uint64_t{call.front.slow_log().entries().size()});
+void len(ControlCall& call, Reply& reply) {
+  reply.integer(uint64_t{call.front().slow_log().entries().size()});
 }
 
-void reset(LocalCall& call, Reply& reply) {
-  call.front.slow_log().clear();
+void reset(ControlCall& call, Reply& reply) {
+  call.front().slow_log().clear();
   reply.ok();
 }
 

@@ -27,23 +27,23 @@ void confirm(std::string_view what, const Topic& topic, const Client& client, Re
 }
 
 template <ChannelKind kind>
-void begin(LocalCall& call, Reply& reply) {
+void begin(ControlCall& call, Reply& reply) {
   for (const std::string_view name : call.words.subspan(1)) {
     const Topic topic{kind, std::string(name)};
-    if (call.front.is_cut_off() && !Channels::is_local(topic)) {
+    if (call.front().is_cut_off() && !Channels::is_local(topic)) {
       // Closed, too: some libraries ignore an error when they subscribe again after a reconnect.
-      call.connection.close_after_reply();
+      call.connection().close_after_reply();
       return reply.error(Status::unavailable(std::string(kWhyCutOff)));
     }
-    const Status done = call.front.channels().subscribe(call.connection, topic);
+    const Status done = call.front().channels().subscribe(call.connection(), topic);
     if (!done.ok()) return reply.error(done);
-    confirm("subscribe", topic, call.connection.client(), reply);
+    confirm("subscribe", topic, call.connection().client(), reply);
   }
 }
 
 template <ChannelKind kind>
-void end(LocalCall& call, Reply& reply) {
-  const Client& client = call.connection.client();
+void end(ControlCall& call, Reply& reply) {
+  const Client& client = call.connection().client();
   std::vector<Topic> ended;
   for (const std::string_view name : call.words.subspan(1)) {
     ended.push_back({kind, std::string(name)});
@@ -53,7 +53,7 @@ void end(LocalCall& call, Reply& reply) {
                          [](const Topic& topic) { return topic.kind == kind; });
   }
   for (const Topic& topic : ended) {
-    call.front.channels().unsubscribe(call.connection, topic);
+    call.front().channels().unsubscribe(call.connection(), topic);
     confirm("unsubscribe", topic, client, reply);
   }
   if (!ended.empty()) return;
@@ -63,7 +63,12 @@ void end(LocalCall& call, Reply& reply) {
   reply.integer(count_of(client.topics, kind));
 }
 
-constexpr uint32_t kFlags = kLoading | kStale | kListening;
+template <bool are_patterns>
+AccessNeeds needs_of_subscribe(Words words) {
+  return {.channels = words.subspan(1), .channels_are_patterns = are_patterns};
+}
+
+constexpr uint32_t kFlags = kPubsub | kLoading | kStale | kListening | kSubscribes;
 constexpr std::string_view kReply = "a message for each";
 
 const Command kRows[] = {
@@ -71,20 +76,24 @@ const Command kRows[] = {
         "As SUBSCRIBE, to all channels whose names match: `* ? [abc] [^a-z]` and `\\` before a "
         "plain character; what matches `+switch-master` hears of that, too. A pattern that begins "
         "with a wildcard costs each message a look.",
-        kReply, begin<ChannelKind::kPattern>, "0.2.0"),
+        kReply, begin<ChannelKind::kPattern>, "0.2.0")
+        .inspected_by(needs_of_subscribe<true>),
     row("punsubscribe", "[pattern [pattern ...]]", -1, kFlags, "O(n), n: patterns",
         "Ends PSUBSCRIBE; of all patterns if none is named.", kReply, end<ChannelKind::kPattern>,
         "0.2.0"),
-    row("ssubscribe", "channel [channel ...]", -2, kFlags, "O(n), n: channels",
-        "As SUBSCRIBE, to what SPUBLISH publishes.", kReply, begin<ChannelKind::kSharded>, "0.2.0"),
+    row("ssubscribe", "channel [channel ...]", -2, kFlags, all_keys(use::kNotKey),
+        "O(n), n: channels", "As SUBSCRIBE, to what SPUBLISH publishes.", kReply,
+        begin<ChannelKind::kSharded>, "0.2.0")
+        .inspected_by(needs_of_subscribe<false>),
     row("subscribe", "channel [channel ...]", -2, kFlags, "O(n), n: channels",
         "From now on the client gets each message that is published on these channels, at "
         "whichever node. On `+switch-master` comes, as from Redis' Sentinel, within a second or "
         "two, that another node leads: `mymaster` and both addresses.",
-        kReply, begin<ChannelKind::kPlain>, "0.2.0"),
-    row("sunsubscribe", "[channel [channel ...]]", -1, kFlags, "O(n), n: channels",
-        "Ends SSUBSCRIBE; of all channels if none is named.", kReply, end<ChannelKind::kSharded>,
-        "0.2.0"),
+        kReply, begin<ChannelKind::kPlain>, "0.2.0")
+        .inspected_by(needs_of_subscribe<false>),
+    row("sunsubscribe", "[channel [channel ...]]", -1, kFlags, all_keys(use::kNotKey),
+        "O(n), n: channels", "Ends SSUBSCRIBE; of all channels if none is named.", kReply,
+        end<ChannelKind::kSharded>, "0.2.0"),
     row("unsubscribe", "[channel [channel ...]]", -1, kFlags, "O(n), n: channels",
         "Ends SUBSCRIBE; of all channels if none is named.", kReply, end<ChannelKind::kPlain>,
         "0.2.0"),

@@ -5,6 +5,7 @@
 #include <sstream>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "resp/testing/test_support.h"
 
@@ -63,26 +64,27 @@ TEST_F(Commands, SetWithConditions) {
   EXPECT_EQ(ask("SET a 1 FOO"), "-ERR syntax error\r\n");
 }
 
-TEST_F(Commands, SetNxGetRunsAgainWhenTheValueInTheWayIsGone) {
+TEST_F(Commands, SetNxGetAnswersTheValueThatWasInItsWay) {
   TestClient& one = connect();
   TestClient& other = connect();
   ask(other, "SET a old\r\n");
   one.type("SET a new NX GET\r\nGET a\r\n");
-  front_->turn();
-  fake_node().run_writes();  // the condition fails
   other.type("DEL a\r\n");
-  ask(other, "");
-  EXPECT_EQ(one.replies(), "$3\r\nold\r\n$-1\r\n") << "the old value was still there";
-
-  ask(other, "SET a old\r\n");
-  one.type("SET a new NX GET\r\nGET a\r\n");
   front_->turn();
-  other.type("DEL a\r\n");
   // Both are applied before the front hears of the first.
-  while (fake_node().run_writes() == 0) front_->turn();
+  ASSERT_EQ(fake_node().run_writes(), 2U);
   settle();
-  const std::string got = one.replies();
-  EXPECT_EQ(got, "$3\r\nold\r\n$-1\r\n");
+  EXPECT_EQ(one.replies(), "$3\r\nold\r\n$-1\r\n");
+}
+
+// Members of version 0.1 know no steps.
+TEST_F(Commands, SetNxGetWorksWhereTheLogRefusesSteps) {
+  for (const char* expected : {"$-1\r\n", "$1\r\n1\r\n"}) {
+    fake_node().write_status = [is_first = true]() mutable {
+      return std::exchange(is_first, false) ? Status::invalid("needs ram 0.2") : Status();
+    };
+    EXPECT_EQ(ask("SET a 1 NX GET"), expected);
+  }
 }
 
 TEST_F(Commands, CountUpAndDown) {
@@ -279,7 +281,13 @@ TEST_F(Commands, Command) {
   EXPECT_EQ(ask("COMMAND").substr(0, 4), "*" + count.substr(1, 3));
   EXPECT_EQ(ask("COMMAND INFO get nosuch"),
             "*2\r\n*10\r\n$3\r\nget\r\n:2\r\n*2\r\n+readonly\r\n+fast\r\n:1\r\n:1\r\n:1\r\n"
-            "*3\r\n+@read\r\n+@string\r\n+@fast\r\n*0\r\n*0\r\n*0\r\n$-1\r\n");
+            "*3\r\n+@read\r\n+@string\r\n+@fast\r\n*0\r\n"
+            "*1\r\n*6\r\n$5\r\nflags\r\n*2\r\n+RO\r\n+access\r\n"
+            "$12\r\nbegin_search\r\n*4\r\n$4\r\ntype\r\n$5\r\nindex\r\n"
+            "$4\r\nspec\r\n*2\r\n$5\r\nindex\r\n:1\r\n"
+            "$9\r\nfind_keys\r\n*4\r\n$4\r\ntype\r\n$5\r\nrange\r\n$4\r\nspec\r\n"
+            "*6\r\n$7\r\nlastkey\r\n:0\r\n$7\r\nkeystep\r\n:1\r\n$5\r\nlimit\r\n:0\r\n"
+            "*0\r\n$-1\r\n");
   const std::string docs = ask("COMMAND DOCS get");
   EXPECT_EQ(docs.substr(0, 40), "*2\r\n$3\r\nget\r\n*12\r\n$7\r\nsummary\r\n$19\r\nThe ");
   EXPECT_EQ(ask("COMMAND DOCS nosuch"), "*0\r\n");

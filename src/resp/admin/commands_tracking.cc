@@ -101,28 +101,28 @@ std::optional<std::string> conflict_of(const Tracked& tracked, const Tracked* be
   return std::nullopt;
 }
 
-void tracking(LocalCall& call, Reply& reply) {
+void tracking(ControlCall& call, Reply& reply) {
   Tracked tracked;
   std::vector<std::string_view> prefixes;
-  if (const auto wrong = parse(call.front, call.words.subspan(3), tracked, prefixes)) {
+  if (const auto wrong = parse(call.front(), call.words.subspan(3), tracked, prefixes)) {
     return reply.error(*wrong);
   }
   if (is_word(call.words[2], "OFF")) {
-    call.front.tracking().end(call.connection);
+    call.front().tracking().end(call.connection());
     return reply.ok();
   }
   if (!is_word(call.words[2], "ON")) return reply.error(kSyntaxError);
-  const Tracked* const before = call.connection.client().tracked.get();
+  const Tracked* const before = call.connection().client().tracked.get();
   if (const auto wrong = conflict_of(tracked, before, prefixes)) return reply.error(*wrong);
   if (before != nullptr) tracked.prefixes = before->prefixes;
   if (tracked.broadcasts && prefixes.empty()) tracked.prefixes.emplace();
   for (const std::string_view prefix : prefixes) tracked.prefixes.emplace(prefix);
-  const Status begun = call.front.tracking().begin(call.connection, std::move(tracked));
+  const Status begun = call.front().tracking().begin(call.connection(), std::move(tracked));
   begun.ok() ? reply.ok() : reply.error(begun);
 }
 
-void caching(LocalCall& call, Reply& reply) {
-  Tracked* const tracked = call.connection.client().tracked.get();
+void caching(ControlCall& call, Reply& reply) {
+  Tracked* const tracked = call.connection().client().tracked.get();
   if (tracked == nullptr) {
     return reply.error(
         "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or "
@@ -142,13 +142,13 @@ void caching(LocalCall& call, Reply& reply) {
   reply.ok();
 }
 
-void getredir(LocalCall& call, Reply& reply) {
-  const Tracked* const tracked = call.connection.client().tracked.get();
+void getredir(ControlCall& call, Reply& reply) {
+  const Tracked* const tracked = call.connection().client().tracked.get();
   tracked == nullptr ? reply.integer(int64_t{-1}) : reply.integer(tracked->redirect);
 }
 
-void trackinginfo(LocalCall& call, Reply& reply) {
-  const Tracked* const tracked = call.connection.client().tracked.get();
+void trackinginfo(ControlCall& call, Reply& reply) {
+  const Tracked* const tracked = call.connection().client().tracked.get();
   std::vector<std::string_view> flags;
   const auto add = [&flags](bool has, std::string_view flag) {
     if (has) flags.push_back(flag);
@@ -175,7 +175,7 @@ void trackinginfo(LocalCall& call, Reply& reply) {
   for (const std::string& prefix : tracked->prefixes) reply.bulk(prefix);
 }
 
-constexpr uint32_t kAboutUs = kLoading | kStale;
+constexpr uint32_t kAboutUs = kLoading | kStale | kKeepsCaching;
 
 const Command kRows[] = {
     row("client|caching", "YES|NO", 3, kAboutUs, "O(1)",

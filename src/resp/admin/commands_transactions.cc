@@ -1,6 +1,5 @@
 // MULTI DISCARD WATCH UNWATCH, and the row of EXEC, which runs commands itself
 // (connection_exec.cc).
-#include <algorithm>
 #include <memory>
 #include <string>
 #include <utility>
@@ -9,6 +8,7 @@
 #include "resp/exec/transaction.h"
 #include "resp/push/absent_keys.h"
 #include "resp/registry/command_table.h"
+#include "resp/registry/stream.h"
 #include "resp/session/connection.h"
 
 namespace ram::resp {
@@ -20,52 +20,42 @@ Transaction& transaction_of(Client& client) {
   return *client.transaction;
 }
 
-void multi(LocalCall& call, Reply& reply) {
-  Client& client = call.connection.client();
+void multi(ControlCall& call, Reply& reply) {
+  Client& client = call.connection().client();
   if (client.in_multi()) return reply.error("ERR MULTI calls can not be nested");
   transaction_of(client).is_open = true;
   client.transaction->table = client.table;
   reply.ok();
 }
 
-void discard(LocalCall& call, Reply& reply) {
-  Client& client = call.connection.client();
+void discard(ControlCall& call, Reply& reply) {
+  Client& client = call.connection().client();
   if (!client.in_multi()) return reply.error("ERR DISCARD without MULTI");
   client.transaction.reset();
   reply.ok();
 }
 
 // All as of one moment, some thousand in a turn.
-bool watch(ReadCall& call, Reply& reply) {
-  if (call.client->in_multi()) {
-    reply.error("ERR WATCH inside MULTI is not allowed");
-    return true;
-  }
+void watch(ReadCall& call, Reply& reply) {
+  if (call.client->in_multi()) return reply.error("ERR WATCH inside MULTI is not allowed");
   const Words keys = call.words.subspan(1);
-  Progress& progress = call.progress;
-  if (!call.own_moment) progress = {};
-  const size_t end = std::min<size_t>(keys.size(), progress.position + call.keys_per_turn);
-  for (; progress.position < end; ++progress.position) {
-    const std::string_view key = keys[progress.position];
+  const auto add = [&call](Reply&, std::string_view key) {
     std::shared_ptr<const uint64_t> written;
-    if (!call.moment.get(call.table, key)) {
-      written = call.client->absent_keys->follow(call.table, key, call.moment.revision());
+    if (!call.contains(key)) {
+      written = call.client->absent_keys->follow(call.table, key, call.moment->revision());
     }
-    if (transaction_of(*call.client).watch(call.moment, call.table, key, std::move(written))) {
-      continue;
-    }
-    reply.error("ERR the names of what is watched are larger than " +
-                std::to_string(kTransactionBytesMax) + " bytes");
-    return true;
-  }
-  if (progress.position < keys.size()) return false;
-  reply.ok();
-  return true;
+    return transaction_of(*call.client).watch(*call.moment, call.table, key, std::move(written));
+  };
+  stream(call, reply, each_of(keys), add, [&keys](Reply& out, uint64_t added) {
+    if (added == keys.size()) return out.ok();
+    out.error("ERR the names of what is watched are larger than " +
+              std::to_string(kTransactionBytesMax) + " bytes");
+  });
 }
 
 // Between MULTI and EXEC nothing is watched any more when this runs.
-void unwatch(LocalCall& call, Reply& reply) {
-  call.connection.client().transaction.reset();
+void unwatch(ControlCall& call, Reply& reply) {
+  call.connection().client().transaction.reset();
   reply.ok();
 }
 
@@ -80,15 +70,17 @@ const Command kRows[] = {
         "it. A command that fails leaves the others standing.",
         "array: the reply of each command; null if something that is watched has changed; "
         "`EXECABORT` if a command was refused",
-        Executor()),
+        Exec()),
     row("multi", "", 1, kAlways | kUnqueued, "O(1)",
         "Begins a transaction: the commands that follow are kept until EXEC, or DISCARD.", "OK",
         multi),
     row("unwatch", "", 1, kAlways, "O(1)", "Forgets what is watched.", "OK", unwatch),
-    row("watch", "key [key ...]", -2, kAlways | kUnqueued, kAllKeys, "O(n), n: keys",
+    row("watch", "key [key ...]", -2, kAlways | kUnqueued | kGuardsExec, all_keys(use::kMetadata),
+        "O(n), n: keys",
         "Has the next EXEC apply nothing if anything happened to one of the keys by then: it was "
         "written, even with the value it had, given another end, or erased; or it came and went.",
-        "OK", watch),
+        "OK", watch)
+        .capturing(Capture::kNothing),
 };
 
 }  // namespace transactions_family

@@ -47,49 +47,49 @@ void answer_watch(const Result<Place>& begun, Reply& reply) {
 
 // First this node gets what is acknowledged by now: so a place that another one told is known here,
 // if any node knows it.
-bool watch(NodeCall& call, Finish finish, Reply& now) {
-  if (!call.may_wait) {
-    now.error("ERR a watch begins outside of MULTI");
-    return false;
-  }
+void watch(ControlCall& call, Reply& now) {
+  if (!call.may_wait()) return now.error("ERR a watch begins outside of MULTI");
   const std::optional<Options> options = read_options(call.words.subspan(2));
   if (!options) {
-    now.error(kSyntaxError);
-    return false;
+    return now.error(kSyntaxError);
   }
   std::optional<Place> after;
   if (options->after) {
     after = Place::of(*options->after);
     if (!after) {
-      now.error("ERR this is no place; a watch answers with one, and each change tells its own");
-      return false;
+      return now.error(
+          "ERR this is no place; a watch answers with one, and each change tells its own");
     }
   }
   const Watched watched{std::string(call.table), std::string(call.words[1]), options->is_prefix};
   const bool wants_progress = options->wants_progress;
-  Front* const front = &call.front;
-  const uint64_t id = call.connection.client().id;
-  call.node.fence(call.read_options, [=](const Status& fenced) {
+  Front* const front = &call.front();
+  const uint64_t id = call.connection().client().id;
+  const Finish finish = call.later();
+  call.node().fence(call.read_options(), [=](const Status& fenced) {
     finish([=](Reply& reply) {
       if (!fenced.ok()) return reply.error(fenced);
       Connection& connection = *front->connections().at(id);
       answer_watch(front->watchers().begin(connection, watched, after, wants_progress), reply);
     });
   });
-  return true;
 }
 
-void unwatch(LocalCall& call, Reply& reply) {
-  Client& client = call.connection.client();
+void unwatch(ControlCall& call, Reply& reply) {
+  Client& client = call.connection().client();
   if (call.words.size() == 1) {
     const size_t all = client.watches.size();
-    call.front.watchers().forget(call.connection);
+    call.front().watchers().forget(call.connection());
     return reply.integer(uint64_t{all});
   }
   const bool is_prefix = call.words.size() == 3 && is_word(call.words[2], "PREFIX");
   if (call.words.size() > 2 && !is_prefix) return reply.error(kSyntaxError);
   const Watched watched{std::string(client.next_table()), std::string(call.words[1]), is_prefix};
-  reply.integer(uint64_t{call.front.watchers().end(call.connection, watched) ? 1U : 0U});
+  reply.integer(uint64_t{call.front().watchers().end(call.connection(), watched) ? 1U : 0U});
+}
+
+AccessNeeds needs_of_watch(Words words) {
+  return {.keys_are_prefixes = has_word(words.subspan(2), "PREFIX")};
 }
 
 const Command kRows[] = {
@@ -97,7 +97,7 @@ const Command kRows[] = {
         "Ends RAM.WATCH of that key, or of the keys that begin so; of all if none is named.",
         "integer: how many watches ended", unwatch, "0.2.0"),
     row("ram.watch", "key [PREFIX] [AFTER place] [PROGRESS]", -2,
-        kReadonly | kAsksOthers | kListening, kOneKey,
+        kReadonly | kAsksOthers | kListening, one_key(use::kRead),
         "O(1); with AFTER O(n), n: changes since then",
         "From now on the client is told each change of the key once, in order; with PREFIX, of all "
         "keys that begin so. What it is told: `ram.change`, the key as it was named here, and an "
@@ -110,7 +110,8 @@ const Command kRows[] = {
         "place "
         "to resume from: about once a second while other keys change, and before `ram.end`. "
         "`ram.end` says why a watch ends, and the connection is closed.",
-        "bulk: the place after which all changes are told", watch, "0.2.0"),
+        "bulk: the place after which all changes are told", watch, "0.2.0")
+        .inspected_by(needs_of_watch),
 };
 
 }  // namespace watches_family

@@ -5,12 +5,10 @@
 #include <utility>
 #include <vector>
 
-#include "base/ascii.h"
 #include "base/limits.h"
 #include "resp/data/bits.h"
 #include "resp/data/edits.h"
 #include "resp/protocol/numbers.h"
-#include "resp/protocol/words.h"
 #include "resp/registry/command_table.h"
 
 namespace ram::resp {
@@ -65,54 +63,47 @@ std::optional<Type> parse_type(std::string_view word) {
   return Type{.is_signed = is_signed, .width = static_cast<unsigned>(*width)};
 }
 
-std::optional<Overflow> parse_overflow(std::string_view word) {
-  if (is_word(word, "WRAP")) return Overflow::kWrap;
-  if (is_word(word, "SAT")) return Overflow::kSaturate;
-  if (is_word(word, "FAIL")) return Overflow::kFail;
-  return std::nullopt;
+Step take_step(Args& args, Overflow overflow) {
+  Step step{.overflow = overflow};
+  if (args.option("SET", 3)) {
+    step.kind = Step::Kind::kSet;
+  } else if (args.option("INCRBY", 3)) {
+    step.kind = Step::Kind::kAdd;
+  } else {
+    args.require(args.option("GET", 2));
+  }
+  const bool writes = step.kind != Step::Kind::kGet;
+  const std::optional<Type> type = parse_type(args.next());
+  args.require(type.has_value(),
+               "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not "
+               "supported but i64 is.");
+  step.type = type.value_or(Type());
+  const std::optional<uint64_t> at =
+      parse_bit_offset(args.next(), writes ? kValueBytesMax : kReadableBytes, step.type.width);
+  args.require(at.has_value(), kBadBitOffset);
+  step.at = at.value_or(0);
+  if (writes) step.operand = args.integer();
+  return step;
 }
 
-// Appends what `words` ask for; returns the error, empty if there is none.
-std::string_view parse_steps(Words words, std::vector<Step>& steps) {
+std::vector<Step> take_steps(Args& args) {
+  std::vector<Step> steps;
   Overflow overflow = Overflow::kWrap;
-  for (size_t i = 0; i < words.size();) {
-    const size_t left = words.size() - i - 1;
-    if (is_word(words[i], "OVERFLOW") && left >= 1) {
-      const std::optional<Overflow> named = parse_overflow(words[i + 1]);
-      if (!named) return "ERR Invalid OVERFLOW type specified";
-      overflow = *named;
-      i += 2;
-      continue;
+  while (args.more()) {
+    if (args.option("OVERFLOW")) {
+      overflow = args.choice<Overflow>(
+          {{"WRAP", Overflow::kWrap}, {"SAT", Overflow::kSaturate}, {"FAIL", Overflow::kFail}},
+          "ERR Invalid OVERFLOW type specified");
+    } else {
+      steps.push_back(take_step(args, overflow));
     }
-    Step step{.overflow = overflow};
-    if (is_word(words[i], "SET")) {
-      step.kind = Step::Kind::kSet;
-    } else if (is_word(words[i], "INCRBY")) {
-      step.kind = Step::Kind::kAdd;
-    } else if (!is_word(words[i], "GET")) {
-      return kSyntaxError;
-    }
-    const bool writes = step.kind != Step::Kind::kGet;
-    if (left < (writes ? 3U : 2U)) return kSyntaxError;
-    const std::optional<Type> type = parse_type(words[i + 1]);
-    if (!type) {
-      return "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported "
-             "but i64 is.";
-    }
-    step.type = *type;
-    const std::optional<uint64_t> at =
-        parse_bit_offset(words[i + 2], writes ? kValueBytesMax : kReadableBytes, type->width);
-    if (!at) return kBadBitOffset;
-    step.at = *at;
-    if (writes) {
-      const std::optional<int64_t> operand = parse_i64(words[i + 3]);
-      if (!operand) return kNotAnInteger;
-      step.operand = *operand;
-    }
-    steps.push_back(step);
-    i += writes ? 4 : 3;
   }
-  return {};
+  return steps;
+}
+
+AccessNeeds needs_of_bitfield(Words words) {
+  const bool writes = has_word(words.subspan(2), "SET") || has_word(words.subspan(2), "INCRBY");
+  return {.key_use = writes ? use::kModify : use::kRead};
 }
 
 // ---- steps ----
@@ -145,23 +136,20 @@ uint64_t size_for(const std::vector<Step>& steps) {
   return size;
 }
 
-bool bitfield_ro(ReadCall& call, Reply& reply) {
-  std::vector<Step> steps;
-  const std::string_view wrong = parse_steps(call.words.subspan(2), steps);
-  if (!wrong.empty() || size_for(steps) > 0) {
-    reply.error(wrong.empty() ? "ERR BITFIELD_RO only supports the GET subcommand" : wrong);
-    return true;
-  }
+void bitfield_ro(ReadCall& call, Reply& reply) {
+  Args args(call.words, reply, 2);
+  const std::vector<Step> steps = take_steps(args);
+  if (!args.finish()) return;
+  if (size_for(steps) > 0) return reply.error("ERR BITFIELD_RO only supports the GET subcommand");
   const std::optional<Found> found = call.get(call.words[1]);
   reply.array(steps.size());
   for (const Step& step : steps) get(step, found ? found->value : std::string_view(), reply);
-  return true;
 }
 
-void bitfield(AttemptCall& call, Reply& reply) {
-  std::vector<Step> steps;
-  const std::string_view wrong = parse_steps(call.words.subspan(2), steps);
-  if (!wrong.empty()) return reply.error(wrong);
+void bitfield(UpdateCall& call, Reply& reply) {
+  Args args(call.words, reply, 2);
+  const std::vector<Step> steps = take_steps(args);
+  if (!args.finish()) return;
   const uint64_t size = size_for(steps);
   if (!fits(size, reply)) return;
   const std::string_view before = value_of(call, call.words[1]);
@@ -175,19 +163,22 @@ void bitfield(AttemptCall& call, Reply& reply) {
 }
 
 const Command kRows[] = {
-    row("bitfield", "key [operation [operation ...]]", -2, kWrite | kDenyOom, kOneKey,
-        "O(n), n: the length of the value",
-        "Reads and writes numbers of any width within a value, one after the other: `GET type "
-        "offset`, `SET type offset value`, `INCRBY type offset increment`. A type is `i` or `u`, "
-        "signed or not, and how many bits: `u8`; an offset counts bits, with `#` before it fields "
-        "of that type. `OVERFLOW WRAP|SAT|FAIL` says what becomes of numbers that do not fit, from "
-        "there on.",
-        "array: for GET the number, for SET the one before, for INCRBY the sum; null if FAIL "
-        "forbade it",
-        bitfield, "0.2.0"),
-    row("bitfield_ro", "key [operation [operation ...]]", -2, kReadonly | kFast, kOneKey,
-        "O(n), n: operations", "As BITFIELD, with `GET type offset` alone.", "array of integers",
-        bitfield_ro, "0.2.0"),
+    row("bitfield", "key [operation [operation ...]]", -2, kWrite | kDenyOom,
+        one_key(use::kModify | use::kVariable), "O(n), n: the length of the value",
+        "Reads and writes integers of any width inside a value. The operations run in order: `GET "
+        "type offset`, `SET type offset value` and `INCRBY type offset increment`. A type is `i` "
+        "(signed) or `u` (unsigned) and a width in bits, such as `u8`. An offset counts bits, or "
+        "fields of that type if it starts with `#`. `OVERFLOW WRAP|SAT|FAIL` sets the overflow "
+        "behaviour of the operations that follow.",
+        "array: the integer for GET, the old one for SET, the sum for INCRBY; null for an overflow "
+        "with FAIL",
+        bitfield, "0.2.0")
+        .inspected_by(needs_of_bitfield),
+    row("bitfield_ro", "key [operation [operation ...]]", -2, kReadonly | kFast,
+        one_key(use::kRead), "O(n), n: operations",
+        "Like BITFIELD, but allows only `GET type offset`.", "array of integers", bitfield_ro,
+        "0.2.0")
+        .capturing(Capture::kSmallValue),
 };
 
 }  // namespace bitfield_family

@@ -84,33 +84,12 @@ TEST_F(CommandsExpiry, AKeyThatIsDueIsToldAsThereUntilItIsRemoved) {
   EXPECT_EQ(ask("DBSIZE"), ":1\r\n");
 }
 
-// What is in the way of SET NX GET goes before the front hears of it: the command runs again.
-class CommandsExpiryAgain : public CommandsExpiry {
- protected:
-  void type(const std::string& set_nx_get) {
-    ask(other_, "SET a old\r\n");
-    one_.type(set_nx_get + "\r\nPTTL a\r\n");
-    other_.type("DEL a\r\n");
-    front_->turn();
-    ASSERT_EQ(fake_node().run_writes(), 2U);
-  }
-
-  TestClient& one_ = connect();
-  TestClient& other_ = connect();
-};
-
-TEST_F(CommandsExpiryAgain, TheKeyHasItsEnd) {
-  type("SET a new PX 500 NX GET");
-  settle();
-  EXPECT_EQ(one_.replies(), "$-1\r\n:500\r\n");
-}
-
-TEST_F(CommandsExpiryAgain, ATimeThatFitsNoMoreIsRefused) {
-  const int64_t most = INT64_MAX - static_cast<int64_t>(FakeNode::kWallAtStart);
-  type("SET a new NX GET PX " + std::to_string(most));
-  clock_.pass(1ms);
-  settle();
-  EXPECT_EQ(one_.replies(), "-ERR invalid expire time in 'set' command\r\n:-2\r\n");
+TEST_F(CommandsExpiry, SetNxGetSetsTheTtlOnlyIfItWrites) {
+  EXPECT_EQ(ask("SET a new PX 500 NX GET"), "$-1\r\n");
+  EXPECT_EQ(ask("SET a newer PX 900 NX GET"), "$3\r\nnew\r\n");
+  EXPECT_EQ(ask("PTTL a"), ":500\r\n");
+  EXPECT_EQ(ask("SET b new NX GET PX " + std::to_string(INT64_MAX)),
+            "-ERR invalid expire time in 'set' command\r\n");
 }
 
 }  // namespace

@@ -41,7 +41,7 @@ std::string text_of(long double number) {
   return text == "-0" ? "0" : text;
 }
 
-void incrbyfloat(AttemptCall& call, Reply& reply) {
+void incrbyfloat(UpdateCall& call, Reply& reply) {
   const std::string_view key = call.words[1];
   const std::optional<Found> before = call.attempt.get(call.table, key);
   const std::optional<long double> number =
@@ -58,8 +58,8 @@ void incrbyfloat(AttemptCall& call, Reply& reply) {
 }
 
 const Command kRows[] = {
-    row("incrbyfloat", "key increment", 3, kWrite | kDenyOom | kFast, kOneKey, "O(1)",
-        "Adds to a decimal number with a fraction; an absent one is 0.", "bulk: the new value",
+    row("incrbyfloat", "key increment", 3, kWrite | kDenyOom | kFast, one_key(use::kModify), "O(1)",
+        "Adds to a floating-point number. An absent key counts as 0.", "bulk: the new value",
         incrbyfloat, "0.2.0"),
 };
 

@@ -13,9 +13,6 @@
 #include <string_view>
 #include <vector>
 
-#include "base/ascii.h"
-#include "resp/protocol/numbers.h"
-#include "resp/protocol/words.h"
 #include "resp/registry/command_table.h"
 
 namespace ram::resp {
@@ -107,25 +104,24 @@ struct Wanted {
   uint64_t size_min = 0;  // of parts that are told
 };
 
-// Nothing: the options are good; else the error.
-std::optional<string_view> parse(Words options, Wanted& wanted) {
-  for (size_t i = 0; i < options.size(); ++i) {
-    if (is_word(options[i], "IDX")) {
+Wanted parse_options(Args& args) {
+  Wanted wanted;
+  while (args.more()) {
+    if (args.flag("IDX")) {
       wanted.places = true;
-    } else if (is_word(options[i], "LEN")) {
+    } else if (args.flag("LEN")) {
       wanted.length = true;
-    } else if (is_word(options[i], "WITHMATCHLEN")) {
+    } else if (args.flag("WITHMATCHLEN")) {
       wanted.sizes = true;
-    } else if (is_word(options[i], "MINMATCHLEN") && i + 1 < options.size()) {
-      const std::optional<int64_t> least = parse_i64(options[++i]);
-      if (!least) return kNotAnInteger;
-      wanted.size_min = static_cast<uint64_t>(std::max<int64_t>(*least, 0));
+    } else if (args.option("MINMATCHLEN")) {
+      wanted.size_min = static_cast<uint64_t>(std::max<int64_t>(args.integer(), 0));
     } else {
-      return kSyntaxError;
+      args.fail();
     }
   }
-  if (!wanted.length || !wanted.places) return std::nullopt;
-  return "ERR If you want both the length and indexes, please just use IDX.";
+  args.require(!wanted.length || !wanted.places,
+               "ERR If you want both the length and indexes, please just use IDX.");
+  return wanted;
 }
 
 void write_places(std::vector<Run> runs, uint64_t length, const Wanted& wanted, Reply& reply) {
@@ -145,19 +141,17 @@ void write_places(std::vector<Run> runs, uint64_t length, const Wanted& wanted, 
   reply.field("len", length);
 }
 
-bool lcs(ReadCall& call, Reply& reply) {
-  Wanted wanted;
-  if (const auto error = parse(call.words.subspan(3), wanted)) {
-    reply.error(*error);
-    return true;
-  }
+void lcs(ReadCall& call, Reply& reply) {
+  Args args(call.words, reply, 3);
+  const Wanted wanted = parse_options(args);
+  if (!args.finish()) return;
   const std::optional<Found> first = call.get(call.words[1]);
   const std::optional<Found> second = call.get(call.words[2]);
   const string_view a = first ? first->value : string_view();
   const string_view b = second ? second->value : string_view();
   if (are_too_long(a, b)) {
-    reply.error("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
-    return true;
+    return reply.error(
+        "ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
   }
   const std::vector<Run> runs = runs_of(a, b);
   uint64_t length = 0;
@@ -172,17 +166,16 @@ bool lcs(ReadCall& call, Reply& reply) {
                   [&](const Run& run) { text += a.substr(run.a, run.size); });
     reply.bulk(text);
   }
-  return true;
 }
 
 const Command kRows[] = {
     row("lcs", "key1 key2 [LEN] [IDX] [MINMATCHLEN length] [WITHMATCHLEN]", -3, kReadonly,
-        {1, 2, 1}, "O(n*m/64), n and m: the lengths of the values",
-        "The longest text that is left of two values when characters are taken out of both. With "
-        "LEN its length; with IDX the parts of the values that make it up, the last one first: "
-        "those of MINMATCHLEN or more, and with WITHMATCHLEN how long each is. The lengths "
-        "multiplied may be 134 217 728 at most.",
-        "bulk; integer for LEN; map for IDX: matches len", lcs, "0.2.0"),
+        {key_range(1, 2, use::kRead)}, "O(n*m/64), n and m: the lengths of the values",
+        "The longest common subsequence of two values. LEN returns only its length. IDX returns "
+        "the matching ranges, last first: MINMATCHLEN omits short ones, and WITHMATCHLEN adds "
+        "their lengths. The product of the two lengths may be at most 134,217,728.",
+        "bulk; integer for LEN; map for IDX: matches len", lcs, "0.2.0")
+        .capturing(Capture::kSmallValue),
 };
 
 }  // namespace lcs_family

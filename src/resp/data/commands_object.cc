@@ -16,52 +16,53 @@ std::string_view encoding_of(std::string_view value) {
   return value.size() <= kEmbeddedBytesMax ? "embstr" : "raw";
 }
 
-bool encoding(ReadCall& call, Reply& reply) {
+void encoding(ReadCall& call, Reply& reply) {
   const std::optional<Found> found = call.get(call.words[2]);
   found ? reply.bulk(encoding_of(found->value)) : reply.null();
-  return true;
 }
 
-bool refcount(ReadCall& call, Reply& reply) {
+void refcount(ReadCall& call, Reply& reply) {
   call.get(call.words[2]) ? reply.integer(int64_t{1}) : reply.null();
-  return true;
 }
 
-bool freq(ReadCall& call, Reply& reply) {
+void freq(ReadCall& call, Reply& reply) {
   call.get(call.words[2])
       ? reply.error(
             "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please "
             "note that when switching between policies at runtime LRU and LFU data will take some "
             "time to adjust.")
       : reply.null();
-  return true;
 }
 
-bool idletime(ReadCall& call, Reply& reply) {
-  call.get(call.words[2]) ? reply.error("ERR idle time not tracked: ram writes nothing for a read")
-                          : reply.null();
-  return true;
+void idletime(ReadCall& call, Reply& reply) {
+  call.get(call.words[2])
+      ? reply.error("ERR idle time not tracked: ram does not record when a key was read")
+      : reply.null();
 }
 
-constexpr KeyWords kThird{2, 2, 1};
+// The subcommands differ only in these.
+constexpr Command subcommand(std::string_view name, std::string_view summary,
+                             std::string_view reply, ReadHandler handler) {
+  return row(name, "key", 3, kReadonly | kNoMissEvents, {key_at(2, use::kMetadata)}, "O(1)",
+             summary, reply, handler, "0.2.0")
+      .capturing(Capture::kSmallValue);
+}
 
 const Command kRows[] = {
-    row("object", "subcommand ...", -2, kContainer, "", "How a value is kept.", "", {}, "0.2.0"),
-    row("object|encoding", "key", 3, kReadonly, kThird, "O(1)",
-        "`int`, `embstr` or `raw`: what Redis would choose for this value if it was set now. Ram "
-        "has one way for all.",
-        "bulk; null if there is no such key", encoding, "0.2.0"),
-    row("object|freq", "key", 3, kReadonly, kThird, "O(1)",
-        "Refused, as by a Redis that does not evict by frequency.",
-        "error; null if there is no such key", freq, "0.2.0"),
+    row("object", "subcommand ...", -2, kContainer, "", "How a value is stored.", "", {}, "0.2.0"),
+    subcommand("object|encoding",
+               "The encoding that Redis would choose for this value: `int`, `embstr` or `raw`. Ram "
+               "stores all strings in the same way.",
+               "bulk; null if the key is absent", encoding),
+    subcommand("object|freq", "Fails, as it does in Redis without an LFU eviction policy.",
+               "error; null if the key is absent", freq),
     help_row("object|help"),
-    row("object|idletime", "key", 3, kReadonly, kThird, "O(1)",
-        "Refused: ram does not keep when a key was last read, as that would be a write on every "
-        "node.",
-        "error; null if there is no such key", idletime, "0.2.0"),
-    row("object|refcount", "key", 3, kReadonly, kThird, "O(1)",
-        "1: keys share no values, not even small numbers.", "integer; null if there is no such key",
-        refcount, "0.2.0"),
+    subcommand("object|idletime",
+               "Fails. Ram does not record when a key was last read, because that would be a write "
+               "on every node.",
+               "error; null if the key is absent", idletime),
+    subcommand("object|refcount", "Always 1, because keys never share a value.",
+               "integer; null if the key is absent", refcount),
 };
 
 }  // namespace object_family

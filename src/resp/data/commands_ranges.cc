@@ -5,59 +5,57 @@
 
 #include "resp/data/edits.h"
 #include "resp/data/ranges.h"
-#include "resp/protocol/numbers.h"
-#include "resp/protocol/words.h"
 #include "resp/registry/command_table.h"
 
 namespace ram::resp {
 namespace {
 namespace ranges_family {
 
-bool getrange(ReadCall& call, Reply& reply) {
-  const std::optional<int64_t> first = parse_i64(call.words[2]);
-  const std::optional<int64_t> last = parse_i64(call.words[3]);
-  if (!first || !last) {
-    reply.error(kNotAnInteger);
-    return true;
-  }
+void getrange(ReadCall& call, Reply& reply) {
+  Args args(call.words, reply, 2);
+  const Range wanted{.first = args.integer(), .last = args.integer()};
+  if (!args.finish()) return;
   const std::optional<Found> found = call.get(call.words[1]);
   const std::string_view value = found ? found->value : std::string_view();
-  const Range range =
-      Range{.first = *first, .last = *last}.in_order_within(static_cast<int64_t>(value.size()));
+  const Range range = wanted.in_order_within(static_cast<int64_t>(value.size()));
   reply.bulk(range.is_empty() ? std::string_view()
                               : value.substr(static_cast<size_t>(range.first),
                                              static_cast<size_t>(range.last - range.first + 1)));
-  return true;
 }
 
-void setrange(AttemptCall& call, Reply& reply) {
-  const std::string_view key = call.words[1];
-  const std::string_view part = call.words[3];
-  const std::optional<int64_t> offset = parse_i64(call.words[2]);
-  if (!offset) return reply.error(kNotAnInteger);
-  if (*offset < 0) return reply.error("ERR offset is out of range");
+void setrange(UpdateCall& call, Reply& reply) {
+  Args args(call.words, reply);
+  const std::string_view key = args.next();
+  const int64_t offset = args.integer_in(0, INT64_MAX, "ERR offset is out of range");
+  const std::string_view part = args.next();
+  if (!args.finish()) return;
   const std::string_view before = value_of(call, key);
   if (part.empty()) return reply.integer(uint64_t{before.size()});
-  const uint64_t end = static_cast<uint64_t>(*offset) + part.size();
+  const uint64_t end = static_cast<uint64_t>(offset) + part.size();
   if (!fits(end, reply)) return;
   std::string value(before);
   value.resize(std::max<size_t>(value.size(), end));
-  std::ranges::copy(part, value.begin() + *offset);
+  std::ranges::copy(part, value.begin() + offset);
   set_value(call, key, value, "$ setrange");
   reply.integer(uint64_t{value.size()});
 }
 
 const Command kRows[] = {
-    row("getrange", "key start end", 4, kReadonly, kOneKey, "O(n), n: what is asked for",
-        "A part of a value: the bytes from `start` to `end`, both included, counted from 0; "
-        "negative ones from the end, where -1 is the last.",
-        "bulk; empty if there is none", getrange, "0.2.0"),
-    row("setrange", "key offset value", 4, kWrite | kDenyOom, kOneKey, "O(n), n: the new length",
-        "Overwrites a part of a value, from `offset` on; what is missing before it becomes zero "
+    row("getrange", "key start end", 4, kReadonly, one_key(use::kRead),
+        "O(n), n: the length of the reply",
+        "The bytes of a value from `start` to `end`, inclusive. Offsets start at 0. Negative "
+        "offsets count from the end, where -1 is the last byte.",
+        "bulk; empty if the range is empty or the key is absent", getrange, "0.2.0")
+        .capturing(Capture::kSmallValue),
+    row("setrange", "key offset value", 4, kWrite | kDenyOom, one_key(use::kChange),
+        "O(n), n: the new length",
+        "Overwrites part of a value, starting at `offset`. A shorter value is padded with zero "
         "bytes.",
         "integer: the new length", setrange, "0.2.0"),
-    row("substr", "key start end", 4, kReadonly, kOneKey, "O(n), n: what is asked for",
-        "The same as GETRANGE.", "bulk; empty if there is none", getrange, "0.2.0"),
+    row("substr", "key start end", 4, kReadonly, one_key(use::kRead),
+        "O(n), n: the length of the reply", "The same as GETRANGE.",
+        "bulk; empty if the range is empty or the key is absent", getrange, "0.2.0")
+        .capturing(Capture::kSmallValue),
 };
 
 }  // namespace ranges_family

@@ -4,7 +4,6 @@
 
 #include "base/ascii.h"
 #include "resp/data/edits.h"
-#include "resp/protocol/words.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 
@@ -14,7 +13,7 @@ namespace rename_family {
 
 constexpr std::string_view kSameKey = "ERR source and destination objects are the same";
 
-bool exists(const AttemptCall& call, std::string_view table, std::string_view key) {
+bool exists(const UpdateCall& call, std::string_view table, std::string_view key) {
   return call.attempt.get(table, key).has_value();
 }
 
@@ -23,18 +22,18 @@ struct Held {
   std::optional<Ending> end;
 };
 
-Held held_by(const AttemptCall& call, std::string_view key) {
+Held held_by(const UpdateCall& call, std::string_view key) {
   return {std::string(value_of(call, key)), call.attempt.ending(call.table, key)};
 }
 
-Held take(AttemptCall& call, std::string_view key, std::string_view event) {
+Held take(UpdateCall& call, std::string_view key, std::string_view event) {
   Held held = held_by(call, key);
   call_it(call, event);
   call.attempt.erase(call.table, key);
   return held;
 }
 
-void put(AttemptCall& call, std::string_view table, std::string_view key, const Held& held,
+void put(UpdateCall& call, std::string_view table, std::string_view key, const Held& held,
          std::string_view event) {
   call_it(call, event);
   held.end ? call.attempt.put(table, key, held.value, *held.end)
@@ -44,7 +43,7 @@ void put(AttemptCall& call, std::string_view table, std::string_view key, const 
 // ---- RENAME, RENAMENX ----
 
 // Whether it was there, and so has its new name, unless that was taken; else the error is written.
-bool rename_to_free(AttemptCall& call, bool only_if_free, Reply& reply) {
+bool rename_to_free(UpdateCall& call, bool only_if_free, Reply& reply) {
   const std::string_view from = call.words[1];
   const std::string_view to = call.words[2];
   if (!exists(call, call.table, from)) {
@@ -60,30 +59,31 @@ bool rename_to_free(AttemptCall& call, bool only_if_free, Reply& reply) {
   return true;
 }
 
-void rename(AttemptCall& call, Reply& reply) {
+void rename(UpdateCall& call, Reply& reply) {
   if (rename_to_free(call, /*only_if_free=*/false, reply)) reply.ok();
 }
 
-void renamenx(AttemptCall& call, Reply& reply) {
+void renamenx(UpdateCall& call, Reply& reply) {
   if (rename_to_free(call, /*only_if_free=*/true, reply)) reply.integer(int64_t{1});
 }
 
 // ---- COPY, MOVE ----
 
-void copy(AttemptCall& call, Reply& reply) {
-  const Words options = call.words.subspan(3);
+void copy(UpdateCall& call, Reply& reply) {
+  Args args(call.words, reply, 3);
   std::string_view table = call.table;
   bool replaces = false;
-  for (size_t i = 0; i < options.size(); ++i) {
-    if (is_word(options[i], "REPLACE")) {
+  while (args.more()) {
+    if (args.flag("REPLACE")) {
       replaces = true;
-    } else if (is_word(options[i], "DB") && i + 1 < options.size()) {
-      table = options[++i];
-      if (!is_clients_table(table)) return reply.error(kNoTable);
+    } else if (args.option("DB")) {
+      table = args.next();
+      args.require(is_clients_table(table), kNoTable);
     } else {
-      return reply.error(kSyntaxError);
+      args.fail();
     }
   }
+  if (!args.finish()) return;
   const std::string_view from = call.words[1];
   const std::string_view to = call.words[2];
   if (from == to && table == call.table) return reply.error(kSameKey);
@@ -92,7 +92,7 @@ void copy(AttemptCall& call, Reply& reply) {
   reply.integer(int64_t{copies});
 }
 
-void move(AttemptCall& call, Reply& reply) {
+void move(UpdateCall& call, Reply& reply) {
   const std::string_view key = call.words[1];
   const std::string_view table = call.words[2];
   if (!is_clients_table(table)) return reply.error(kNoTable);
@@ -102,23 +102,40 @@ void move(AttemptCall& call, Reply& reply) {
   reply.integer(int64_t{moves});
 }
 
-constexpr KeyWords kTwoKeys{1, 2, 1};
+// The last DB option counts.
+AccessNeeds needs_of_copy(Words words) {
+  AccessNeeds needs;
+  for (size_t i = 3; i + 1 < words.size(); ++i) {
+    if (is_word(words[i], "DB")) needs.destination_table = words[++i];
+  }
+  return needs;
+}
+
+AccessNeeds needs_of_move(Words words) {
+  return {.destination_table = words[2]};
+}
+
 constexpr std::string_view kCost = "O(n), n: the length of the value";
 
 const Command kRows[] = {
-    row("copy", "source destination [DB table] [REPLACE]", -3, kWrite | kDenyOom, kTwoKeys, kCost,
-        "Copies a value, and the time it has left, to another key, of another table with DB; only "
-        "with REPLACE over one that exists.",
-        "integer: 1 if it did, else 0", copy, "0.2.0"),
-    row("move", "key table", 3, kWrite | kFast, kOneKey, kCost,
-        "Moves a key to another table, if it has none of that name.",
-        "integer: 1 if it did, else 0", move, "0.2.0"),
-    row("rename", "key newkey", 3, kWrite, kTwoKeys, kCost,
-        "Gives a key another name; one that has that name is replaced.",
-        "OK; an error if there is no such key", rename, "0.2.0"),
-    row("renamenx", "key newkey", 3, kWrite | kFast, kTwoKeys, kCost,
-        "Gives a key another name, if none has that.",
-        "integer: 1 if it did, else 0; an error if there is no such key", renamenx, "0.2.0"),
+    row("copy", "source destination [DB table] [REPLACE]", -3, kWrite | kDenyOom,
+        {key_at(1, use::kRead), key_at(2, use::kOverwrite)}, kCost,
+        "Copies a value and its TTL to another key. DB names the destination table. An existing "
+        "key is overwritten only with REPLACE.",
+        "integer: 1 if the key was copied, otherwise 0", copy, "0.2.0")
+        .inspected_by(needs_of_copy),
+    row("move", "key table", 3, kWrite | kFast, one_key(use::kModify), kCost,
+        "Moves a key to another table, unless the key exists there.",
+        "integer: 1 if the key was moved, otherwise 0", move, "0.2.0")
+        .inspected_by(needs_of_move),
+    row("rename", "key newkey", 3, kWrite, {key_at(1, use::kTake), key_at(2, use::kOverwrite)},
+        kCost, "Renames a key. An existing `newkey` is overwritten.",
+        "OK; an error if the key is absent", rename, "0.2.0"),
+    row("renamenx", "key newkey", 3, kWrite | kFast,
+        {key_at(1, use::kTake), key_at(2, use::kCreate)}, kCost,
+        "Renames a key, unless `newkey` exists.",
+        "integer: 1 if the key was renamed, otherwise 0; an error if the key is absent", renamenx,
+        "0.2.0"),
 };
 
 }  // namespace rename_family

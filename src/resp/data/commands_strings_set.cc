@@ -1,8 +1,7 @@
-// SET SETEX PSETEX GETEX: a value, and when it ends.
+// SET SETEX PSETEX GETEX: a value and its TTL.
 #include <optional>
 #include <string>
 
-#include "base/ascii.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/expiry_args.h"
 #include "resp/protocol/words.h"
@@ -10,50 +9,24 @@
 
 namespace ram::resp {
 namespace {
-namespace set_family {
+namespace string_set_family {
 
-// ---- answers ----
+// ---- replies ----
 
-bool answer_ok_or_null(const WriteAnswer& answer, Reply& reply) {
-  if (is_beyond(answer, reply)) return true;
-  answer.result.outcome == Outcome::kApplied ? reply.ok() : reply.null();
-  return true;
+void answer_ok_or_null(const BatchResult& result, Reply& reply) {
+  if (is_beyond(result, reply)) return;
+  result.outcome == Outcome::kApplied ? reply.ok() : reply.null();
 }
 
-bool answer_value_before(const WriteAnswer& answer, Reply& reply) {
-  return is_beyond(answer, reply) || answer_old_value(answer, reply);
+void answer_value_before(const BatchResult& result, Reply& reply) {
+  if (!is_beyond(result, reply)) answer_old_value(result, reply);
 }
 
-// SET key value NX GET: the value that was in the way, or null and the write took effect.
-//
-// A failed condition brings no value with it. But when the answer is here, this node has applied
-// the transaction, so what it holds now is a state between the call and its reply: the command
-// takes its place in it, sees the key, writes nothing. If the key has gone again meanwhile the
-// condition would now hold: the transaction runs once more. Nothing else of this connection is
-// under way (exclusive), so none of its later writes is seen.
-bool answer_blocking_value(const WriteAnswer& answer, Reply& reply) {
-  if (is_beyond(answer, reply)) return true;
-  if (answer.result.outcome == Outcome::kApplied) {
-    reply.null();
-    return true;
-  }
-  const Moment now = answer.node->moment();
-  const std::optional<Found> found = now.get(answer.table, answer.words[1]);
-  if (!found) return false;
-  reply.bulk(found->value);
-  return true;
-}
-
-// GETEX with a time that is wrong: that matters only where there is a key.
+// GETEX with an invalid time, which is an error only if the key exists.
 template <EndFault fault>
-bool answer_fault(const WriteAnswer& answer, Reply& reply) {
+void answer_fault(const BatchResult& result, Reply& reply) {
   static constexpr std::string_view kName = "getex";
-  if (answer.result.answers.at(0).value) {
-    refuse_end(fault, Words(&kName, 1), reply);
-  } else {
-    reply.null();
-  }
-  return true;
+  result.answers.at(0).value ? refuse_end(fault, Words(&kName, 1), reply) : reply.null();
 }
 
 // ---- SET ----
@@ -66,89 +39,77 @@ struct SetOptions {
   EndWords end;
 };
 
-// False: a word is unknown, or two of them exclude each other.
-bool parse_set(Words options, SetOptions& set) {
-  for (size_t i = 0; i < options.size(); ++i) {
-    if (is_word(options[i], "NX")) {
+// Returns false if it wrote an error.
+bool parse_set(Words words, SetOptions& set, Reply& error) {
+  Args args(words, error, 3);
+  while (args.more()) {
+    if (args.flag("NX")) {
       set.absent = true;
-    } else if (is_word(options[i], "XX")) {
+    } else if (args.flag("XX")) {
       set.present = true;
-    } else if (is_word(options[i], "GET")) {
+    } else if (args.flag("GET")) {
       set.get = true;
-    } else if (is_word(options[i], "KEEPTTL")) {
+    } else if (args.flag("KEEPTTL")) {
       set.keep = true;
-    } else if (!set.end.take(options, i)) {
-      return false;
+    } else {
+      set.end.take(args);
     }
   }
-  return !(set.absent && set.present) && !(set.keep && set.end.unit);
+  args.require(!(set.absent && set.present) && !(set.keep && set.end.unit));
+  return args.ok();
 }
 
-bool set(WriteCall& call, Reply& error) {
+void set(WriteCall& call, Reply& error) {
   const std::string_view key = call.words[1];
   SetOptions options;
-  if (!parse_set(call.words.subspan(3), options)) {
-    error.error(kSyntaxError);
-    return false;
-  }
   std::optional<Until> end;
-  if (!read_end(call, options.end, end, error)) return false;
-  // What is in the way is read first, by a step of its own.
-  const bool reads_first = options.get && options.absent && call.in_transaction;
-  if (reads_first) call.batch.get(call.table, key).step();
+  if (!parse_set(call.words, options, error) || !read_end(call, options.end, end, error)) return;
+  // A failed NX would discard the value that GET has read, so the two are separate steps.
+  call.has_steps = options.get && options.absent;
+  if (call.has_steps) call.batch.get(call.table, key).step();
   if (options.absent) call.batch.if_absent(call.table, key);
   if (options.present) call.batch.if_present(call.table, key);
-  // With XX a failed condition says as much: there was no value.
-  const bool reads = options.get && !options.absent;
-  if (reads) call.batch.get(call.table, key);
+  // A failed XX means that there was no value.
+  if (options.get && !options.absent) call.batch.get(call.table, key);
   put_until(call, call.words[2], end, options.keep);
-  call.exclusive |= options.get && options.absent;
-  call.answer = reads || reads_first ? answer_value_before
-                : options.get        ? answer_blocking_value
-                                     : answer_ok_or_null;
-  return true;
+  call.answer = options.get ? answer_value_before : answer_ok_or_null;
+}
+
+AccessNeeds needs_of_set(Words words) {
+  return {.key_use = has_word(words.subspan(3), "GET") ? use::kModify : use::kOverwrite};
 }
 
 // ---- SETEX, PSETEX ----
 
-bool set_for(WriteCall& call, TimeUnit unit, Reply& error) {
+template <bool in_seconds>
+void setex(WriteCall& call, Reply& error) {
+  const EndWords words{.unit = TimeUnit{.in_seconds = in_seconds}, .time = call.words[2]};
   std::optional<Until> end;
-  if (!read_end(call, {.unit = unit, .time = call.words[2]}, end, error)) return false;
+  if (!read_end(call, words, end, error)) return;
   call.batch.put(call.table, call.words[1], call.words[3], *end);
   call.answer = answer_ok_or_null;
-  return true;
-}
-
-bool setex(WriteCall& call, Reply& error) {
-  return set_for(call, {.in_seconds = true}, error);
-}
-bool psetex(WriteCall& call, Reply& error) {
-  return set_for(call, {}, error);
 }
 
 // ---- GETEX ----
 
-bool getex(WriteCall& call, Reply& error) {
-  const std::string_view key = call.words[1];
-  const Words options = call.words.subspan(2);
+void getex(WriteCall& call, Reply& error) {
+  Args args(call.words, error);
+  const std::string_view key = args.next();
   bool persist = false;
   EndWords words;
-  bool good = true;
-  for (size_t i = 0; i < options.size() && good; ++i) {
-    if (is_word(options[i], "PERSIST")) {
+  while (args.more()) {
+    if (args.flag("PERSIST")) {
       persist = true;
     } else {
-      good = words.take(options, i);
+      words.take(args);
     }
   }
-  if (!good || (persist && words.unit)) {
-    error.error(kSyntaxError);
-    return false;
-  }
+  args.require(!(persist && words.unit));
+  if (!args.ok()) return;
   call.batch.get(call.table, key);
   call.answer = answer_value_before;
   if (persist) call.batch.persist(call.table, key);
-  if (!words.unit) return true;
+  if (!words.unit) return;
   std::optional<Until> end;
   switch (parse_end(words, call.clock.wall(), end)) {
     case EndFault::kNone:
@@ -161,7 +122,6 @@ bool getex(WriteCall& call, Reply& error) {
       call.answer = answer_fault<EndFault::kOutOfRange>;
       break;
   }
-  return true;
 }
 
 constexpr uint32_t kGrows = kWrite | kDenyOom;
@@ -170,29 +130,31 @@ const Command kRows[] = {
     row("getex",
         "key [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT unix-time-milliseconds "
         "| PERSIST]",
-        -2, kWrite | kFast, kOneKey, "O(1)",
-        "The value of a key, which is given an end, or with PERSIST loses it.",
-        "bulk; null if there is none", getex, "0.2.0"),
-    row("psetex", "key milliseconds value", 4, kGrows, kOneKey, "O(1)",
-        "Sets a key, which ends after that time.", "OK", psetex, "0.2.0"),
+        -2, kWrite | kFast, one_key(use::kModify), "O(1)",
+        "Returns a value and sets its TTL. PERSIST removes the TTL.",
+        "bulk; null if the key is absent", getex, "0.2.0"),
+    row("psetex", "key milliseconds value", 4, kGrows, one_key(use::kOverwrite), "O(1)",
+        "Sets a key with a TTL in milliseconds.", "OK", setex<false>, "0.2.0"),
     row("set",
         "key value [NX|XX] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
         "unix-time-milliseconds | KEEPTTL]",
-        -3, kGrows, kOneKey, "O(1)",
-        "Sets a key; with NX only if it is absent, with XX only if it exists. It ends after that "
-        "time or at that time; with KEEPTTL when it would have before; else it stays.",
-        "OK, or null if NX or XX forbade it; with GET a bulk: the value before, null if there was "
-        "none",
-        set),
-    row("setex", "key seconds value", 4, kGrows, kOneKey, "O(1)",
-        "Sets a key, which ends after that time.", "OK", setex, "0.2.0"),
+        -3, kGrows, one_key(use::kModify | use::kVariable), "O(1)",
+        "Sets a key: with NX only if it is absent, with XX only if it exists. EX and PX set a TTL, "
+        "EXAT and PXAT an expiry time, and KEEPTTL keeps the current one. Without them the key "
+        "does not expire.",
+        "OK, or null if NX or XX prevented the write. With GET, a bulk: the old value, or null if "
+        "the key was absent",
+        set)
+        .inspected_by(needs_of_set),
+    row("setex", "key seconds value", 4, kGrows, one_key(use::kOverwrite), "O(1)",
+        "Sets a key with a TTL in seconds.", "OK", setex<true>, "0.2.0"),
 };
 
-}  // namespace set_family
+}  // namespace string_set_family
 }  // namespace
 
-std::span<const Command> set_commands() {
-  return set_family::kRows;
+std::span<const Command> string_set_commands() {
+  return string_set_family::kRows;
 }
 
 }  // namespace ram::resp

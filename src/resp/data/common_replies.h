@@ -1,4 +1,4 @@
-// Replies that several families of writes give.
+// Replies that several families of commands share.
 //
 // Pure functions.
 #pragma once
@@ -13,36 +13,26 @@
 
 namespace ram::resp {
 
-inline void value_or_null(const std::optional<std::string>& value, Reply& reply) {
-  value ? reply.bulk(*value) : reply.null();
+inline void value_or_null(const std::optional<Found>& found, Reply& reply) {
+  found ? reply.bulk(found->value) : reply.null();
 }
 
-inline bool answer_ok(const WriteAnswer&, Reply& reply) {
+inline void answer_ok(const BatchResult&, Reply& reply) {
   reply.ok();
-  return true;
 }
 
-// Of milliseconds, to the nearest one. A negative number says that there is no such time.
-inline int64_t in_seconds(int64_t ms) {
-  return ms < 0 ? ms : ms / 1000 + (ms % 1000 >= 500 ? 1 : 0);
-}
-
-// The sum of the numbers: how many there were, say.
-inline bool answer_count(const WriteAnswer& answer, Reply& reply) {
+// The sum of the operations' numbers, such as how many keys they deleted.
+inline void answer_count(const BatchResult& result, Reply& reply) {
   int64_t count = 0;
-  for (const Answer& one : answer.result.answers) count += one.number;
+  for (const Answer& one : result.answers) count += one.number;
   reply.integer(count);
-  return true;
 }
 
-// The value before; without effect there was none.
-inline bool answer_old_value(const WriteAnswer& answer, Reply& reply) {
-  if (answer.result.outcome != Outcome::kApplied) {
-    reply.null();
-  } else {
-    value_or_null(answer.result.answers[0].value, reply);
-  }
-  return true;
+// The value that the first operation found. Null if it found none, or if a condition failed.
+inline void answer_old_value(const BatchResult& result, Reply& reply) {
+  if (result.outcome != Outcome::kApplied) return reply.null();
+  const std::optional<std::string>& value = result.answers[0].value;
+  value ? reply.bulk(*value) : reply.null();
 }
 
 }  // namespace ram::resp

@@ -8,19 +8,19 @@
 
 namespace ram::resp {
 
-std::string_view value_of(const AttemptCall& call, std::string_view key) {
+std::string_view value_of(const UpdateCall& call, std::string_view key) {
   const std::optional<Found> found = call.attempt.get(call.table, key);
   return found ? found->value : std::string_view();
 }
 
-void call_it(AttemptCall& call, std::string_view event) {
+void call_it(UpdateCall& call, std::string_view event) {
   if (call.names_events) (void)call.attempt.apply(Batch().publish(value::kCalledChannel, event));
 }
 void call_it(WriteCall& call, std::string_view event) {
   if (call.names_events) call.batch.publish(value::kCalledChannel, event);
 }
 
-void set_value(AttemptCall& call, std::string_view key, std::string_view value,
+void set_value(UpdateCall& call, std::string_view key, std::string_view value,
                std::string_view event) {
   call_it(call, event);
   const std::optional<Found> found = call.attempt.get(call.table, key);

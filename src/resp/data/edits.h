@@ -12,15 +12,15 @@
 namespace ram::resp {
 
 // What `key` holds in the call's table; an absent one holds nothing.
-std::string_view value_of(const AttemptCall& call, std::string_view key);
+std::string_view value_of(const UpdateCall& call, std::string_view key);
 
 // Says which event the next edit is, "$ setrange", where the edit alone would be another one
 // (value/key_events.h).
-void call_it(AttemptCall& call, std::string_view event);
+void call_it(UpdateCall& call, std::string_view event);
 void call_it(WriteCall& call, std::string_view event);
 
 // Sets it; a key that is there keeps its end.
-void set_value(AttemptCall& call, std::string_view key, std::string_view value,
+void set_value(UpdateCall& call, std::string_view key, std::string_view value,
                std::string_view event);
 
 // Whether a value may be so large; else the error is written.

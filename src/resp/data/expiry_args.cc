@@ -28,12 +28,11 @@ std::optional<Until> until(int64_t time, TimeUnit unit, WallMs now) {
   return Until(whole);
 }
 
-bool EndWords::take(Words options, size_t& i) {
-  const std::optional<TimeUnit> named = unit_of(options[i]);
-  if (!named || i + 1 == options.size() || (unit && unit != named)) return false;
+void EndWords::take(Args& args) {
+  const std::optional<TimeUnit> named = unit_of(args.next());
+  args.require(named && (!unit || unit == named));
   unit = named;
-  time = options[++i];
-  return true;
+  time = args.next();
 }
 
 EndFault parse_end(const EndWords& words, WallMs now, std::optional<Until>& end) {
@@ -63,8 +62,8 @@ void put_until(WriteCall& call, std::string_view value, const std::optional<Unti
   }
 }
 
-bool is_beyond(const WriteAnswer& answer, Reply& reply) {
-  if (answer.result.outcome != Outcome::kOverflow) return false;
+bool is_beyond(const BatchResult& result, Reply& reply) {
+  if (result.outcome != Outcome::kOverflow) return false;
   reply.error("ERR invalid expire time");
   return true;
 }

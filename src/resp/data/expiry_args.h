@@ -32,9 +32,9 @@ struct EndWords {
   std::optional<TimeUnit> unit;  // none: no time was given
   std::string_view time;
 
-  // Takes `options[i]`, and then the word behind it, too, if it is about a time and may stand here:
-  // the same again replaces the one before, another one is an error.
-  bool take(Words options, size_t& i);
+  // Takes an option such as EX 10, or fails with a syntax error. A repeated option replaces the
+  // earlier one, and a different one is an error.
+  void take(Args& args);
 };
 
 enum class EndFault : uint8_t { kNone, kMalformed, kOutOfRange };
@@ -49,7 +49,7 @@ bool read_end(const WriteCall& call, const EndWords& words, std::optional<Until>
 void put_until(WriteCall& call, std::string_view value, const std::optional<Until>& end,
                bool keeps);
 // The leader's clock is ahead of ours, and the end was beyond 64 bits there: that was the reply.
-bool is_beyond(const WriteAnswer& answer, Reply& reply);
+bool is_beyond(const BatchResult& result, Reply& reply);
 
 // Writes what Redis says to `fault`, which is one, of the command that `words` name.
 void refuse_end(EndFault fault, Words words, Reply& error);

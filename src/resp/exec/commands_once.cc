@@ -52,7 +52,7 @@ struct ReplyRow {
   std::optional<Found> found;
 };
 
-ReplyRow find_reply(const AttemptCall& call, std::string_view token) {
+ReplyRow find_reply(const UpdateCall& call, std::string_view token) {
   ReplyRow own{.key = own_key(call.user, token), .found = std::nullopt};
   own.found = call.attempt.get(value::kOnceTable, own.key);
   if (own.found) return own;
@@ -71,7 +71,8 @@ std::string name_of(std::string_view table, const Command& command, Words words)
   std::vector<std::string_view> meant(words.begin(), words.end());
   std::string sha;
   if (runs_script(command)) {
-    sha = command.name == "eval" ? script::sha1_of(words[1]) : to_lower(words[1]);
+    sha = std::get<Scripted>(command.handler) == Scripted::kSource ? script::sha1_of(words[1])
+                                                                   : to_lower(words[1]);
     meant[0] = "evalsha";
     meant[1] = sha;
   }
@@ -85,7 +86,7 @@ std::string name_of(std::string_view table, const Command& command, Words words)
 const Command* command_of(Words words, bool may_run_scripts, Reply& reply) {
   const Command* const command = find_command(words);
   const auto runs_here = [may_run_scripts](const Command& one) {
-    return runs_script(one) ? may_run_scripts : runs_on_attempt(one) && one.name != "ram.once";
+    return runs_script(one) ? may_run_scripts : one.is_data_command() && !one.has(kWrapsScripts);
   };
   if (command == nullptr) {
     reply.error(unknown_command(words));
@@ -93,7 +94,7 @@ const Command* command_of(Words words, bool may_run_scripts, Reply& reply) {
     reply.error(wrong_arity(*command));
   } else if (!runs_here(*command)) {
     reply.error("ERR RAM.ONCE runs commands of keys and scripts, one at a time");
-  } else if (command->name == "ram.cas") {
+  } else if (command->has(kRepliesRevision) && !command->has(kOwns)) {
     reply.error("ERR RAM.CAS needs no RAM.ONCE: RAM.GETREV says whether it took effect");
   } else if (command->has(kReadonly)) {
     reply.error("ERR what only reads needs no RAM.ONCE: it may be sent again as it is");
@@ -103,7 +104,7 @@ const Command* command_of(Words words, bool may_run_scripts, Reply& reply) {
   return nullptr;
 }
 
-void once(AttemptCall& call, Reply& reply) {
+void once(UpdateCall& call, Reply& reply) {
   const std::string_view token = call.words[1];
   const Words words = call.words.subspan(2);
   const Command* const command = command_of(words, call.run_script != nullptr, reply);
@@ -121,11 +122,11 @@ void once(AttemptCall& call, Reply& reply) {
     if (before->value.size() > kept.size()) return reply.raw(before->value.substr(kept.size()));
     return reply.error("ERR the command took effect; its reply was too large to be kept");
   }
-  AttemptCall run{.attempt = call.attempt,
-                  .table = call.table,
-                  .words = words,
-                  .clock = call.clock,
-                  .names_events = call.names_events};
+  UpdateCall run{.attempt = call.attempt,
+                 .table = call.table,
+                 .words = words,
+                 .clock = call.clock,
+                 .names_events = call.names_events};
   const bool is_scripted = runs_script(*command);
   const std::string answer = is_scripted ? (*call.run_script)(*command, words)
                                          : reply_on_attempt(*command, run, Version::k2);
@@ -143,8 +144,8 @@ void once(AttemptCall& call, Reply& reply) {
 }
 
 const Command kRows[] = {
-    row("ram.once", "token command [argument [argument ...]]", -3, kWrite | kDenyOom | kSolo, {},
-        "that of the command",
+    row("ram.once", "token command [argument [argument ...]]", -3,
+        kWrite | kDenyOom | kSolo | kWraps | kWrapsScripts, {}, "that of the command",
         "Runs a write of keys, or a script, unless this user ran one with this token within the "
         "last hour. So a client "
         "may send it again that had no answer, at any node.",

@@ -85,14 +85,14 @@ bool Connection::run_on_keys(Execution& execution) {
     Execution::Part& part = execution.parts[execution.next];
     if (!part.is_about_keys) continue;
     if (keys_budget_ == 0 || bytes_budget_ == 0 || front_.clock().now() >= late) return false;
-    AttemptCall call{.attempt = *execution.attempt,
-                     .table = part.command.table(),
-                     .words = part.command.words(),
-                     .clock = front_.clock(),
-                     .names_events = front_.key_events().any(),
-                     .looked = front_.key_events().have_misses() ? &execution.looked : nullptr,
-                     .owner = owner_for(part.command.command()),
-                     .user = client_.identity.visitor->name};
+    UpdateCall call{.attempt = *execution.attempt,
+                    .table = part.command.table(),
+                    .words = part.command.words(),
+                    .clock = front_.clock(),
+                    .names_events = front_.key_events().any(),
+                    .looked = front_.key_events().have_misses() ? &execution.looked : nullptr,
+                    .owner = owner_for(part.command.command()),
+                    .user = client_.identity.visitor->name};
     keys_budget_ -= std::min(keys_budget_, call.words.size());
     part.reply.clear();
     Reply to(part.reply, client_.version);
@@ -132,7 +132,7 @@ bool Connection::end_attempt(Queued& exec) {
   for (Execution::Part& part : execution.parts) {
     if (part.written.answer == nullptr) continue;
     Reply to(part.reply, client_.version);
-    part.written.say(execution.revision, part.command.table(), part.command.words(), to);
+    part.written.say(execution.revision, to);
   }
   execution.next = 0;
   execution.stage = Execution::Stage::kRest;

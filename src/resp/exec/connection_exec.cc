@@ -3,7 +3,7 @@
 //
 // What is about keys comes first, and takes effect at one point, in one of two ways:
 //
-// - As steps of one transaction, if each command has such a form (other_forms.h). The log works
+// - As steps of one transaction, if each is a write or a read (capture.h). The log works
 //   them out, one after the other, with nothing between them: it never has to be tried again.
 // - Else, or if the log has no room for their answers, or members too old for them, as an attempt
 //   (connection_attempt.cc).
@@ -18,11 +18,12 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "ram/attempt.h"
+#include "resp/exec/capture.h"
 #include "resp/exec/execution.h"
-#include "resp/exec/other_forms.h"
 #include "resp/exec/script_runner.h"
 #include "resp/push/tracking.h"
 #include "resp/registry/command_table.h"
+#include "resp/session/client_call.h"
 #include "resp/session/connection.h"
 #include "resp/session/front.h"
 
@@ -39,7 +40,7 @@ Execution::Execution(std::shared_ptr<Transaction> said, bool alone, Instant unti
     : transaction(std::move(said)), is_alone(alone), deadline(until) {
   parts.reserve(transaction->commands.size());
   for (const Deferred& command : transaction->commands) {
-    parts.push_back({.command = command, .is_about_keys = runs_on_attempt(command.command())});
+    parts.push_back({.command = command, .is_about_keys = command.command().is_data_command()});
   }
 }
 
@@ -124,7 +125,7 @@ void Connection::begin_exec(Queued& exec) {
     if (!part.is_about_keys) continue;
     none = false;
     writes |= part.command.command().has(kWrite);
-    all_are_steps &= step_form(part.command.command()) != nullptr;
+    all_are_steps &= !part.command.command().is<UpdateHandler>();
   }
   if (none) {
     execution.stage = Execution::Stage::kRest;
@@ -165,21 +166,29 @@ void Connection::let_go(Queued& queued) {
 // False: there is nothing to commit.
 bool Connection::commit_steps(Queued& exec) {
   Execution& execution = *execution_;
+  for (const Execution::Part& part : execution.parts) {
+    const bool reads = part.command.command().is<ReadHandler>();
+    if (reads && !is_worth_capturing(part.command, front_.node())) return false;
+  }
   Batch batch;
   execution.transaction->guard(batch);
   for (Execution::Part& part : execution.parts) {
     if (!part.is_about_keys) continue;
     part.step = batch.steps();
     batch.step();
+    if (part.command.command().is<ReadHandler>()) {
+      capture(part.command, batch);
+      continue;
+    }
     WriteCall call{.table = part.command.table(),
                    .words = part.command.words(),
                    .batch = batch,
                    .clock = front_.clock(),
-                   .in_transaction = true,
                    .names_events = front_.key_events().any(),
                    .owner = owner_for(part.command.command())};
     Reply error(part.reply, client_.version);
-    if (step_form(part.command.command())(call, error)) part.written.answer = call.answer;
+    std::get<WriteHandler>(part.command.command().handler)(call, error);
+    part.written.answer = call.answer;
   }
   if (batch.edits() == 0) return false;
   exec.kind = Kind::kWrite;
@@ -201,8 +210,13 @@ bool Connection::end_steps(Queued& exec) {
   }
   if (call.result->outcome != Outcome::kApplied) return abort_exec(exec);
   for (Execution::Part& part : execution.parts) {
-    if (part.written.answer == nullptr) continue;
-    part.written.result = std::move(call.result->steps.at(part.step));
+    if (part.command.command().is<ReadHandler>()) {
+      Reply to(part.reply, client_.version);
+      reply_from_capture(part.command, call.result->steps.at(part.step), front_.stats().lookups,
+                         to);
+    } else if (part.written.answer != nullptr) {
+      part.written.result = std::move(call.result->steps.at(part.step));
+    }
   }
   execution.revision = call.result->revision;
   let_go(exec);
@@ -218,16 +232,17 @@ bool Connection::run_rest(Queued& exec) {
   const size_t count = execution.parts.size();
   for (; execution.next < 2 * count; ++execution.next) {
     Execution::Part& part = execution.parts[execution.next % count];
-    const bool is_last = part.command.command().name.ends_with("subscribe");
+    const bool is_last = part.command.command().has(kSubscribes);
     if (part.is_about_keys || is_last != (execution.next >= count)) continue;
     Reply to(part.reply, client_.version);
-    if (const auto* const local = std::get_if<LocalHandler>(&part.command.command().handler)) {
-      LocalCall call{front_, *this, part.command.words()};
-      (*local)(call, to);
-      continue;
+    if (!execution.asks) {
+      ClientCall control(front_, *this, part.command.words(), /*in_transaction=*/true);
+      std::get<ControlHandler>(part.command.command().handler)(control, to);
+      if (!control.deferred()) continue;
+      execution.asks = true;
+      exec.kind = Kind::kCall;
+      exec.call = *control.deferred();
     }
-    if (!execution.asks) ask_for_call(exec);
-    if (!execution.asks) continue;
     Front::Call& call = front_.call(exec.call);
     if (!call.done) return false;
     call.answer(to);
@@ -235,30 +250,6 @@ bool Connection::run_rest(Queued& exec) {
     execution.asks = false;
   }
   return reply_to_exec();
-}
-
-// Has the node asked what the part at hand wants to know, unless that is answered at once.
-void Connection::ask_for_call(Queued& exec) {
-  Execution& execution = *execution_;
-  Execution::Part& part = execution.parts[execution.next];
-  const uint32_t index = front_.begin_call(*this);
-  NodeCall call{
-      .front = front_,
-      .connection = *this,
-      .node = front_.node(),
-      .table = part.command.table(),
-      .words = part.command.words(),
-      .read_options = {.reads = client_.reads, .timeout = front_.options().request_timeout},
-      .may_wait = false};
-  Reply now(part.reply, client_.version);
-  const auto handler = std::get<NodeHandler>(part.command.command().handler);
-  execution.asks = handler(call, front_.finish_of(index), now);
-  if (execution.asks) {
-    exec.kind = Kind::kCall;
-    exec.call = index;
-  } else {
-    front_.cancel_call(index);
-  }
 }
 
 bool Connection::renew_watches(Transaction& transaction) {

@@ -40,6 +40,7 @@ void run_scripts(Front& front, const Client& client, std::shared_ptr<const Trans
                        .user = client.identity.visitor->user,
                        .user_name = client.identity.visitor->name,
                        .owner = how.owner,
+                       .loop = front.loop_link(),
                        .client = client.id,
                        .asked = front.clock().now(),
                        .deadline = how.deadline,
@@ -77,7 +78,7 @@ bool Connection::dispatch_script(const Command& command, Words words) {
   if (scripts_ != nullptr) {
     // What comes after a flush is remembered once that has taken effect.
     return scripts_->commands.size() < kPipelinedScriptsMax &&
-           scripts_->commands.back().command().name != "script|flush" &&
+           std::get<Scripted>(scripts_->commands.back().command().handler) != Scripted::kFlush &&
            scripts_->add(command, words);
   }
   if (!queue_.empty()) return false;

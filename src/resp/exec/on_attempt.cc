@@ -6,70 +6,53 @@
 
 #include "base/check.h"
 #include "ram/attempt.h"
-#include "resp/exec/other_forms.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
 
 namespace ram::resp {
 namespace {
 
-// RAM.IN runs another.
-std::string_view name_meant(const Command& command, Words words) {
-  if (command.name != "ram.in") return command.name;
-  const Command* const inner = find_command(words.subspan(2));
-  return inner == nullptr ? command.name : inner->name;
+// The write that a request stands for: RAM.IN runs another.
+const Command& command_meant(const Command& command, Words words) {
+  const Command* const inner =
+      command.is<WriteHandler>() ? wrapped_command(command, words) : nullptr;
+  return inner == nullptr ? command : *inner;
 }
 
 }  // namespace
 
-bool runs_on_attempt(const Command& command) {
-  // WATCH looks at keys, but for its client.
-  if (command.has(kUnqueued)) return false;
-  return std::holds_alternative<AttemptHandler>(command.handler) || step_form(command) != nullptr ||
-         reading_form(command) != nullptr;
-}
-
 bool answers_revision(const Command& command, Words words) {
-  const std::string_view name = name_meant(command, words);
-  return name == "ram.cas" || name == "ram.own";
+  return command_meant(command, words).has(kRepliesRevision);
 }
 
 bool tells_revision(const Command& command, Words words) {
-  return command.name == "ram.getrev" || answers_revision(command, words);
+  return command.has(kReadsRevision) || answers_revision(command, words);
 }
 
-void Written::say(uint64_t revision, std::string_view table, Words words, Reply& reply) {
+void Written::say(uint64_t revision, Reply& reply) {
   result.revision = revision;
-  const bool said =
-      answer({.result = result, .node = nullptr, .table = table, .words = words}, reply);
-  RAM_CHECK(said);
+  reply_to_write(answer, result, reply);
 }
 
-bool run_on_attempt(const Command& command, AttemptCall& call, const AttemptLimits& limits,
+bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimits& limits,
                     Progress& progress, Written& written, Reply& reply) {
   written.answer = nullptr;
-  if (const auto* const handler = std::get_if<AttemptHandler>(&command.handler)) {
-    (*handler)(call, reply);
+  if (const auto* const update = std::get_if<UpdateHandler>(&command.handler)) {
+    (*update)(call, reply);
     return true;
   }
-  if (command.name == "dbsize" && progress.position == 0) {
-    if (const std::optional<uint64_t> size = call.attempt.known_size(call.table)) {
-      reply.integer(*size);
-      return true;
-    }
-  }
-  if (const ReadHandler read = reading_form(command)) {
-    ReadCall reading{.moment = call.attempt,
+  if (const auto* const read = std::get_if<ReadHandler>(&command.handler)) {
+    ReadCall reading{.moment = &call.attempt,
+                     .attempt = &call.attempt,
                      .table = call.table,
                      .words = call.words,
-                     .progress = progress,
+                     .lookups = call.lookups,
+                     .progress = &progress,
                      .reply_bytes_max = limits.reply_bytes_max,
                      .keys_per_turn = limits.keys_per_turn,
-                     .turn_bytes_max = limits.turn_bytes_max,
-                     .own_moment = true,
-                     .client = nullptr,
-                     .lookups = call.lookups};
-    if (!read(reading, reply)) return false;
+                     .turn_bytes_max = limits.turn_bytes_max};
+    (*read)(reading, reply);
+    if (reading.is_paused) return false;
     if (call.looked != nullptr) note_looks(command, reading, *call.looked);
     return true;
   }
@@ -78,10 +61,10 @@ bool run_on_attempt(const Command& command, AttemptCall& call, const AttemptLimi
                     .words = call.words,
                     .batch = batch.step(),
                     .clock = call.clock,
-                    .in_transaction = true,
                     .names_events = call.names_events,
                     .owner = call.owner};
-  if (!step_form(command)(writing, reply)) return true;
+  std::get<WriteHandler>(command.handler)(writing, reply);
+  if (writing.answer == nullptr) return true;
   Result<BatchResult> result = call.attempt.apply(std::move(batch));
   if (!result.ok()) {
     reply.error(result.status());
@@ -90,21 +73,21 @@ bool run_on_attempt(const Command& command, AttemptCall& call, const AttemptLimi
   written.answer = writing.answer;
   written.result = std::move(result->steps.at(0));
   if (answers_revision(command, call.words)) return true;
-  written.say(0, call.table, call.words, reply);
+  written.say(0, reply);
   written = {};
   return true;
 }
 
 void note_looks(const Command& command, const ReadCall& call, std::vector<Looked>& looked) {
-  if (command.name.starts_with("object")) return;  // as in Redis, whose events this is for
+  if (command.has(kNoMissEvents)) return;
   for_each_key(command, call.words, [&](std::string_view key) {
-    const std::optional<Found> found = call.moment.get(call.table, key);
+    const std::optional<Found> found = call.moment->get(call.table, key);
     looked.push_back({std::string(call.table), std::string(key),
                       found ? std::optional(found->revision) : std::nullopt});
   });
 }
 
-std::string reply_on_attempt(const Command& command, AttemptCall& call, Version version,
+std::string reply_on_attempt(const Command& command, UpdateCall& call, Version version,
                              Written& written) {
   std::string encoded;
   Reply reply(encoded, version);
@@ -115,9 +98,10 @@ std::string reply_on_attempt(const Command& command, AttemptCall& call, Version 
   return encoded;
 }
 
-std::string reply_on_attempt(const Command& command, AttemptCall& call, Version version) {
+std::string reply_on_attempt(const Command& command, UpdateCall& call, Version version) {
   // RAM.OWN says for itself that it has no owner.
-  if (name_meant(command, call.words) == "ram.cas") {
+  const Command& meant = command_meant(command, call.words);
+  if (meant.has(kRepliesRevision) && !meant.has(kOwns)) {
     std::string error;
     Reply(error, version)
         .error("ERR RAM.CAS runs in no script, nor by RAM.ONCE: its revision is not known there");

@@ -17,9 +17,6 @@
 
 namespace ram::resp {
 
-// Whether it is about keys. What is not concerns the client, the server or its cluster.
-bool runs_on_attempt(const Command& command);
-
 struct AttemptLimits {
   size_t reply_bytes_max = kClientOutputBytesMax;  // beyond: an error
   size_t keys_per_turn = 4'096;                    // more only in the next turn
@@ -38,23 +35,23 @@ struct Written {
   BatchResult result;
 
   // Of a transaction that got `revision`. Requires: there is an `answer`.
-  void say(uint64_t revision, std::string_view table, Words words, Reply& reply);
+  void say(uint64_t revision, Reply& reply);
 };
 
 // Returns true when `reply` is written, which the pieces of `progress` follow; or, if the command
 // answers_revision(), perhaps it is up to `written`. False: nothing was written; call again with
-// the same `progress`, which begins empty. Requires: runs_on_attempt(command), and call.words fit
+// the same `progress`, which begins empty. Requires: command.is_data_command(), and call.words fit
 // its arity.
-bool run_on_attempt(const Command& command, AttemptCall& call, const AttemptLimits& limits,
+bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimits& limits,
                     Progress& progress, Written& written, Reply& reply);
 
 // What a read that is done has looked for.
 void note_looks(const Command& command, const ReadCall& call, std::vector<Looked>& looked);
 
 // The whole reply, in however many turns; or nothing, and it is up to `written`.
-std::string reply_on_attempt(const Command& command, AttemptCall& call, Version version,
+std::string reply_on_attempt(const Command& command, UpdateCall& call, Version version,
                              Written& written);
 // The same where no reply can wait: one that would have to is an error, and nothing is done.
-std::string reply_on_attempt(const Command& command, AttemptCall& call, Version version);
+std::string reply_on_attempt(const Command& command, UpdateCall& call, Version version);
 
 }  // namespace ram::resp

@@ -109,8 +109,8 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job, const Deferred& command,
   const Words words = command.words();
   const auto* const scripted = std::get_if<Scripted>(&command.command().handler);
   if (scripted == nullptr) {
-    if (!runs_on_attempt(command.command())) return End::kDone;
-    const bool looks_at_all = command.command().has(kReadonly) && command.command().keys.first == 0;
+    if (!command.command().is_data_command()) return End::kDone;
+    const bool looks_at_all = command.command().has(kReadonly) && !command.command().keys.any();
     if (has_slice(job) && looks_at_all) return End::kSlow;
     has_begun_ = true;
     job.writes |= !command.command().has(kReadonly);
@@ -118,20 +118,20 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job, const Deferred& command,
     const bool wraps_script = command.command().name == "ram.once" && is_eval(words[2]);
     if (!command.command().has(kReadonly) && !wraps_script) job.allows_oom = false;
     End end = End::kDone;
-    const AttemptCall::RunScript run_script = [&](const Command& script, Words its_words) {
+    const UpdateCall::RunScript run_script = [&](const Command& script, Words its_words) {
       std::string said;
       end = this->run_script(job, Deferred(script, command.table(), its_words), Version::k2, said);
       return said;
     };
-    AttemptCall call{.attempt = *attempt_,
-                     .table = command.table(),
-                     .words = words,
-                     .clock = clock_,
-                     .names_events = job.names_events,
-                     .looked = job.asks_for_looks ? &job.replies.looked : nullptr,
-                     .owner = job.owner.get(),
-                     .run_script = &run_script,
-                     .user = job.user_name};
+    UpdateCall call{.attempt = *attempt_,
+                    .table = command.table(),
+                    .words = words,
+                    .clock = clock_,
+                    .names_events = job.names_events,
+                    .looked = job.asks_for_looks ? &job.replies.looked : nullptr,
+                    .owner = job.owner.get(),
+                    .run_script = &run_script,
+                    .user = job.user_name};
     Written written;
     reply = reply_on_attempt(command.command(), call, job.version, written);
     if (written.answer != nullptr) {

@@ -1,12 +1,15 @@
 #include "resp/exec/script_host.h"
 
 #include <algorithm>
+#include <future>
+#include <memory>
+#include <utility>
 
+#include "base/check.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "resp/exec/loop_link.h"
 #include "resp/exec/on_attempt.h"
-#include "resp/protocol/words.h"
-#include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
 #include "resp/registry/missing_commands.h"
@@ -17,6 +20,38 @@ namespace {
 // What an attempt remembers of a command, beside its words.
 constexpr size_t kCommandBytes = 64;
 constexpr std::string_view kNotAllowed = "ERR This Redis command is not allowed from script";
+
+class ScriptCall final : public ControlCall {
+ public:
+  ScriptCall(Words request, std::string& selected, const ScriptJob& job, Version version,
+             int64_t began_us)
+      : ControlCall(request, selected), job_(job), version_(version), began_us_(began_us) {}
+
+  bool in_script() const override { return true; }
+  Node& node() const override { return job_.loop->node(); }
+  Front& front() const override { return job_.loop->front(); }
+  Connection& connection() const override { RAM_CHECK(false); }
+  std::shared_ptr<const access::User> user() const override { return job_.user; }
+  ReadOptions read_options() const override {
+    return {.reads = job_.reads, .timeout = job_.deadline - job_.asked};
+  }
+  int64_t wall_us() const override { return began_us_; }
+  bool may_wait() const override { return false; }
+  Finish later() override {
+    LoopLink::Expected expected = job_.loop->expect(version_);
+    deferred_ = std::move(expected.reply);
+    return expected.finish;
+  }
+
+  // Valid if the handler has deferred its reply.
+  std::future<std::optional<std::string>>& deferred() { return deferred_; }
+
+ private:
+  const ScriptJob& job_;
+  const Version version_;
+  const int64_t began_us_;
+  std::future<std::optional<std::string>> deferred_;
+};
 
 }  // namespace
 
@@ -52,10 +87,8 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   }
   const access::Verdict verdict = request_.check(job_->user->rights, *command, words, table_);
   if (verdict.denial != access::Denial::kNone) return refuse(verdict, *command, to);
-  if (answer_here(*command, words, to)) return;
-  if (!runs_on_attempt(*command)) {
-    return to.error(kNotAllowed);
-  }
+  if (command->has(kInScripts)) return run_control(*command, words, to);
+  if (!command->is_data_command()) return to.error(kNotAllowed);
   // As Redis has it, who publishes does.
   const bool writes = !command->has(kReadonly);
   if (writes && !may_write_) {
@@ -64,11 +97,11 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   job_->writes |= writes;
   job_->strays = job_->strays || (!writes && !has_named_keys_of(*command, words));
   // Others would have to run again with it, for writes that are nothing to them.
-  if (!writes && command->keys.first == 0 && !may_look_at_all_) {
+  if (!writes && !command->keys.any() && !may_look_at_all_) {
     wants_to_be_alone_ = true;
     return to.error("ERR tables are looked through elsewhere");  // where it runs next
   }
-  if (shares_revision_ && command->name == "ram.getrev") {
+  if (shares_revision_ && command->has(kReadsRevision)) {
     const std::optional<Found> found = attempt_->get(table_, words[1]);
     if (found && found->revision == 0) {
       wants_to_be_alone_ = true;
@@ -84,19 +117,19 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   if (is_too_much_) {
     return to.error("ERR the script does more than one transaction can hold");
   }
-  AttemptCall call{.attempt = *attempt_,
-                   .table = table_,
-                   .words = words,
-                   .clock = clock_,
-                   .names_events = job_->names_events,
-                   .looked = job_->asks_for_looks ? &job_->replies.looked : nullptr,
-                   .user = job_->user_name};
+  UpdateCall call{.attempt = *attempt_,
+                  .table = table_,
+                  .words = words,
+                  .clock = clock_,
+                  .names_events = job_->names_events,
+                  .looked = job_->asks_for_looks ? &job_->replies.looked : nullptr,
+                  .user = job_->user_name};
   reply += reply_on_attempt(*command, call, to.version());
   job_->replies.lookups += call.lookups;
 }
 
 bool ScriptHost::has_named_keys_of(const Command& command, Words words) const {
-  if (command.keys.first == 0 || keys_.size() > kNamedKeysMax) return false;
+  if (!command.keys.any() || keys_.size() > kNamedKeysMax) return false;
   bool all = true;
   for_each_key(command, words, [this, &all](std::string_view key) {
     all = all && std::ranges::find(keys_, key) != keys_.end();
@@ -104,29 +137,21 @@ bool ScriptHost::has_named_keys_of(const Command& command, Words words) const {
   return all;
 }
 
-bool ScriptHost::answer_here(const Command& command, Words words, Reply& reply) {
-  if (command.name == "time") {
-    answer_time(now_us_, reply);
-  } else if (command.name == "select") {
-    if (is_clients_table(words[1])) {
-      if (table_ != words[1]) job_->strays = true;
-      table_ = words[1];
-      reply.ok();
-    } else {
-      reply.error(kNoTable);
-    }
-  } else if (command.name == "echo") {
-    reply.bulk(words[1]);
-  } else if (command.name == "ping") {
-    if (words.size() > 2) {
-      reply.error(wrong_arity(command));
-    } else {
-      words.size() > 1 ? reply.bulk(words[1]) : reply.simple("PONG");
-    }
-  } else {
-    return false;
+void ScriptHost::run_control(const Command& command, Words words, Reply& reply) {
+  if (command.has(kNamesTable) && table_ != words[1]) job_->strays = true;
+  ScriptCall call(words, table_, *job_, reply.version(), now_us_);
+  std::get<ControlHandler>(command.handler)(call, reply);
+  auto& deferred = call.deferred();
+  if (!deferred.valid()) return;
+  if (!may_look_at_all_) {
+    // Other scripts share this thread and must not wait. The client never sees this error.
+    wants_to_be_alone_ = true;
+    return reply.error("ERR the script runs again on a thread of its own");
   }
-  return true;
+  const bool is_ready =
+      deferred.wait_for(job_->deadline - clock_.now()) == std::future_status::ready;
+  const std::optional<std::string> written = is_ready ? deferred.get() : std::nullopt;
+  written ? reply.raw(*written) : reply.error("TRYAGAIN this node did not answer in time");
 }
 
 void ScriptHost::refuse(const access::Verdict& verdict, const Command& command, Reply& reply) {

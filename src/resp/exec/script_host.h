@@ -45,8 +45,8 @@ class ScriptHost final : public script::Host {
 
  private:
   bool has_named_keys_of(const Command& command, Words words) const;
-  // Whether it was one of those that are no business of a connection.
-  bool answer_here(const Command& command, Words words, Reply& reply);
+  // Requires: the command has kInScripts.
+  void run_control(const Command& command, Words words, Reply& reply);
   void refuse(const access::Verdict& verdict, const Command& command, Reply& reply);
 
   const Clock& clock_;

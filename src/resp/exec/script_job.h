@@ -23,9 +23,11 @@
 
 namespace ram::resp {
 
+class LoopLink;
+
 // Whether it runs a script, or is about those that are known.
 inline bool is_script(const Command& command) {
-  return std::holds_alternative<Scripted>(command.handler);
+  return command.is<Scripted>();
 }
 
 // Where a job goes on that does not end where it is.
@@ -67,9 +69,8 @@ struct ScriptJob {
   // With its replies so far. Once.
   void answer() {
     for (auto& [number, written] : unsaid) {
-      const Deferred& command = said->commands[number];
       Reply reply(replies.each[number], version);
-      written.say(revision, command.table(), command.words(), reply);
+      written.say(revision, reply);
     }
     done(std::move(replies));
   }
@@ -79,16 +80,17 @@ struct ScriptJob {
   bool is_row = false;
   Version version;
   Reads reads;
-  bool names_events = false;  // as AttemptCall
+  bool names_events = false;  // as UpdateCall
   bool asks_for_looks = false;
   size_t memory_limit = 0;  // of this node, which sizes the script cache; 0: none
   std::shared_ptr<const access::User> user;
   // Also known where `user` is null: an EXEC runs again after a conflict, and it may be off by
   // then.
   std::string user_name = {};
-  // As AttemptCall. Shared: it must not end before what it writes has taken effect, or that stays.
+  // As UpdateCall. Shared: it must not end before what it writes has taken effect, or that stays.
   std::shared_ptr<const Owner> owner = nullptr;
-  uint64_t client = 0;  // who sent it
+  std::shared_ptr<LoopLink> loop = nullptr;  // for Control commands that need the node or front
+  uint64_t client = 0;                       // who sent it
   Instant asked;
   Instant deadline;
   std::function<void(Replies)> done;  // once, from any thread

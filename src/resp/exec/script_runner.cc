@@ -33,9 +33,9 @@ constexpr Duration kStaysContended = std::chrono::seconds(1);
 std::optional<size_t> hash_of_first_key(const Transaction& said) {
   for (const Deferred& one : said.commands) {
     const Command& command = one.command();
-    const auto first = static_cast<size_t>(command.keys.first);
-    Words keys = first == 0 ? Words() : one.words().subspan(std::min(first, one.words().size()));
-    if (runs_script(command)) keys = keys_of_script(one.words());
+    std::vector<std::string_view> storage;
+    const Words keys = runs_script(command) ? keys_of_script(command, one.words())
+                                            : keys_of(command, one.words(), storage);
     const std::hash<std::string_view> hash;
     if (!keys.empty()) return hash(one.table()) + hash(keys[0]);
   }
@@ -46,8 +46,8 @@ std::optional<size_t> hash_of_first_key(const Transaction& said) {
 
 bool has_scripts(const Transaction& said) {
   return std::ranges::any_of(said.commands, [](const Deferred& one) {
-    if (one.command().name != "ram.once") return is_script(one.command());
-    const Command* const inner = find_command(one.words().subspan(2));
+    if (!one.command().has(kWrapsScripts)) return is_script(one.command());
+    const Command* const inner = wrapped_command(one.command(), one.words());
     return inner != nullptr && runs_script(*inner);
   });
 }
@@ -143,7 +143,7 @@ bool ScriptRunner::only_reads(const Deferred& said) {
   const Command& command = said.command();
   if (command.has(kReadonly)) return true;
   const auto* const scripted = std::get_if<Scripted>(&command.handler);
-  if (scripted == nullptr) return !runs_on_attempt(command);
+  if (scripted == nullptr) return !command.is_data_command();
   if (*scripted == Scripted::kSource) return sources_.only_reads(said.words()[1]);
   return *scripted == Scripted::kName && sources_.named_only_reads(to_lower(said.words()[1]));
 }
@@ -215,6 +215,8 @@ void ScriptRunner::run_one_by_one(const std::shared_ptr<ScriptJob>& row) {
        .memory_limit = row->memory_limit,
        .user = row->user,
        .user_name = row->user_name,
+       .owner = row->owner,
+       .loop = row->loop,
        .client = row->client,
        .asked = now,
        .deadline = now + (row->deadline - row->asked),

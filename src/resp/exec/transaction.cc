@@ -29,7 +29,9 @@ bool Transaction::add(const Command& command, Words words) {
   if (bytes + more > kTransactionBytesMax) return false;
   bytes += more;
   commands.emplace_back(command, table, words);
-  if (command.name == "select" && is_clients_table(words[1])) table = words[1];
+  if (command.has(kNamesTable) && !command.has(kWraps) && is_clients_table(words[1])) {
+    table = words[1];
+  }
   return true;
 }
 

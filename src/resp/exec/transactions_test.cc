@@ -3,10 +3,14 @@
 #include <gtest/gtest.h>
 
 #include <string>
+#include <cstdlib>
+#include <vector>
+#include <algorithm>
 
 #include "base/limits.h"
 #include "resp/testing/fake_cluster.h"
 #include "resp/testing/test_support.h"
+#include "resp/registry/command_table.h"
 
 namespace ram::resp {
 namespace {
@@ -66,6 +70,54 @@ TEST_F(Transactions, WritesAndReadsOfKeysAreOneCommit) {
   EXPECT_THAT(client.replies(),
               HasSubstr("*5\r\n:6\r\n$1\r\n6\r\n:-1\r\n:2\r\n*2\r\n$1\r\n6\r\n$-1"));
   EXPECT_EQ(fake_node().commits, commits + 2);
+}
+
+// Also finds a row whose Capture does not fit its handler.
+TEST_F(Transactions, EveryCapturedReadAnswersAsItDoesAlone) {
+  ask("SET 1 hello PX 5000");
+  size_t compared = 0;
+  for (const Command& command : command_table()) {
+    if (!command.is<ReadHandler>() || !command.keys.any()) continue;
+    if (command.capture == Capture::kNothing) continue;
+    // The words are numbers, so they serve as keys and as offsets. Key 0 is absent.
+    for (const char* word : {" 1", " 0"}) {
+      std::string line(command.name);
+      std::ranges::replace(line, '|', ' ');
+      for (int i = command.is_subcommand() ? 2 : 1; i < std::abs(command.arity); ++i) line += word;
+      const std::string alone = ask(line);
+      // An optimistic transaction would conflict with this write, and commit twice.
+      come_between(1, Batch().put_keeping_end("0", "1", "hello").put("0", "0", "").erase("0", "0"));
+      const size_t commits = fake_node().commits;
+      EXPECT_EQ(run("SET other x\r\n" + line + "\r\n"), "*2\r\n+OK\r\n" + alone) << line;
+      EXPECT_EQ(fake_node().commits, commits + 1) << line;
+      ++compared;
+    }
+  }
+  EXPECT_GT(compared, 40U);
+}
+
+TEST_F(Transactions, CapturedReadsSeeTheWritesBeforeThem) {
+  EXPECT_EQ(run("GETRANGE a 0 1\r\nSET a hello\r\nGETRANGE a 0 1\r\nGETRANGE a x 1\r\n"
+                "SET b help\r\nLCS b a\r\nMGET b none b\r\n"),
+            "*7\r\n$0\r\n\r\n+OK\r\n$2\r\nhe\r\n-ERR value is not an integer or out of range\r\n"
+            "+OK\r\n$3\r\nhel\r\n*3\r\n$4\r\nhelp\r\n$-1\r\n$4\r\nhelp\r\n");
+}
+
+TEST_F(Transactions, OneBitOfALargeValueIsNotCaptured) {
+  ask("SETBIT a 100000 1");
+  come_between(1, Batch().append("0", "a", "x"));
+  const size_t commits = fake_node().commits;
+  clients_.front()->type("MULTI\r\nSET b 1\r\nGETBIT a 100000\r\nEXEC\r\n");
+  all_of(*clients_.front(), "*2\r\n+OK\r\n:1\r\n");
+  EXPECT_EQ(fake_node().commits, commits + 2) << "it was optimistic, and conflicted once";
+}
+
+TEST_F(Transactions, ScriptsCallControlCommandsThatTheirRowAllows) {
+  TestClient& client = connect();
+  client.type("EVAL \"return redis.call('INFO', 'cluster')\" 0\r\nPING\r\n");
+  EXPECT_THAT(all_of(client, "+PONG\r\n"), HasSubstr("# Cluster\r\ncluster_enabled:0"));
+  client.type("EVAL \"return redis.call('ROLE')\" 0\r\nPING\r\n");
+  EXPECT_THAT(all_of(client, "+PONG\r\n"), HasSubstr("not allowed from script"));
 }
 
 TEST_F(Transactions, ACommandThatFailsLeavesTheOthersStanding) {

@@ -76,6 +76,9 @@ class Reply {
     integer(value);
   }
 
+  // Everything written so far, including earlier replies.
+  std::string& output() { return out_; }
+
   Version version() const { return version_; }
   // From here on. HELLO.
   void set_version(Version version) { version_ = version; }

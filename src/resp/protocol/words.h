@@ -1,7 +1,6 @@
 // Small things that handlers do with words, and errors that several of them answer.
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -22,9 +21,6 @@ inline std::string one_word(std::string_view text) {
   }
   return word;
 }
-
-// What TIME answers.
-void answer_time(int64_t wall_us, Reply& reply);
 
 // Of what is longer than a value may be.
 std::string value_too_long();

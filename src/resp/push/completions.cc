@@ -28,13 +28,6 @@ void Completions::expect(size_t count) {
   expected_ += count;
 }
 
-void Completions::expect_one_less() {
-  std::shared_ptr<Completions> last;  // let go of after the lock
-  const std::lock_guard lock(mutex_);
-  RAM_CHECK(expected_ > 0);
-  if (--expected_ == 0) last = std::move(self_);
-}
-
 template <class Add>
 void Completions::push_one(Add add) {
   std::shared_ptr<Completions> last;  // let go of after the lock

@@ -24,11 +24,9 @@
 #include "ram/message.h"
 #include "ram/status.h"
 #include "resp/protocol/reply.h"
+#include "resp/registry/finish.h"
 
 namespace ram::resp {
-
-// Writes the reply of a call; runs on the loop thread.
-using AnswerFunction = std::function<void(Reply&)>;
 
 // Everything that was answered since the last take().
 struct Completed {
@@ -65,18 +63,16 @@ struct Completed {
   void clear();
 };
 
-class Completions {
+class Completions final : public AnswerSink {
  public:
   // `wake` is called from any thread, when there was nothing to take and now there is.
   static std::shared_ptr<Completions> create(std::function<void()> wake);
 
   // `count` more answers will come, one push for each.
   void expect(size_t count);
-  // One of those expected will not come.
-  void expect_one_less();
 
   void push(uint32_t call, Result<BatchResult> result);
-  void push(uint32_t call, AnswerFunction answer);
+  void push(uint32_t call, AnswerFunction answer) override;
   void push_fence(uint64_t number, Status status);
 
   // Nobody expects these.
@@ -112,27 +108,5 @@ class Completions {
   std::shared_ptr<Completions> self_;  // while expected_ > 0
   std::weak_ptr<Completions> weak_;    // for self_
 };
-
-// The promise of one answer to a call, kept by whoever the node calls back.
-class Finish {
- public:
-  Finish(Completions* completions, uint32_t call) : completions_(completions), call_(call) {}
-  // Once; from any thread.
-  void operator()(AnswerFunction answer) const { completions_->push(call_, std::move(answer)); }
-
- private:
-  Completions* completions_;
-  uint32_t call_;
-};
-
-// A callback of a Result: `write` replies with its value; without one, its error is the reply.
-template <class Write>
-auto answer_with(Finish finish, Write write) {
-  return [finish, write = std::move(write)](auto result) {
-    finish([result = std::move(result), write](Reply& reply) {
-      result.ok() ? write(*result, reply) : reply.error(result.status());
-    });
-  };
-}
 
 }  // namespace ram::resp

@@ -9,7 +9,6 @@
 #include "access/catalogue.h"
 #include "access/rights.h"
 #include "resp/registry/command.h"
-#include "resp/registry/key_uses.h"
 
 namespace ram::resp {
 

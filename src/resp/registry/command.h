@@ -1,195 +1,30 @@
-// What a command is: its row in the command table, and the six ways a command may run.
+// A row of the command table. It holds everything that the server knows about a command, so no
+// other code tests a command's name. docs/internals/adding-a-command.md explains how to write one.
 //
-// - A *local* command needs nothing but this connection and this server: PING, CLIENT.
-// - A *read* looks keys up in a Moment, after a fence that many reads share: GET.
-// - A *write* becomes a Batch; its reply is made from the BatchResult: SET.
-// - An *attempt* reads and writes on an Attempt, and runs again if others came between: SETRANGE.
-// - A *script* runs others, on threads of its own: EVAL.
-// - A *call* asks the node for something by callback: RAM.STATUS.
-//
-// Between MULTI and EXEC they are kept, and then run by connection_exec.cc, as an attempt always
-// is.
-//
-// Reads and writes of one connection overlap where they do not touch the same keys; everything else
-// runs when all commands before it have been answered (connection.h).
-//
-// Handlers are functions without state. They run on the server's loop thread; those of reads,
-// writes and attempts also elsewhere (on_attempt.h).
+// Immutable.
 #pragma once
 
 #include <cstdint>
-#include <functional>
-#include <memory>
 #include <optional>
-#include <span>
-#include <string>
 #include <string_view>
 #include <variant>
-#include <vector>
 
-#include "base/clock.h"
-#include "ram/batch.h"
-#include "ram/moment.h"
-#include "ram/node.h"
-#include "resp/protocol/reply.h"
-
-namespace ram {
-class Attempt;
-class Owner;
-}  // namespace ram
+#include "resp/protocol/args.h"
+#include "resp/registry/calls.h"
+#include "resp/registry/key_specs.h"
 
 namespace ram::resp {
 
-struct Client;
-class Connection;
-class Front;
-class Finish;
+// The commands that run other commands have no handler. src/resp/exec implements them.
+struct Exec {};
+enum class Scripted : uint8_t { kSource, kName, kLoad, kExists, kFlush };  // EVAL, EVALSHA, SCRIPT
 
-// The words of one request, the command's name first. Views of the connection's input.
-using Words = std::span<const std::string_view>;
+// The four kinds of handler are in calls.h. A container that needs a subcommand has none.
+using Handler = std::variant<std::monostate, ReadHandler, WriteHandler, UpdateHandler,
+                             ControlHandler, Exec, Scripted>;
 
-struct LocalCall {
-  Front& front;
-  Connection& connection;
-  Words words;
-};
-using LocalHandler = void (*)(LocalCall& call, Reply& reply);
-
-// What a read that takes several turns has done so far; its Moment stays the same.
-struct Progress {
-  uint64_t position = 0;
-  uint64_t count = 0;
-  // What follows the reply that is written at last. Each turn's part is a piece of its own, and
-  // leaves as it is: the last turn must not pay for all of them.
-  std::vector<std::string> pieces;
-  size_t bytes = 0;  // of them
-
-  std::string& begin_piece() { return pieces.emplace_back(); }
-  void end_piece() { bytes += pieces.back().size(); }
-  void drop_pieces() {
-    pieces.clear();
-    bytes = 0;
-  }
-};
-
-// How often reads found a key, and how often there was none.
-struct Lookups {
-  uint64_t hits = 0;
-  uint64_t misses = 0;
-
-  Lookups& operator+=(const Lookups& others) {
-    hits += others.hits;
-    misses += others.misses;
-    return *this;
-  }
-};
-
-// A key that a read has looked for.
-struct Looked {
-  std::string table;
-  std::string key;
-  std::optional<uint64_t> revision;  // that changed it last; nothing: there was none
-};
-
-struct ReadCall {
-  const Moment& moment;
-  std::string_view table;
-  Words words;
-  Progress& progress;
-  size_t reply_bytes_max;
-  size_t keys_per_turn;  // more only in the next turn
-  size_t turn_bytes_max;
-  bool own_moment;  // `progress` is its own as well: it may go on in later turns
-  Client* client;   // null: none asks by itself
-  Lookups& lookups;
-
-  // Looks a key of the table up, for its value.
-  std::optional<Found> get(std::string_view key) const {
-    std::optional<Found> found = moment.get(table, key);
-    ++(found ? lookups.hits : lookups.misses);
-    return found;
-  }
-};
-// Returns true when the reply is written. False: nothing was written; call again, in a later turn,
-// with a Moment of its own that stays the same from then on.
-using ReadHandler = bool (*)(ReadCall& call, Reply& reply);
-
-// A write that was committed, on its way to a reply.
-struct WriteAnswer {
-  const BatchResult& result;
-  const Node* node;  // null: it was a part of a transaction
-  std::string_view table;
-  Words words;  // empty unless the write was exclusive
-};
-// Returns false, with nothing written, to have the command run again from its words: only for
-// exclusive writes.
-using AnswerWriter = bool (*)(const WriteAnswer& answer, Reply& reply);
-
-struct WriteCall {
-  std::string_view table;
-  Words words;
-  Batch& batch;  // to be filled
-  const Clock& clock;
-  AnswerWriter answer = nullptr;
-  // Nothing else of this connection may be under way beside it.
-  bool exclusive = false;
-  // The batch has a step for it, which it may follow by others: `answer` gets the result of the
-  // first, and has to do with that.
-  bool in_transaction = false;
-  bool names_events = false;  // as AttemptCall
-  // The connection, for commands that have kOwns; null: there is none.
-  const Owner* owner = nullptr;
-};
-// Returns false if it wrote an error instead of filling the batch.
-using WriteHandler = bool (*)(WriteCall& call, Reply& error);
-
-struct Command;
-
-struct AttemptCall {
-  // Runs EVAL and its like, and returns the reply, in RESP2.
-  using RunScript = std::function<std::string(const Command& script, Words words)>;
-
-  Attempt& attempt;
-  std::string_view table;
-  Words words;
-  const Clock& clock;
-  // Whether edits say what events they are (edits.h), which is nobody's business else.
-  bool names_events = false;
-  Lookups lookups = {};                   // of reads that ran there
-  std::vector<Looked>* looked = nullptr;  // gets what they looked for; null: nobody asks
-  const Owner* owner = nullptr;           // as WriteCall has it
-  const RunScript* run_script = nullptr;  // null: not here
-  std::string_view user = {};             // the name of the user who sent it
-};
-// Writes the reply, which is sent when what was edited has taken effect. Who answers an error has
-// edited nothing.
-using AttemptHandler = void (*)(AttemptCall& call, Reply& reply);
-
-struct NodeCall {
-  Front& front;
-  const Connection& connection;
-  Node& node;
-  std::string_view table;
-  Words words;
-  ReadOptions read_options;  // as the connection reads
-  bool may_wait = true;      // for something to happen
-};
-// Returns false if it wrote the reply, an error or what is known at once, and will not call
-// `finish`; else `finish` is called exactly once, from any thread.
-using NodeHandler = bool (*)(NodeCall& call, Finish finish, Reply& now);
-
-// EXEC: runs others.
-struct Executor {};
-
-// Runs on the threads of scripts (script_runner.h): EVAL, EVALSHA, SCRIPT LOAD EXISTS FLUSH.
-enum class Scripted : uint8_t { kSource, kName, kLoad, kExists, kFlush };
-
-// A container's words after the first name its subcommand; alone it may have a handler or none.
-using Handler = std::variant<std::monostate, LocalHandler, ReadHandler, WriteHandler,
-                             AttemptHandler, NodeHandler, Executor, Scripted>;
-
-// Of a command, as COMMAND shows them.
 enum Flag : uint32_t {
+  // Redis' flags, which COMMAND shows.
   kReadonly = 1U << 0U,
   kWrite = 1U << 1U,
   kFast = 1U << 2U,
@@ -198,18 +33,30 @@ enum Flag : uint32_t {
   kNoAuth = 1U << 5U,
   kLoading = 1U << 6U,
   kStale = 1U << 7U,
-  // Ours: runs alone on its connection.
-  kSolo = 1U << 8U,
-  // Ours: has subcommands.
-  kContainer = 1U << 9U,
-  // Ours: means the same between MULTI and EXEC as elsewhere.
-  kUnqueued = 1U << 10U,
-  // Ours: a call that other nodes are needed for, as they are for reads and writes.
-  kAsksOthers = 1U << 11U,
-  // Ours: may be said in RESP2 by a client that subscribes to something.
-  kListening = 1U << 12U,
-  // Ours: keys belong to who says it.
-  kOwns = 1U << 13U,
+  kPubsub = 1U << 8U,
+
+  // Where and when it runs.
+  kSolo = 1U << 9U,         // does not overlap with other commands of its connection
+  kContainer = 1U << 10U,   // has subcommands
+  kUnqueued = 1U << 11U,    // runs at once after MULTI, instead of being queued
+  kAsksOthers = 1U << 12U,  // a Control command that needs other nodes, as reads and writes do
+  kListening = 1U << 13U,   // allowed for a RESP2 client that has subscriptions
+  kInScripts = 1U << 14U,   // a Control command that scripts may call; see ControlCall
+
+  // What it does.
+  kOwns = 1U << 15U,             // creates ephemeral keys, which belong to the connection
+  kSubscribes = 1U << 16U,       // starts or ends subscriptions, and replies with pushes
+  kBlocks = 1U << 17U,           // waits on purpose, so the slow log ignores it
+  kKeepsCaching = 1U << 18U,     // does not use up a preceding CLIENT CACHING
+  kRepliesRevision = 1U << 19U,  // its reply is the revision of its own transaction
+  kReadsRevision = 1U << 20U,    // its reply has the revision of its first key
+  kNoMissEvents = 1U << 21U,     // an absent key causes no keymiss notification
+  kGuardsExec = 1U << 22U,       // WATCH: if it fails, the next EXEC applies nothing
+  kNamesTable = 1U << 23U,       // its first argument is a table
+  kWraps = 1U << 24U,            // its arguments from the second on are another command
+  kWrapsScripts = 1U << 25U,     // that command may be a script
+  kAllTables = 1U << 26U,        // needs the ACL right to every table
+  kReadsAllKeys = 1U << 27U,     // needs the ACL right to read every key
 };
 
 enum class Group : uint8_t {
@@ -225,33 +72,77 @@ enum class Group : uint8_t {
   kCluster
 };
 
-// Which words are keys, as Redis counts: first 0: none; last -1: to the end.
-struct KeyWords {
-  int first = 0;
-  int last = 0;
-  int step = 0;
+// What an ACL check needs to know about a request, beyond its key specs.
+struct AccessNeeds {
+  std::optional<KeyUse> key_use;  // replaces a use that has use::kVariable
+  bool keys_are_prefixes = false;
+  std::optional<std::string_view> destination_table;  // a second table that it writes to
+  Words channels;
+  bool channels_are_patterns = false;
+  std::optional<std::string_view> login;  // the user that it authenticates as
 };
+// Requires: the words fit the command's arity.
+using Inspector = AccessNeeds (*)(Words words);
 
-// A row of the table.
+// Make it with row() (command_table.h).
 struct Command {
-  std::string_view name;    // lower case; of a subcommand "container|subcommand"
-  std::string_view syntax;  // what follows the name, for people
-  int arity = 0;            // words with the name; negative: at least that many
+  std::string_view name;  // lower case; "container|subcommand" for a subcommand
+  int arity = 0;          // the number of words, with the name; if negative, at least that many
   uint32_t flags = 0;
-  KeyWords keys;
-  Group group = Group::kServer;
-  std::string_view since;  // the version of ram
+  Handler handler;
+  KeySpecs keys;
+  Group group = Group::kServer;  // that of its family
+
+  // Documentation.
+  std::string_view syntax;  // what follows the name; see command_arguments.h
+  std::string_view since;   // the version of ram
   std::string_view complexity;
   std::string_view summary;
-  std::string_view reply;  // its shape, for people
-  Handler handler;
+  std::string_view reply;
+
+  // Optional; set by the functions below.
+  std::string_view extra_categories;
+  Capture capture = Capture::kValue;
+  Inspector inspect = nullptr;
+  ControlHandler shortcut = nullptr;
+
+  // Adds ACL categories, separated by blanks, to those that its group and flags imply.
+  constexpr Command also_in(std::string_view categories) const {
+    return with(&Command::extra_categories, categories);
+  }
+  // Says what a Read needs of its keys.
+  constexpr Command capturing(Capture what) const { return with(&Command::capture, what); }
+  constexpr Command inspected_by(Inspector how) const { return with(&Command::inspect, how); }
+  // For a Read with kSolo that the node can answer faster, outside transactions and scripts.
+  constexpr Command with_shortcut(ControlHandler how) const {
+    return with(&Command::shortcut, how);
+  }
 
   bool has(Flag flag) const { return (flags & flag) != 0; }
+  template <class Kind>
+  bool is() const {
+    return std::holds_alternative<Kind>(handler);
+  }
   bool is_container() const { return has(kContainer); }
   bool is_subcommand() const { return name.find('|') != std::string_view::npos; }
+  // Whether it reads or writes keys as part of a transaction. WATCH reads keys, but is no part.
+  bool is_data_command() const {
+    return (is<ReadHandler>() || is<WriteHandler>() || is<UpdateHandler>()) && !has(kUnqueued);
+  }
+  AccessNeeds needs(Words words) const {
+    return inspect == nullptr ? AccessNeeds() : inspect(words);
+  }
+
+ private:
+  template <class Field>
+  constexpr Command with(Field Command::*field, Field value) const {
+    Command changed = *this;
+    changed.*field = value;
+    return changed;
+  }
 };
 
-// EVAL and its like.
+// EVAL, EVALSHA and their read-only forms.
 inline bool runs_script(const Command& command) {
   const auto* const scripted = std::get_if<Scripted>(&command.handler);
   return scripted != nullptr && (*scripted == Scripted::kSource || *scripted == Scripted::kName);

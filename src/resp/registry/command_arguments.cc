@@ -35,9 +35,12 @@ bool is_token(string_view word) {
 
 string_view type_of(string_view name) {
   constexpr string_view kIntegers[] = {
-      "bit", "copies",    "count",        "cursor",   "decrement", "end",     "offset", "start",
-      "id",  "increment", "milliseconds", "revision", "seconds",   "timeout", "version"};
-  if (name == "key" || name == "pattern") return name;
+      "bit", "copies",    "count",        "cursor",   "decrement", "end",     "offset",  "start",
+      "id",  "increment", "milliseconds", "revision", "seconds",   "timeout", "version", "numkeys"};
+  constexpr string_view kKeys[] = {"destination", "destkey", "key",   "key1",
+                                   "key2",        "newkey",  "source"};
+  if (std::ranges::find(kKeys, name) != std::end(kKeys)) return "key";
+  if (name == "pattern") return name;
   if (name.starts_with("unix-time")) return "unix-time";
   return std::ranges::find(kIntegers, name) != std::end(kIntegers) ? "integer" : "string";
 }

@@ -7,7 +7,7 @@
 
 namespace ram::resp {
 
-void command_help(LocalCall& call, Reply& reply) {
+void command_help(ControlCall& call, Reply& reply) {
   const Command& container = *find_command(call.words.first(1));
   const std::string name = to_upper(container.name);
   std::vector<std::string> lines{name +

@@ -21,38 +21,9 @@ constexpr size_t kNameBytesMax = 32;
 class Index {
  public:
   Index() {
-    add(Group::kConnection, connection_commands());
-    add(Group::kConnection, client_commands());
-    add(Group::kConnection, tracking_commands());
-    add(Group::kString, string_commands());
-    add(Group::kString, range_commands());
-    add(Group::kString, float_commands());
-    add(Group::kString, lcs_commands());
-    add(Group::kString, set_commands());
-    add(Group::kBitmap, bit_commands());
-    add(Group::kBitmap, bitfield_commands());
-    add(Group::kGeneric, key_commands());
-    add(Group::kGeneric, expiry_commands());
-    add(Group::kGeneric, rename_commands());
-    add(Group::kGeneric, restore_commands());
-    add(Group::kGeneric, object_commands());
-    add(Group::kTransactions, transaction_commands());
-    add(Group::kPubsub, message_commands());
-    add(Group::kPubsub, subscription_commands());
-    add(Group::kScripting, script_commands());
-    add(Group::kServer, introspection_commands());
-    add(Group::kServer, acl_commands());
-    add(Group::kServer, config_commands());
-    add(Group::kServer, server_commands());
-    add(Group::kServer, memory_commands());
-    add(Group::kServer, slowlog_commands());
-    add(Group::kServer, latency_commands());
-    add(Group::kServer, sentinel_commands());
-    add(Group::kRam, ram_commands());
-    add(Group::kRam, dump_commands());
-    add(Group::kRam, once_commands());
-    add(Group::kRam, watch_commands());
-    add(Group::kCluster, cluster_commands());
+    for (const Family& family : all_families()) {
+      for (const Command& row : family.rows) rows_.emplace_back(row).group = family.group;
+    }
     std::stable_sort(rows_.begin(), rows_.end(), [](const Command& a, const Command& b) {
       return std::pair(a.group, a.name) < std::pair(b.group, b.name);
     });
@@ -77,13 +48,6 @@ class Index {
   }
 
  private:
-  void add(Group group, std::span<const Command> family) {
-    for (const Command& row : family) {
-      rows_.push_back(row);
-      rows_.back().group = group;
-    }
-  }
-
   static uint64_t hash(std::string_view name) {
     uint64_t head = 0;
     std::memcpy(&head, name.data(), std::min(name.size(), sizeof head));
@@ -145,7 +109,7 @@ const Command* find_command(Words words) {
 
 bool arity_fits(const Command& command, Words words) {
   // What stands in the row of a container without a handler is for its subcommands.
-  if (std::holds_alternative<std::monostate>(command.handler)) return false;
+  if (command.is<std::monostate>()) return false;
   const auto count = static_cast<int>(words.size());
   return command.arity >= 0 ? count == command.arity : count >= -command.arity;
 }
@@ -174,40 +138,6 @@ std::string unknown_command(Words words) {
 
 std::string wrong_arity(const Command& command) {
   return "ERR wrong number of arguments for '" + std::string(command.name) + "' command";
-}
-
-std::span<const std::pair<Flag, std::string_view>> flag_names() {
-  static constexpr std::pair<Flag, std::string_view> kNames[] = {
-      {kWrite, "write"},    {kReadonly, "readonly"}, {kDenyOom, "denyoom"}, {kAdmin, "admin"},
-      {kNoAuth, "no_auth"}, {kLoading, "loading"},   {kStale, "stale"},     {kFast, "fast"},
-  };
-  return kNames;
-}
-
-std::string_view group_name(Group group) {
-  switch (group) {
-    case Group::kConnection:
-      return "connection";
-    case Group::kString:
-      return "string";
-    case Group::kBitmap:
-      return "bitmap";
-    case Group::kGeneric:
-      return "generic";
-    case Group::kTransactions:
-      return "transactions";
-    case Group::kPubsub:
-      return "pubsub";
-    case Group::kScripting:
-      return "scripting";
-    case Group::kServer:
-      return "server";
-    case Group::kRam:
-      return "ram";
-    case Group::kCluster:
-      return "cluster";
-  }
-  RAM_CHECK(false);
 }
 
 }  // namespace ram::resp

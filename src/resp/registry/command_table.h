@@ -1,25 +1,31 @@
-// The one table of commands: a row for each, from which dispatch, COMMAND, errors about arity and
-// docs/commands.md come.
+// The command table: one row for each command. Dispatch, ACL checks, COMMAND and the command
+// reference (docs/reference/commands) all read it.
 //
 // Immutable after start-up; thread-safe.
 #pragma once
 
+#include <cstdint>
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "resp/registry/command.h"
 
 namespace ram::resp {
 
-// All rows: sorted by name within a group, a container before its subcommands.
+// All rows, sorted by group and then by name. A container precedes its subcommands.
 std::span<const Command> command_table();
 
-// The row that `words` name, which are not empty; a subcommand's where there is one. Null: unknown.
-// Letters of either case.
+// The row of a request, or of its subcommand if it has one. Null: unknown. Ignores case.
+// Requires: `words` is not empty.
 const Command* find_command(Words words);
 // A row by its whole name, "get" or "client|list". Null: unknown.
 const Command* find_command(std::string_view name);
+// The command that a request with kWraps runs. Null: there is none, or it is unknown.
+inline const Command* wrapped_command(const Command& command, Words words) {
+  return command.has(kWraps) ? find_command(words.subspan(2)) : nullptr;
+}
 
 // Calls `each` with the row of each subcommand of `container`.
 template <class Each>
@@ -34,66 +40,35 @@ void for_each_subcommand(const Command& container, Each each) {
 
 bool arity_fits(const Command& command, Words words);
 
-// Error lines, as Redis words them.
+// Error lines, in Redis' words.
 std::string unknown_command(Words words);
 std::string wrong_arity(const Command& command);
 
-// "readonly", "write", ... of each flag that COMMAND shows.
-std::span<const std::pair<Flag, std::string_view>> flag_names();
+// What COMMAND shows, in Redis' order: "write", "fast", ...; and "write", "string", "fast", ...
+std::vector<std::string_view> flags_of(const Command& command);
+std::vector<std::string_view> categories_of(const Command& command);
 std::string_view group_name(Group group);
 
-// The families; each in its own commands_*.cc, its rows made by row(). The table knows their
-// groups.
-std::span<const Command> acl_commands();
-std::span<const Command> client_commands();
-std::span<const Command> tracking_commands();
-std::span<const Command> connection_commands();
-std::span<const Command> string_commands();
-std::span<const Command> range_commands();
-std::span<const Command> float_commands();
-std::span<const Command> lcs_commands();
-std::span<const Command> bit_commands();
-std::span<const Command> bitfield_commands();
-std::span<const Command> set_commands();
-std::span<const Command> key_commands();
-std::span<const Command> expiry_commands();
-std::span<const Command> rename_commands();
-std::span<const Command> restore_commands();
-std::span<const Command> object_commands();
-std::span<const Command> transaction_commands();
-std::span<const Command> script_commands();
-std::span<const Command> introspection_commands();
-std::span<const Command> config_commands();
-std::span<const Command> server_commands();
-std::span<const Command> memory_commands();
-std::span<const Command> slowlog_commands();
-std::span<const Command> latency_commands();
-std::span<const Command> ram_commands();
-std::span<const Command> dump_commands();
-std::span<const Command> once_commands();
-std::span<const Command> sentinel_commands();
-std::span<const Command> message_commands();
-std::span<const Command> subscription_commands();
-std::span<const Command> watch_commands();
-std::span<const Command> cluster_commands();
-
-inline constexpr KeyWords kOneKey{1, 1, 1};
-inline constexpr KeyWords kAllKeys{1, -1, 1};
+// The rows of one source file.
+struct Family {
+  Group group;
+  std::span<const Command> rows;
+};
+std::vector<Family> all_families();
 
 constexpr Command row(std::string_view name, std::string_view syntax, int arity, uint32_t flags,
-                      KeyWords keys, std::string_view complexity, std::string_view summary,
+                      const KeySpecs& keys, std::string_view complexity, std::string_view summary,
                       std::string_view reply, Handler handler, std::string_view since = "0.1.0") {
   return {.name = name,
-          .syntax = syntax,
           .arity = arity,
           .flags = flags,
+          .handler = handler,
           .keys = keys,
-          .group = Group::kServer,
+          .syntax = syntax,
           .since = since,
           .complexity = complexity,
           .summary = summary,
-          .reply = reply,
-          .handler = handler};
+          .reply = reply};
 }
 // Without keys.
 constexpr Command row(std::string_view name, std::string_view syntax, int arity, uint32_t flags,

@@ -103,12 +103,19 @@ TEST(CommandTable, RowsAreWholeAndSorted) {
 
 TEST(CommandTable, KeysAreWithinTheWords) {
   for (const Command& row : command_table()) {
-    const bool keyed = row.keys.first != 0;
-    EXPECT_EQ(keyed, row.keys.step > 0) << row.name;
+    const bool keyed = row.keys.any();
+    for (const KeySpec& spec : row.keys) {
+      if (spec.is_touched() && spec.keyword.empty()) {
+        EXPECT_LT(spec.start, std::abs(row.arity)) << row.name;
+      }
+      EXPECT_TRUE((spec.use & use::kVariable) == 0 || row.inspect != nullptr) << row.name;
+    }
+    EXPECT_TRUE(!row.has(kInScripts) || row.is<ControlHandler>()) << row.name;
+    EXPECT_TRUE(row.shortcut == nullptr || (row.is<ReadHandler>() && row.has(kSolo))) << row.name;
     // A message touches nothing, nor does what would erase functions.
     if (row.group == Group::kPubsub || row.group == Group::kScripting) continue;
     const bool writes = std::holds_alternative<WriteHandler>(row.handler) ||
-                        std::holds_alternative<AttemptHandler>(row.handler);
+                        std::holds_alternative<UpdateHandler>(row.handler);
     const bool about_keys = writes || std::holds_alternative<ReadHandler>(row.handler);
     // What names no key concerns a whole table, and must run alone.
     if (about_keys) {

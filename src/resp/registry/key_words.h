@@ -1,19 +1,37 @@
-// Which words of a request are keys: what a row of the table says (KeyWords), applied.
+// The keys of a request: a row's key specs, applied to its words.
+//
+// Pure functions.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <string_view>
+#include <vector>
 
-#include "resp/protocol/numbers.h"
 #include "resp/registry/command.h"
 
 namespace ram::resp {
 
-// Calls `each` with the words that are keys.
+// Calls each(key, use) for every key that the request names, including those that a script
+// declares.
+template <class Each>
+void for_each_named_key(const Command& command, Words words, Each each) {
+  for (const KeySpec& spec : command.keys) {
+    if ((spec.use & use::kNotKey) != 0) continue;
+    const KeySpec::Positions at = spec.find(words);
+    for (size_t i = at.begin; i < at.end; i += at.step) each(words[i], spec.use);
+  }
+}
+
+// Calls each(key) for the keys that the command itself reads or writes.
 template <class Each>
 void for_each_key(const Command& command, Words words, Each each) {
-  const KeyWords& keys = command.keys;
+  const KeySpecs& keys = command.keys;
+  if (keys.are_scattered) [[unlikely]] {
+    return for_each_named_key(command, words, [&each](std::string_view key, KeyUse how) {
+      if ((how & use::kDeclared) == 0) each(key);
+    });
+  }
   if (keys.first == 0) return;
   const auto count = static_cast<int>(words.size());
   const int last = keys.last < 0 ? count + keys.last : keys.last;
@@ -22,16 +40,26 @@ void for_each_key(const Command& command, Words words, Each each) {
   }
 }
 
-// Those that a script names: their number stands before them.
-inline Words keys_of_script(Words words) {
-  const uint64_t count = words.size() < 3 ? 0 : parse_u64(words[2]).value_or(0);
-  return count == 0 || count > words.size() - 3 ? Words() : words.subspan(3, count);
-}
-
 inline size_t count_keys(const Command& command, Words words) {
   size_t count = 0;
   for_each_key(command, words, [&](std::string_view) { ++count; });
   return count;
+}
+
+// The same keys as a span: of `words` if they are adjacent there, otherwise of `storage`.
+inline Words keys_of(const Command& command, Words words, std::vector<std::string_view>& storage) {
+  if (!command.keys.are_scattered && command.keys.step == 1) {
+    return words.subspan(static_cast<size_t>(command.keys.first), count_keys(command, words));
+  }
+  storage.clear();
+  for_each_key(command, words, [&storage](std::string_view key) { storage.push_back(key); });
+  return storage;
+}
+
+// The keys that a script declares. Requires: runs_script(command).
+inline Words keys_of_script(const Command& command, Words words) {
+  const KeySpec::Positions at = command.keys.begin()->find(words);
+  return words.subspan(at.begin, at.end - at.begin);
 }
 
 }  // namespace ram::resp

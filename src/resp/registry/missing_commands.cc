@@ -1,6 +1,9 @@
 #include "resp/registry/missing_commands.h"
 
+#include <algorithm>
+
 #include "base/ascii.h"
+#include "resp/registry/command_table.h"
 
 namespace ram::resp {
 namespace {
@@ -31,7 +34,7 @@ constexpr MissingCommands kMissing[] = {
      .names = "BLMOVE BLPOP BRPOP BRPOPLPUSH BZPOPMAX BZPOPMIN",
      .for_scripts = false},
     {.why = "(not supported by ram yet)",
-     .names = "COMMAND|GETKEYSANDFLAGS DEBUG FCALL FCALL_RO FUNCTION|DELETE FUNCTION|KILL "
+     .names = "DEBUG FCALL FCALL_RO FUNCTION|DELETE FUNCTION|KILL "
               "FUNCTION|LOAD FUNCTION|RESTORE "
               "LOLWUT MONITOR RAM.CREATE RAM.RANGE SORT SORT_RO"},
     {.why = "(not supported by ram yet: only WAIT blocks, no longer than it was told to)",
@@ -60,6 +63,14 @@ constexpr MissingCommands kOnlyInRules = {
         "VRANGE VREM VSETATTR VSIM WAITAOF XACKDEL XCFGSET XDELEX XIDMPRECORD XNACK"};
 
 }  // namespace
+
+void MissingCommands::for_each_name(FunctionRef<void(string_view)> each) const {
+  for (size_t end = 0, begin = 0; begin < names.size(); begin = end + 1) {
+    end = std::min(names.find(' ', begin), names.size());
+    const string_view name = names.substr(begin, end - begin);
+    if (find_command(name) == nullptr) each(name);
+  }
+}
 
 std::span<const MissingCommands> missing_commands() {
   return kMissing;

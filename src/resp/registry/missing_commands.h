@@ -3,9 +3,10 @@
 // Thread-safe: constant.
 #pragma once
 
-#include <algorithm>
 #include <span>
 #include <string_view>
+
+#include "base/function_ref.h"
 
 namespace ram::resp {
 
@@ -15,13 +16,8 @@ struct MissingCommands {
   std::string_view names;
   bool for_scripts = true;  // Redis allows them there
 
-  template <class Each>
-  void for_each_name(Each each) const {
-    for (size_t end = 0, begin = 0; begin < names.size(); begin = end + 1) {
-      end = std::min(names.find(' ', begin), names.size());
-      each(names.substr(begin, end - begin));
-    }
-  }
+  // Skips the names that the command table has.
+  void for_each_name(FunctionRef<void(std::string_view)> each) const;
 };
 
 std::span<const MissingCommands> missing_commands();

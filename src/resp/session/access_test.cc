@@ -9,7 +9,6 @@
 
 #include "access/password.h"
 #include "base/ascii.h"
-#include "resp/registry/command_categories.h"
 #include "resp/registry/command_table.h"
 #include "resp/testing/fake_cluster.h"
 #include "resp/testing/test_support.h"

@@ -209,7 +209,7 @@ bool Connection::has_room() {
 }
 
 bool Connection::must_wait(const Command& command, Words words) {
-  const bool reads = std::holds_alternative<ReadHandler>(command.handler);
+  const bool reads = command.is<ReadHandler>();
   const KeysUnderWay& others = reads ? writes_ : reads_;
   if (!others.has_any(done_)) return false;
   bool waits = false;

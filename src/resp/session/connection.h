@@ -235,11 +235,10 @@ class Connection final : public Subscriber {
 
   // Whether the request at hand was taken; false: it waits, nothing happened.
   bool dispatch();
-  bool dispatch_local(const Command& command, Words words);
+  bool dispatch_control(const Command& command, ControlHandler handler, Words words);
   bool dispatch_read(const Command& command, Words words);
   bool dispatch_write(const Command& command, Words words);
   const Owner* owner_for(const Command& command);
-  bool dispatch_call(const Command& command, Words words);
   bool dispatch_attempt(const Command& command, Words words);
   bool dispatch_exec(const Command& command, Words words);
   void execute(const Command& command, Words words, std::unique_ptr<Transaction> said,
@@ -274,7 +273,6 @@ class Connection final : public Subscriber {
   void begin_scripts(Queued& exec);
   bool end_scripts(Queued& exec);
   bool run_on_keys(Execution& execution);
-  void ask_for_call(Queued& exec);
   bool reply_to_exec();
   // A condition of WATCH has failed: answers null, or starts again if no watched key has changed.
   bool abort_exec(Queued& exec);

@@ -3,7 +3,6 @@
 #include <string>
 #include <utility>
 
-#include "base/ascii.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/client_line.h"
@@ -148,25 +147,18 @@ std::string_view Connection::why_strange() const {
 
 // As whom the client is, or wants to be.
 std::string_view Connection::name_in_question(const Command& command, Words words) const {
-  if (command.has(kNoAuth)) {
-    if (command.name == "auth") return words.size() > 2 ? words[1] : access::kDefaultUser;
-    // HELLO 3 AUTH name password
-    for (size_t i = 2; command.name == "hello" && i + 1 < words.size(); ++i) {
-      if (is_word(words[i], "AUTH")) return words[i + 1];
-    }
-  }
-  return client_.identity.visitor->name;
+  const std::string_view own = client_.identity.visitor->name;
+  return command.has(kNoAuth) ? command.needs(words).login.value_or(own) : own;
 }
 
 // Whether other nodes are needed for it: then they also say what its user may do by now.
 bool Connection::asks_others(const Command& command) const {
   const auto asks = [this](const Command& each) {
-    const bool reads = std::holds_alternative<ReadHandler>(each.handler);
+    const bool reads = each.is<ReadHandler>();
     if ((reads || each.has(kReadonly)) && client_.reads == Reads::kStale) return false;
-    return reads || std::holds_alternative<WriteHandler>(each.handler) ||
-           std::holds_alternative<AttemptHandler>(each.handler) || each.has(kAsksOthers);
+    return reads || each.is_data_command() || each.has(kAsksOthers);
   };
-  if (!std::holds_alternative<Executor>(command.handler)) return asks(command);
+  if (!command.is<Exec>()) return asks(command);
   return client_.in_multi() &&
          std::ranges::any_of(client_.transaction->commands,
                              [&asks](const Deferred& each) { return asks(each.command()); });

@@ -76,7 +76,7 @@ bool Connection::drain() {
 }
 
 void Connection::log_slow(const Queued& queued, Duration took) {
-  if (queued.command->name == "wait") return;  // on purpose
+  if (queued.command->has(kBlocks)) return;
   front_.slow_log().add(
       {.id = 0,
        .at = static_cast<int64_t>(front_.clock().wall()) / 1000,
@@ -122,19 +122,20 @@ bool Connection::answer_read(Queued& read, std::optional<Taken>& taken) {
   if (!own_moment && !taken.has_value()) taken.emplace(front_.node());
   Taken& state = own_moment ? *slow_ : *taken;
   if (prefetched_ <= done_ && queue_.size() > 1) prefetch_reads(state.moment);
-  ReadCall call{.moment = state.moment,
+  ReadCall call{.moment = &state.moment,
                 .table = client_.table,
                 .words = words_of(read),
-                .progress = state.progress,
+                .lookups = front_.stats().lookups,
+                .client = &client_,
+                .progress = own_moment ? &state.progress : nullptr,
                 .reply_bytes_max = front_.options().reply_bytes_max,
                 .keys_per_turn = front_.options().keys_per_turn,
-                .turn_bytes_max = front_.options().turn_bytes_max,
-                .own_moment = own_moment,
-                .client = &client_,
-                .lookups = front_.stats().lookups};
+                .turn_bytes_max = front_.options().turn_bytes_max};
   const size_t before = output_.size();
-  const bool answered =
-      reply([&](Reply& to) { return std::get<ReadHandler>(read.command->handler)(call, to); });
+  const bool answered = reply([&](Reply& to) {
+    std::get<ReadHandler>(read.command->handler)(call, to);
+    return !call.is_paused;
+  });
   if (!answered) {
     if (!own_moment) slow_ = std::make_unique<Taken>(front_.node());
     front_.again(*this);
@@ -172,35 +173,11 @@ void Connection::prefetch_reads(const Moment& moment) {
 bool Connection::answer_write(Queued& write) {
   const Front::Call& call = front_.call(write.call);
   if (!call.done) return false;
-  const bool answered = reply([&](Reply& to) {
-    if (!call.result.ok()) {
-      to.error(call.result.status());
-      return true;
-    }
-    return write.answer({.result = *call.result,
-                         .node = &front_.node(),
-                         .table = client_.table,
-                         .words = words_of(write)},
-                        to);
+  return reply([&](Reply& to) {
+    call.result.ok() ? reply_to_write(write.answer, *call.result, to)
+                     : to.error(call.result.status());
+    return true;
   });
-  if (answered) return true;
-
-  RAM_CHECK(write.exclusive);
-  Batch batch;
-  WriteCall again{
-      .table = client_.table, .words = words_of(write), .batch = batch, .clock = front_.clock()};
-  std::string error;
-  Reply to(error, client_.version);
-  if (!std::get<WriteHandler>(write.command->handler)(again, to)) {
-    // What was a time is none any more.
-    return reply([&](Reply& out) {
-      out.raw(error);
-      return true;
-    });
-  }
-  front_.release_call(write.call);
-  write.call = front_.commit(*this, std::move(batch), 0);
-  return false;
 }
 
 bool Connection::answer_call(Queued& queued) {

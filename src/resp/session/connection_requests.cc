@@ -8,6 +8,7 @@
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
+#include "resp/session/client_call.h"
 #include "resp/session/connection.h"
 #include "resp/session/failed_watch.h"
 #include "resp/session/front.h"
@@ -17,12 +18,12 @@ namespace {
 
 bool may_read_now(const Node& node, const Client& client, const Command& command, Words words) {
   const ReadOptions options{.reads = client.reads, .timeout = std::nullopt};
-  if (command.keys.first == 0) return node.may_read_all(options);
-  const size_t count = count_keys(command, words);
-  const auto first = static_cast<size_t>(command.keys.first);
-  if (count == 1) return node.may_read(client.table, words[first], options);
-  RAM_CHECK(command.keys.step == 1);
-  return node.may_read(client.table, words.subspan(first, count), options);
+  if (!command.keys.any()) return node.may_read_all(options);
+  if (command.keys.first == command.keys.last && !command.keys.are_scattered) {
+    return node.may_read(client.table, words[static_cast<size_t>(command.keys.first)], options);
+  }
+  std::vector<std::string_view> storage;
+  return node.may_read(client.table, keys_of(command, words, storage), options);
 }
 
 bool a_key_is_too_long(const Command& command, Words words) {
@@ -113,7 +114,7 @@ bool Connection::dispatch() {
       closing_ = true;
       return true;
     }
-    if (command != nullptr && std::holds_alternative<Executor>(command->handler)) {
+    if (command != nullptr && command->is<Exec>()) {
       if (!reject("EXECABORT Transaction discarded because of: " +
                   wrong_arity(*command).substr(4))) {
         return false;
@@ -145,19 +146,18 @@ bool Connection::dispatch() {
     const Command& command;
     Words words;
     bool operator()(std::monostate) { RAM_CHECK(false); }
-    bool operator()(LocalHandler) { return self.dispatch_local(command, words); }
     bool operator()(ReadHandler) { return self.dispatch_read(command, words); }
     bool operator()(WriteHandler) { return self.dispatch_write(command, words); }
-    bool operator()(AttemptHandler) { return self.dispatch_attempt(command, words); }
-    bool operator()(NodeHandler) { return self.dispatch_call(command, words); }
-    bool operator()(Executor) { return self.dispatch_exec(command, words); }
+    bool operator()(UpdateHandler) { return self.dispatch_attempt(command, words); }
+    bool operator()(ControlHandler run) { return self.dispatch_control(command, run, words); }
+    bool operator()(Exec) { return self.dispatch_exec(command, words); }
     bool operator()(Scripted) { return self.dispatch_script(command, words); }
   };
   client_.last_command = command;
   const uint64_t last_queued = number_;
   const uint64_t errors_before = front_.stats().errors_replied;
   if (!std::visit(Run{*this, *command, words}, command->handler)) return false;
-  if (client_.tracked != nullptr && !client_.in_multi() && !command->name.starts_with("client")) {
+  if (client_.tracked != nullptr && !client_.in_multi() && !command->has(kKeepsCaching)) {
     client_.tracked->caching.reset();
   }
   if (number_ == last_queued) {
@@ -177,19 +177,32 @@ bool Connection::refuse(std::string_view error) {
   });
 }
 
-bool Connection::dispatch_local(const Command& command, Words words) {
+bool Connection::dispatch_control(const Command& command, ControlHandler handler, Words words) {
   if (!queue_.empty()) return false;
+  ClientCall call(front_, *this, words, /*in_transaction=*/false);
   const auto run = [&](Reply& to) {
-    LocalCall call{front_, *this, words};
-    std::get<LocalHandler>(command.handler)(call, to);
-    return true;
+    handler(call, to);
+    return !call.deferred();
   };
-  if (!command.name.ends_with("subscribe")) return reply(run);
-  // What confirms a subscription is a message like those that follow: CLIENT REPLY ends neither.
-  const bool replies_off = std::exchange(client_.replies_off, false);
-  client_.skip_next_reply = false;
-  reply(run);
-  client_.replies_off = replies_off;
+  if (command.has(kSubscribes)) {
+    // What confirms a subscription is a message like those that follow: CLIENT REPLY ends neither.
+    const bool replies_off = std::exchange(client_.replies_off, false);
+    client_.skip_next_reply = false;
+    reply(run);
+    client_.replies_off = replies_off;
+  } else {
+    reply(run);
+  }
+  if (!call.deferred()) return true;
+  enqueue({.command = &command,
+           .kind = Kind::kCall,
+           .exclusive = true,
+           .words = 0,
+           .call = *call.deferred(),
+           .fence = 0,
+           .answer = nullptr,
+           .begin = parsed_ + parser_.size()},
+          words);
   return true;
 }
 
@@ -198,6 +211,8 @@ bool Connection::dispatch_read(const Command& command, Words words) {
       command.has(kSolo) ||
       count_keys(command, words) > std::min(front_.options().keys_per_turn, kReadKeysAtOnce);
   if (solo && !queue_.empty()) return false;
+  if (solo && command.shortcut != nullptr)
+    return dispatch_control(command, command.shortcut, words);
   if (must_wait(command, words) || !has_room()) return false;
   const bool now = may_read_now(front_.node(), client_, command, words);
   const uint64_t fence = now ? 0 : front_.join_fence(*this);
@@ -234,58 +249,28 @@ bool Connection::dispatch_write(const Command& command, Words words) {
                  .words = words,
                  .batch = batch,
                  .clock = front_.clock(),
-                 .exclusive = solo,
                  .names_events = front_.key_events().any(),
                  .owner = owner_for(command)};
   std::string error;
   Reply to(error, client_.version);
-  if (!std::get<WriteHandler>(command.handler)(call, to)) {
+  std::get<WriteHandler>(command.handler)(call, to);
+  if (call.answer == nullptr) {
     if (!queue_.empty()) return false;
     return reply([&](Reply& out) {
       out.raw(error);
       return true;
     });
   }
-  if (call.exclusive && !queue_.empty()) return false;
+  // Members of version 0.1 know no steps. A transaction falls back to what they do know.
+  if (call.has_steps) return dispatch_attempt(command, words);
   const uint32_t index = front_.commit(*this, std::move(batch), parser_.size());
   enqueue({.command = &command,
            .kind = Kind::kWrite,
-           .exclusive = call.exclusive,
-           .words = call.exclusive ? static_cast<uint32_t>(words.size()) : 0,
-           .call = index,
-           .fence = 0,
-           .answer = call.answer,
-           .begin = call.exclusive ? parsed_ : parsed_ + parser_.size()},
-          words);
-  return true;
-}
-
-bool Connection::dispatch_call(const Command& command, Words words) {
-  if (!queue_.empty()) return false;
-  const uint32_t index = front_.begin_call(*this);
-  NodeCall call{
-      .front = front_,
-      .connection = *this,
-      .node = front_.node(),
-      .table = client_.table,
-      .words = words,
-      .read_options = {.reads = client_.reads, .timeout = front_.options().request_timeout}};
-  std::string now;
-  Reply to(now, client_.version);
-  if (!std::get<NodeHandler>(command.handler)(call, front_.finish_of(index), to)) {
-    front_.cancel_call(index);
-    return reply([&](Reply& out) {
-      out.raw(now);
-      return true;
-    });
-  }
-  enqueue({.command = &command,
-           .kind = Kind::kCall,
-           .exclusive = true,
+           .exclusive = solo,
            .words = 0,
            .call = index,
            .fence = 0,
-           .answer = nullptr,
+           .answer = call.answer,
            .begin = parsed_ + parser_.size()},
           words);
   return true;

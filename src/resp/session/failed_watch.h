@@ -10,7 +10,7 @@ namespace ram::resp {
 
 // `command` of this client was answered with an error.
 inline void on_failed(const Command& command, Client& client) {
-  if (command.name != "watch" || client.in_multi()) return;
+  if (!command.has(kGuardsExec) || client.in_multi()) return;
   if (client.transaction == nullptr) client.transaction = std::make_unique<Transaction>();
   client.transaction->is_blind = true;
 }

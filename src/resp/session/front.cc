@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "resp/exec/loop_link.h"
 #include "resp/exec/script_runner.h"
 #include "resp/protocol/words.h"
 #include "resp/push/tracking.h"
@@ -47,6 +48,7 @@ Front::Front(Node& node, const Clock& clock, Log& log, FrontOptions options,
       resident_at_start_(resident_bytes()),
       command_stats_(clock),
       sweep_at_(started_at_),
+      loop_link_(std::make_shared<LoopLink>(*this, node, wake_)),
       scripts_(std::make_unique<ScriptRunner>(node, clock, log)),
       completions_(Completions::create(wake_)),
       channels_(std::make_unique<Channels>(node, completions_, log)),
@@ -60,6 +62,7 @@ Front::~Front() {
   watchers_.reset();
   channels_.reset();
   completions_->close();
+  loop_link_->close();
 }
 
 void Front::add(Connection& connection) {
@@ -124,6 +127,7 @@ void Front::turn() {
   if (too_much_unread()) evict();
   collect();
   watchers_->turn(options_.turn_bytes_max);
+  loop_link_->run();
   tracking_->turn();
   absent_keys_.catch_up();
   for (Connection* connection : next_turn_) mark(*connection);
@@ -463,11 +467,6 @@ uint32_t Front::commit(Connection& connection, Batch batch, size_t bytes) {
 uint32_t Front::begin_call(Connection& connection) {
   completions_->expect(1);
   return new_call(connection);
-}
-
-void Front::cancel_call(uint32_t index) {
-  completions_->expect_one_less();
-  release_call(index);
 }
 
 // ---- fences ----

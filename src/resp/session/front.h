@@ -44,6 +44,7 @@
 
 namespace ram::resp {
 
+class LoopLink;
 class ScriptRunner;
 class Tracking;
 
@@ -117,6 +118,7 @@ class Front {
   const Tracking& tracking() const { return *tracking_; }
   Watchers& watchers() { return *watchers_; }
   bool is_cut_off() const { return quorum_.is_cut_off(); }
+  const std::shared_ptr<LoopLink>& loop_link() const { return loop_link_; }
   ScriptRunner& scripts() { return *scripts_; }
   // That the cluster wants told, as this node knows.
   const value::KeyEvents& key_events() const {
@@ -140,6 +142,7 @@ class Front {
   uint64_t resident_at_start() const { return resident_at_start_; }
 
  private:
+  friend class ClientCall;
   friend class Connection;
 
   // A write or a call that the node works on.
@@ -174,7 +177,6 @@ class Front {
   // For the keys of a connection, which is closed when they are lost.
   Result<Owner> owner(uint64_t client);
   Finish finish_of(uint32_t call) { return Finish(completions_.get(), call); }
-  void cancel_call(uint32_t call);
   Call& call(uint32_t index) { return calls_[index]; }
   void release_call(uint32_t index);
   // The fence that reads parsed now wait for.
@@ -219,6 +221,7 @@ class Front {
   uint64_t last_client_id_ = options_.first_client_id - 1;
   std::map<uint64_t, Connection*> connections_;
 
+  const std::shared_ptr<LoopLink> loop_link_;
   const std::unique_ptr<ScriptRunner> scripts_;
   std::shared_ptr<Completions> completions_;
   std::unique_ptr<Channels> channels_;

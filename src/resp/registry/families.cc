@@ -1,0 +1,55 @@
+// The list of command families. A family is a source file with handlers and their rows.
+#include <span>
+#include <vector>
+
+#include "resp/registry/command_table.h"
+
+// Declares the function that returns a family's rows, and registers them.
+// NOLINTBEGIN(bugprone-macro-parentheses): `function` is a name in a declaration
+#define RAM_FAMILY(group, function)    \
+  extern std::span<const Command> function(); \
+  families.push_back({Group::group, function()})
+// NOLINTEND(bugprone-macro-parentheses)
+
+namespace ram::resp {
+
+std::vector<Family> all_families() {
+  std::vector<Family> families;
+  RAM_FAMILY(kConnection, connection_commands);
+  RAM_FAMILY(kConnection, client_commands);
+  RAM_FAMILY(kConnection, tracking_commands);
+  RAM_FAMILY(kString, string_commands);
+  RAM_FAMILY(kString, range_commands);
+  RAM_FAMILY(kString, float_commands);
+  RAM_FAMILY(kString, lcs_commands);
+  RAM_FAMILY(kString, string_set_commands);
+  RAM_FAMILY(kBitmap, bit_commands);
+  RAM_FAMILY(kBitmap, bitfield_commands);
+  RAM_FAMILY(kGeneric, key_commands);
+  RAM_FAMILY(kGeneric, expiry_commands);
+  RAM_FAMILY(kGeneric, rename_commands);
+  RAM_FAMILY(kGeneric, restore_commands);
+  RAM_FAMILY(kGeneric, object_commands);
+  RAM_FAMILY(kTransactions, transaction_commands);
+  RAM_FAMILY(kPubsub, message_commands);
+  RAM_FAMILY(kPubsub, subscription_commands);
+  RAM_FAMILY(kScripting, script_commands);
+  RAM_FAMILY(kServer, introspection_commands);
+  RAM_FAMILY(kServer, acl_commands);
+  RAM_FAMILY(kServer, config_commands);
+  RAM_FAMILY(kServer, server_commands);
+  RAM_FAMILY(kServer, memory_commands);
+  RAM_FAMILY(kServer, slowlog_commands);
+  RAM_FAMILY(kServer, latency_commands);
+  RAM_FAMILY(kServer, sentinel_commands);
+  RAM_FAMILY(kRam, ram_commands);
+  RAM_FAMILY(kRam, dump_commands);
+  RAM_FAMILY(kRam, once_commands);
+  RAM_FAMILY(kRam, watch_commands);
+  RAM_FAMILY(kCluster, cluster_commands);
+  return families;
+}
+
+}  // namespace ram::resp
+
+#undef RAM_FAMILY

@@ -1,0 +1,92 @@
+// Reads that visit many items, a slice in each turn of the loop, so that other clients are served
+// in between. All slices see the same read snapshot. The reply is gathered and bounded, so the
+// snapshot never waits for the client to read.
+//
+//   stream(call, reply, each_of(keys),
+//          [&](Reply& out, std::string_view key) { out.bulk(key); return true; },
+//          [](Reply& out, uint64_t count) { out.array(count); });
+//
+// Runs on the thread of the call.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "resp/registry/calls.h"
+
+namespace ram::resp {
+
+// A source is called as source(cursor, most, visit). It calls visit(item) for about `most` items
+// from `cursor` on (0: the start), and returns the next cursor (0: the end). It should stop early
+// when visit() returns false.
+
+// The source of a request's words, such as its keys.
+inline auto each_of(Words words) {
+  return [words](uint64_t cursor, size_t most, auto visit) {
+    const uint64_t end = cursor + std::min<uint64_t>(most, words.size() - cursor);
+    while (cursor < end && visit(words[cursor++])) {
+    }
+    return cursor == words.size() ? 0 : cursor;
+  };
+}
+
+// The source of all keys of the call's table. Requires: the command names no keys.
+inline auto each_key_in_table(const ReadCall& call) {
+  return [&call](uint64_t cursor, size_t most, auto visit) {
+    return call.moment->scan(call.table, cursor, most,
+                             [&visit](std::string_view key, const Found&) { (void)visit(key); });
+  };
+}
+
+// element(out, item) may write reply elements for an item, and returns whether the item counts.
+// header(out, count) is called after the last item, and writes what precedes the elements.
+// `advice` ends the error for a reply that is too large.
+//
+// The handler is called again for each slice, so this must be the last thing that it does.
+template <class Source, class Element, class Header>
+void stream(ReadCall& call, Reply& reply, Source source, Element element, Header header,
+            std::string_view advice = "ask for less at once") {
+  // A read that shares its snapshot gets one slice, and writes that directly into the reply.
+  Progress single;
+  Progress& progress = call.progress != nullptr ? *call.progress : single;
+  std::string piece;
+  std::string& bytes = call.progress != nullptr ? piece : reply.output();
+  const size_t start = bytes.size();
+  Reply out(bytes, reply.version());
+  progress.position = source(progress.position, call.keys_per_turn, [&](const auto& item) {
+    if (element(out, item)) ++progress.count;
+    return bytes.size() - start < call.turn_bytes_max;
+  });
+  progress.bytes += bytes.size() - start;
+  if (progress.bytes > call.reply_bytes_max) {
+    bytes.resize(start);
+    progress = {};
+    return reply.error("ERR the reply would be larger than " +
+                       std::to_string(call.reply_bytes_max) + " bytes: " + std::string(advice));
+  }
+  call.is_paused = progress.position != 0;
+  if (call.progress != nullptr) {
+    if (!piece.empty()) progress.pieces.push_back(std::move(piece));
+    if (!call.is_paused) header(reply, progress.count);
+  } else if (call.is_paused) {
+    bytes.resize(start);
+  } else {
+    Reply before(piece, reply.version());
+    header(before, progress.count);
+    bytes.insert(start, piece);
+  }
+}
+
+// Headers for stream().
+inline void array_of_count(Reply& out, uint64_t count) {
+  out.array(count);
+}
+inline void count_alone(Reply& out, uint64_t count) {
+  out.integer(count);
+}
+
+}  // namespace ram::resp
