@@ -75,10 +75,6 @@ FOLDERS = {
     "cli/admin": {"client", "common"},
     "cli/bench": {"client", "common"},
 }
-# Folders that still include a folder above them, against the table. Add none.
-UPWARD = {
-    "resp/exec": {"admin", "push", "session"},
-}
 
 # Headers of others: which layers may include them, and whether only their .cc files may.
 THIRD_PARTY = [
@@ -200,7 +196,7 @@ def check_folders(path, number, included):
     folder, other = (os.path.dirname(each).removeprefix("src/") for each in (path, included))
     if folder not in FOLDERS or other == folder or layer_of(path) != layer_of(included):
         return
-    if os.path.basename(other) not in FOLDERS[folder] | UPWARD.get(folder, set()):
+    if os.path.basename(other) not in FOLDERS[folder]:
         yield Finding(path, number, f"{folder} must not include {included}",
                       f"it may include {', '.join(sorted(FOLDERS[folder])) or 'no other folder'}")
 

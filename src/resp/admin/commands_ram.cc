@@ -132,7 +132,7 @@ void own(WriteCall& call, Reply& error) {
   if (!args.finish()) return;
   if (call.owner == nullptr) {
     return error.error(
-        "ERR RAM.OWN needs its connection: it runs in no script, nor by RAM.IN and RAM.ONCE");
+        "ERR RAM.OWN needs its connection, so it cannot run in a script, RAM.IN or RAM.ONCE");
   }
   if (if_absent) call.batch.if_absent(call.table, key);
   if (if_present) call.batch.if_present(call.table, key);

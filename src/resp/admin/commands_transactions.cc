@@ -1,5 +1,5 @@
 // MULTI DISCARD WATCH UNWATCH, and the row of EXEC, which runs commands itself
-// (connection_exec.cc).
+// (exec/executor.h).
 #include <memory>
 #include <string>
 #include <utility>

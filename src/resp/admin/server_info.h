@@ -16,9 +16,6 @@ namespace ram::resp {
 
 class Front;
 
-// The version of Redis whose commands and replies ours follow; clients decide by it what to ask.
-inline constexpr std::string_view kRedisVersion = "7.0.15";
-
 // For a node that reaches none there is no master to name; clients must not take this for a host.
 inline constexpr std::string_view kNoMaster = "?";
 

@@ -4,6 +4,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/ascii.h"
 #include "base/check.h"
 #include "ram/attempt.h"
 #include "resp/registry/command_table.h"
@@ -87,30 +88,23 @@ void note_looks(const Command& command, const ReadCall& call, std::vector<Looked
   });
 }
 
-std::string reply_on_attempt(const Command& command, UpdateCall& call, Version version,
-                             Written& written) {
+std::string reply_on_attempt(const Command& command, UpdateCall& call, Version version) {
   std::string encoded;
   Reply reply(encoded, version);
-  Progress progress;
-  while (!run_on_attempt(command, call, {}, progress, written, reply)) {
-  }
-  for (const std::string& piece : progress.pieces) encoded += piece;
-  return encoded;
-}
-
-std::string reply_on_attempt(const Command& command, UpdateCall& call, Version version) {
-  // RAM.OWN says for itself that it has no owner.
+  // A command with kOwns reports by itself that it has no owner.
   const Command& meant = command_meant(command, call.words);
   if (meant.has(kRepliesRevision) && !meant.has(kOwns)) {
-    std::string error;
-    Reply(error, version)
-        .error("ERR RAM.CAS runs in no script, nor by RAM.ONCE: its revision is not known there");
-    return error;
+    reply.error("ERR " + to_upper(meant.name) +
+                " cannot run in a script or in RAM.ONCE, where its revision is not known");
+    return encoded;
   }
+  Progress progress;
   Written written;
-  std::string reply = reply_on_attempt(command, call, version, written);
+  while (!run_on_attempt(command, call, {}, progress, written, reply)) {
+  }
   RAM_CHECK(written.answer == nullptr);
-  return reply;
+  for (const std::string& piece : progress.pieces) encoded += piece;
+  return encoded;
 }
 
 }  // namespace ram::resp

@@ -48,10 +48,8 @@ bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimit
 // What a read that is done has looked for.
 void note_looks(const Command& command, const ReadCall& call, std::vector<Looked>& looked);
 
-// The whole reply, in however many turns; or nothing, and it is up to `written`.
-std::string reply_on_attempt(const Command& command, UpdateCall& call, Version version,
-                             Written& written);
-// The same where no reply can wait: one that would have to is an error, and nothing is done.
+// The whole reply, for a script or RAM.ONCE. A command whose reply would have to wait for the
+// revision is refused.
 std::string reply_on_attempt(const Command& command, UpdateCall& call, Version version);
 
 }  // namespace ram::resp

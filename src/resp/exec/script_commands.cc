@@ -2,16 +2,17 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/limits.h"
-#include "resp/admin/server_info.h"
-#include "resp/exec/on_attempt.h"
+#include "resp/exec/attempt_run.h"
 #include "resp/exec/script_store.h"
 #include "resp/protocol/numbers.h"
 #include "resp/protocol/words.h"
+#include "resp/registry/command_table.h"
 
 namespace ram::resp {
 namespace {
@@ -30,8 +31,12 @@ bool is_named(const Command& command) {
   return std::get<Scripted>(command.handler) == Scripted::kName;
 }
 
-bool is_eval(std::string_view name) {
-  return is_word(name, "EVAL") || is_word(name, "EVALSHA");
+// Whether it is a write that full memory must refuse. A script that RAM.ONCE runs decides for
+// itself.
+bool needs_memory(const Deferred& one) {
+  if (one.command().has(kReadonly)) return false;
+  const Command* const inner = wrapped_command(one.command(), one.words());
+  return inner == nullptr || !runs_script(*inner);
 }
 
 ScriptCommands::End refuse(ScriptJob& job, std::string why) {
@@ -71,7 +76,6 @@ void ScriptCommands::begin(Attempt& attempt, ScriptTries& tries) {
 
 ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
   job.replies = {};
-  job.unsaid.clear();
   job.strays = false;
   job.allows_oom = true;
   began_ = clock_.now();
@@ -87,65 +91,64 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
 ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   const auto tells = [](const Deferred& one) { return tells_revision(one.command(), one.words()); };
   if (shares_revision() && std::ranges::any_of(job.said->commands, tells)) return End::kSlow;
-  size_t reply_bytes = 0;
-  for (const Deferred& command : job.said->commands) {
-    if (has_slice(job) && clock_.now() > slice_end_) return End::kLate;
-    if (job.is_row || job.replies.each.empty()) attempt_->begin_portion();
-    std::string& reply = job.replies.each.emplace_back();
-    const End end = run(job, command, reply);
-    if (end != End::kDone) return end;
-    if (job.writes && tries_->pool == ScriptPool::kReading) return End::kWrites;
-    reply_bytes += reply.size();
-    if (reply_bytes > kClientOutputBytesMax) {
-      return refuse(job, "ERR the replies would be larger than " +
-                             std::to_string(kClientOutputBytesMax) + " bytes; nothing was applied");
-    }
-  }
+  if (!job.is_row && !job.said->commands.empty()) attempt_->begin_portion();
+  End end = End::kDone;
+  UpdateCall call{.attempt = *attempt_,
+                  .clock = clock_,
+                  .names_events = job.names_events,
+                  .looked = job.asks_for_looks ? &job.replies.looked : nullptr,
+                  .user = job.user_name};
+  const auto run_wrapped = [&](const Command& script, Words words) {
+    std::string reply;
+    end = run_script(job, Deferred(script, call.table, words), Version::k2, reply);
+    return reply;
+  };
+  const UpdateCall::RunScript wrapped = std::cref(run_wrapped);
+  call.run_script = &wrapped;
+  const auto may_run = [&](const Deferred& next) {
+    if (end == End::kDone) end = admit(job, next);
+    return end == End::kDone;
+  };
+  const auto run_other = [&](const Deferred& command, std::string& reply) {
+    if (is_script(command.command())) end = run_scripted(job, command, reply);
+  };
+  const AttemptLimits limits;
+  AttemptRun commands(*job.said, job.replies, job.version, limits, job.owner.get());
+  AttemptRun::End ran = AttemptRun::End::kPaused;
+  while (ran == AttemptRun::End::kPaused) ran = commands.run(call, may_run, run_other);
+  job.replies.lookups += call.lookups;
+  if (end != End::kDone) return end;
+  if (job.writes && tries_->pool == ScriptPool::kReading) return End::kWrites;
+  if (ran == AttemptRun::End::kTooLarge)
+    return refuse(job, replies_too_large(limits.reply_bytes_max));
+  job.replies.join_pieces();
   return End::kDone;
 }
 
-ScriptCommands::End ScriptCommands::run(ScriptJob& job, const Deferred& command,
-                                        std::string& reply) {
+ScriptCommands::End ScriptCommands::admit(ScriptJob& job, const Deferred& next) {
+  if (job.writes && tries_->pool == ScriptPool::kReading) return End::kWrites;
+  if (has_slice(job) && clock_.now() > slice_end_) return End::kLate;
+  if (job.is_row) attempt_->begin_portion();
+  const Command& command = next.command();
+  if (!command.is_data_command()) return End::kDone;
+  const bool reads_whole_table = command.has(kReadonly) && !command.keys.any();
+  if (has_slice(job) && reads_whole_table) return End::kSlow;
+  has_begun_ = true;
+  job.writes |= !command.has(kReadonly);
+  if (needs_memory(next)) job.allows_oom = false;
+  return End::kDone;
+}
+
+ScriptCommands::End ScriptCommands::run_scripted(ScriptJob& job, const Deferred& command,
+                                                 std::string& reply) {
   const Words words = command.words();
-  const auto* const scripted = std::get_if<Scripted>(&command.command().handler);
-  if (scripted == nullptr) {
-    if (!command.command().is_data_command()) return End::kDone;
-    const bool looks_at_all = command.command().has(kReadonly) && !command.command().keys.any();
-    if (has_slice(job) && looks_at_all) return End::kSlow;
-    has_begun_ = true;
-    job.writes |= !command.command().has(kReadonly);
-    // The script that RAM.ONCE runs has a flag of its own.
-    const bool wraps_script = command.command().name == "ram.once" && is_eval(words[2]);
-    if (!command.command().has(kReadonly) && !wraps_script) job.allows_oom = false;
-    End end = End::kDone;
-    const UpdateCall::RunScript run_script = [&](const Command& script, Words its_words) {
-      std::string said;
-      end = this->run_script(job, Deferred(script, command.table(), its_words), Version::k2, said);
-      return said;
-    };
-    UpdateCall call{.attempt = *attempt_,
-                    .table = command.table(),
-                    .words = words,
-                    .clock = clock_,
-                    .names_events = job.names_events,
-                    .looked = job.asks_for_looks ? &job.replies.looked : nullptr,
-                    .owner = job.owner.get(),
-                    .run_script = &run_script,
-                    .user = job.user_name};
-    Written written;
-    reply = reply_on_attempt(command.command(), call, job.version, written);
-    if (written.answer != nullptr) {
-      job.unsaid.emplace_back(job.replies.each.size() - 1, std::move(written));
-    }
-    job.replies.lookups += call.lookups;
-    return end;
-  }
-  const std::string_view source = *scripted == Scripted::kSource ? words[1]
-                                  : *scripted == Scripted::kLoad ? words[2]
-                                                                 : std::string_view();
+  const Scripted scripted = std::get<Scripted>(command.command().handler);
+  const std::string_view source = scripted == Scripted::kSource ? words[1]
+                                  : scripted == Scripted::kLoad ? words[2]
+                                                                : std::string_view();
   if (has_slice(job) && source.size() > kQuickSourceBytesMax) return End::kSlow;
   Reply to(reply, job.version);
-  switch (*scripted) {
+  switch (scripted) {
     case Scripted::kSource:
     case Scripted::kName:
       return run_script(job, command, job.version, reply);

@@ -80,7 +80,9 @@ class ScriptCommands {
 
  private:
   End run_commands(ScriptJob& job);
-  End run(ScriptJob& job, const Deferred& command, std::string& reply);
+  // Whether the next command may run here.
+  End admit(ScriptJob& job, const Deferred& next);
+  End run_scripted(ScriptJob& job, const Deferred& command, std::string& reply);
   End run_script(ScriptJob& job, const Deferred& command, Version version, std::string& reply);
   End run_program(const script::Run& run, const ScriptSources::Known& known, ScriptJob& job,
                   std::string& reply);

@@ -16,7 +16,7 @@
 #include "base/clock.h"
 #include "ram/owner.h"
 #include "ram/table.h"
-#include "resp/exec/on_attempt.h"
+#include "resp/exec/attempt_run.h"
 #include "resp/exec/transaction.h"
 #include "resp/protocol/reply.h"
 #include "resp/registry/command.h"
@@ -45,9 +45,8 @@ inline bool writes_together(ScriptPool pool) {
 }
 
 struct ScriptJob {
-  struct Replies {
-    // One for each command that is a script or about keys; empty for the others.
-    std::vector<std::string> each;
+  // There is a reply for each script and data command. The others are empty.
+  struct Replies : CommandReplies {
     // Then nothing was applied, and there are no others: an error line; empty: something that was
     // watched has changed.
     bool is_refused = false;
@@ -62,16 +61,13 @@ struct ScriptJob {
   // Nothing of it is applied, and that is why: as Replies::refusal.
   void refuse(std::string why) {
     replies.each.clear();
-    unsaid.clear();
+    replies.unwritten.clear();
     replies.refusal = std::move(why);
     replies.is_refused = true;
   }
   // With its replies so far. Once.
   void answer() {
-    for (auto& [number, written] : unsaid) {
-      Reply reply(replies.each[number], version);
-      written.say(revision, reply);
-    }
+    replies.write_unwritten(revision, version);
     done(std::move(replies));
   }
 
@@ -100,9 +96,7 @@ struct ScriptJob {
   bool allows_oom = false;            // all its writes come from scripts with that flag
   bool strays = false;                // it read what it had not named
   bool is_outrun = false;             // at least once
-  // Replies that wait for the revision, by the number of their command.
-  std::vector<std::pair<size_t, Written>> unsaid = {};
-  uint64_t revision = 0;  // at which it took effect
+  uint64_t revision = 0;              // at which it took effect
 };
 
 // Takes a job over.

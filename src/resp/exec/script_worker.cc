@@ -13,7 +13,6 @@
 #include "base/limits.h"
 #include "resp/exec/await.h"
 #include "resp/protocol/numbers.h"
-#include "resp/session/options.h"
 #include "value/memory_tables.h"
 
 namespace ram::resp {
@@ -254,7 +253,7 @@ void ScriptWorker::look_up(const Jobs& jobs) {
     if (!node_.may_read(value::kScriptsTable, keys,
                         {.reads = Reads::kLocal, .timeout = std::nullopt})) {
       // If it fails, so will what follows.
-      (void)fenced(node_, {.reads = Reads::kLocal, .timeout = kClientPatience});
+      (void)fenced(node_, {.reads = Reads::kLocal, .timeout = patience_of(jobs)});
     }
   }
   // In any case: what these bring is not to be forgotten for a flush before them.

@@ -176,7 +176,7 @@ TEST_F(ScriptWorking, NoScriptIsToldARevisionThatIsNotKnown) {
   add_script("return redis.call('RAM.IN', '0', 'RAM.CAS', KEYS[1], 0, 'v')");
   work();
   for (const std::string& reply : replies_) {
-    EXPECT_TRUE(reply.starts_with("-ERR RAM.CAS runs in no script")) << reply;
+    EXPECT_TRUE(reply.starts_with("-ERR RAM.CAS cannot run in a script")) << reply;
   }
   EXPECT_EQ(value("k"), "none");
 }

@@ -9,6 +9,9 @@
 
 namespace ram::resp {
 
+// The version of Redis whose commands and replies ram follows. Clients choose commands by it.
+inline constexpr std::string_view kRedisVersion = "7.0.15";
+
 inline constexpr std::string_view kSyntaxError = "ERR syntax error";
 inline constexpr std::string_view kNotAnInteger = "ERR value is not an integer or out of range";
 

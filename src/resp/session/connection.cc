@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "resp/exec/execution.h"
 #include "resp/exec/script_job.h"
 #include "resp/push/tracking.h"
 #include "resp/registry/key_words.h"
+#include "resp/session/execution.h"
 #include "resp/session/front.h"
 
 namespace ram::resp {
@@ -32,6 +32,7 @@ Connection::Connection(Front& front, Wire& wire, Client client)
 }
 
 Connection::~Connection() {
+  execution_.reset();
   front_.remove(*this);
 }
 
@@ -147,7 +148,7 @@ void Connection::evict() {
 size_t Connection::unread_bytes() const {
   if (evicted_) return 0;
   return output_bytes() + results_bytes_ + (slow_ != nullptr ? slow_->progress.bytes : 0) +
-         (execution_ != nullptr ? execution_->bytes : 0);
+         (execution_ != nullptr ? execution_->executor().bytes() : 0);
 }
 
 double Connection::burden() const {
@@ -199,8 +200,7 @@ void Connection::update_reading() {
 uint64_t Connection::under_way() const {
   if (queue_.empty()) return 0;
   const Queued& first = queue_[0];
-  const bool knows =
-      first.kind != Kind::kCall || execution_ != nullptr || is_script(*first.command);
+  const bool knows = first.kind != Kind::kCall || is_script(*first.command);
   return knows ? number_ : 0;
 }
 

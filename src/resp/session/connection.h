@@ -73,7 +73,8 @@ class Wire {
 };
 
 class AbsentKeys;
-struct Execution;
+class Execution;
+struct CommandReplies;
 
 // What CLIENT, HELLO, SELECT, MULTI, WATCH and RAM.READS say and set.
 struct Client : SubscriberState {
@@ -239,9 +240,10 @@ class Connection final : public Subscriber {
   bool dispatch_read(const Command& command, Words words);
   bool dispatch_write(const Command& command, Words words);
   const Owner* owner_for(const Command& command);
-  bool dispatch_attempt(const Command& command, Words words);
+  // Runs one command as a transaction.
+  bool dispatch_alone(const Command& command, Words words);
   bool dispatch_exec(const Command& command, Words words);
-  void execute(const Command& command, Words words, std::unique_ptr<Transaction> said,
+  void execute(const Command& command, Words words, std::unique_ptr<Transaction> transaction,
                bool is_alone);
   // Scripts that came together go together, at the end of pump().
   bool dispatch_script(const Command& command, Words words);
@@ -258,28 +260,10 @@ class Connection final : public Subscriber {
   void prefetch_reads(const Moment& moment);
   bool answer_write(Queued& write);
   bool answer_call(Queued& call);
-
-  // What EXEC does, and an attempt, a stage after the other (connection_exec.cc). Those that return
-  // a bool say whether the reply was written; false: it is not known yet.
-  bool answer_exec(Queued& exec);
-  void begin_exec(Queued& exec);
-  bool commit_steps(Queued& exec);
-  bool end_steps(Queued& exec);
-  void begin_attempt(Queued& exec);
-  bool run_attempt(Queued& exec);
-  bool end_attempt(Queued& exec);
-  bool run_rest(Queued& exec);
-  // The same, if it has scripts: then all of it runs on their threads (connection_scripts.cc).
-  void begin_scripts(Queued& exec);
-  bool end_scripts(Queued& exec);
-  bool run_on_keys(Execution& execution);
-  bool reply_to_exec();
-  // A condition of WATCH has failed: answers null, or starts again if no watched key has changed.
-  bool abort_exec(Queued& exec);
-  bool renew_watches(Transaction& transaction);
-  bool refuse_exec(FunctionRef<void(Reply&)> why);
-  // It holds neither a call nor a fence any more.
-  void let_go(Queued& queued);
+  bool answer_exec(const Queued& exec);
+  // Replies with `error`, or with null if it is empty.
+  bool refuse_exec(std::string_view error);
+  void append_replies(CommandReplies& replies);
 
   bool has_room();
   void enqueue(const Queued& queued, Words words);

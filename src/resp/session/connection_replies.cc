@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "base/check.h"
-#include "resp/exec/execution.h"
 #include "resp/exec/on_attempt.h"
 #include "resp/push/tracking.h"
 #include "resp/session/connection.h"

@@ -148,7 +148,7 @@ bool Connection::dispatch() {
     bool operator()(std::monostate) { RAM_CHECK(false); }
     bool operator()(ReadHandler) { return self.dispatch_read(command, words); }
     bool operator()(WriteHandler) { return self.dispatch_write(command, words); }
-    bool operator()(UpdateHandler) { return self.dispatch_attempt(command, words); }
+    bool operator()(UpdateHandler) { return self.dispatch_alone(command, words); }
     bool operator()(ControlHandler run) { return self.dispatch_control(command, run, words); }
     bool operator()(Exec) { return self.dispatch_exec(command, words); }
     bool operator()(Scripted) { return self.dispatch_script(command, words); }
@@ -262,7 +262,7 @@ bool Connection::dispatch_write(const Command& command, Words words) {
     });
   }
   // Members of version 0.1 know no steps. A transaction falls back to what they do know.
-  if (call.has_steps) return dispatch_attempt(command, words);
+  if (call.has_steps) return dispatch_alone(command, words);
   const uint32_t index = front_.commit(*this, std::move(batch), parser_.size());
   enqueue({.command = &command,
            .kind = Kind::kWrite,

@@ -79,10 +79,8 @@ void Front::remove(Connection& connection) {
     const Connection::Queued& queued = connection.queue_[i];
     if (queued.kind == Connection::Kind::kRead) {
       if (queued.fence != 0) leave_fence(queued.fence);
-    } else if (calls_[queued.call].done) {
-      release_call(queued.call);
     } else {
-      calls_[queued.call].connection = nullptr;
+      abandon_call(queued.call);
     }
   }
   if (connection.fence_ != 0) leave_fence(connection.fence_);
@@ -451,6 +449,11 @@ void Front::release_call(uint32_t index) {
   // A large old value goes now, not when the place is used again.
   call.result = BatchResult();
   free_calls_.push_back(index);
+}
+
+void Front::abandon_call(uint32_t index) {
+  if (calls_[index].done) return release_call(index);
+  calls_[index].connection = nullptr;
 }
 
 uint32_t Front::commit(Connection& connection, Batch batch, size_t bytes) {

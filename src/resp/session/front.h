@@ -144,6 +144,7 @@ class Front {
  private:
   friend class ClientCall;
   friend class Connection;
+  friend class Execution;
 
   // A write or a call that the node works on.
   struct Call {
@@ -179,6 +180,8 @@ class Front {
   Finish finish_of(uint32_t call) { return Finish(completions_.get(), call); }
   Call& call(uint32_t index) { return calls_[index]; }
   void release_call(uint32_t index);
+  // Releases it now, or when the node has answered.
+  void abandon_call(uint32_t index);
   // The fence that reads parsed now wait for.
   uint64_t join_fence(Connection& connection);
   // Null: not done yet. A later fence that succeeded does as well.

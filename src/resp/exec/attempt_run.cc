@@ -1,0 +1,67 @@
+#include "resp/exec/attempt_run.h"
+
+namespace ram::resp {
+
+void CommandReplies::write_unwritten(uint64_t revision, Version version) {
+  for (auto& [index, written] : unwritten) {
+    Reply reply(each[index], version);
+    written.say(revision, reply);
+  }
+  unwritten.clear();
+}
+
+void CommandReplies::join_pieces() {
+  for (const auto& [index, its_pieces] : pieces) {
+    for (const std::string& piece : its_pieces) each[index] += piece;
+  }
+  pieces.clear();
+}
+
+AttemptRun::AttemptRun(const Transaction& transaction, CommandReplies& replies, Version version,
+                       const AttemptLimits& limits, const Owner* owner)
+    : transaction_(transaction),
+      replies_(replies),
+      version_(version),
+      limits_(limits),
+      owner_(owner) {
+  replies_.each.clear();
+  replies_.each.resize(transaction.commands.size());
+  replies_.unwritten.clear();
+  replies_.pieces.clear();
+}
+
+AttemptRun::End AttemptRun::run(UpdateCall& call, MayRun may_run, RunOther run_other) {
+  for (; next_ < transaction_.commands.size(); ++next_) {
+    const Deferred& one = transaction_.commands[next_];
+    call.table = one.table();
+    call.words = one.words();
+    call.owner = one.command().has(kOwns) ? owner_ : nullptr;
+    if (!may_run(one)) return End::kStopped;
+    if (!one.command().is_data_command()) {
+      run_other(one, replies_.each[next_]);
+    } else if (!run_data_command(one.command(), call)) {
+      return End::kPaused;
+    }
+    bytes_ += replies_.each[next_].size();
+    if (bytes_ > limits_.reply_bytes_max) return End::kTooLarge;
+  }
+  return End::kDone;
+}
+
+bool AttemptRun::run_data_command(const Command& command, UpdateCall& call) {
+  Reply reply(replies_.each[next_], version_);
+  Written written;
+  if (!run_on_attempt(command, call, limits_, progress_, written, reply)) return false;
+  if (written.answer != nullptr) replies_.unwritten.emplace_back(next_, std::move(written));
+  bytes_ += progress_.bytes;
+  if (!progress_.pieces.empty()) replies_.pieces.emplace_back(next_, std::move(progress_.pieces));
+  progress_ = {};
+  return true;
+}
+
+std::string replies_too_large(size_t bytes_max) {
+  return "ERR the replies would be larger than " + std::to_string(bytes_max) +
+         " bytes; nothing was applied";
+}
+
+}  // namespace ram::resp

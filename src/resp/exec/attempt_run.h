@@ -1,0 +1,71 @@
+// Runs the commands of a transaction on an Attempt, in order. The run can stop before any command
+// and between the slices of a long read, and continue later.
+//
+// The thread of the attempt.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/function_ref.h"
+#include "resp/exec/on_attempt.h"
+#include "resp/exec/transaction.h"
+
+namespace ram::resp {
+
+// The replies to the commands of a transaction, by the index of the command.
+struct CommandReplies {
+  std::vector<std::string> each;
+  // Replies that cannot be written before the transaction has its revision.
+  std::vector<std::pair<size_t, Written>> unwritten;
+  // The elements that follow the header of a long reply, in the order of the commands.
+  std::vector<std::pair<size_t, std::vector<std::string>>> pieces;
+
+  void write_unwritten(uint64_t revision, Version version);
+  // Appends the pieces to their replies.
+  void join_pieces();
+};
+
+class AttemptRun {
+ public:
+  enum class End : uint8_t {
+    kDone,
+    kStopped,   // by may_run()
+    kPaused,    // a long read has finished a slice
+    kTooLarge,  // the replies exceed their limit
+  };
+  // Asked before each command and before each further slice of it.
+  using MayRun = FunctionRef<bool(const Deferred& command)>;
+  // Gets every command that is no data command.
+  using RunOther = FunctionRef<void(const Deferred& command, std::string& reply)>;
+
+  // Resets `replies`. Both references outlive this. `owner` is for the commands with kOwns.
+  AttemptRun(const Transaction& transaction, CommandReplies& replies, Version version,
+             const AttemptLimits& limits, const Owner* owner);
+
+  // Sets the table, words and owner of `call` for each command. Its attempt must stay the same.
+  End run(UpdateCall& call, MayRun may_run, RunOther run_other);
+
+  // Of the finished replies.
+  size_t bytes() const { return bytes_; }
+
+ private:
+  bool run_data_command(const Command& command, UpdateCall& call);
+
+  const Transaction& transaction_;
+  CommandReplies& replies_;
+  const Version version_;
+  const AttemptLimits limits_;
+  const Owner* const owner_;
+  size_t next_ = 0;
+  Progress progress_;  // of that command
+  size_t bytes_ = 0;
+};
+
+// The error for End::kTooLarge.
+std::string replies_too_large(size_t bytes_max);
+
+}  // namespace ram::resp

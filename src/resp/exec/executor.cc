@@ -1,0 +1,313 @@
+#include "resp/exec/executor.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+#include "resp/exec/capture.h"
+#include "resp/exec/script_commands.h"
+#include "resp/exec/script_runner.h"
+
+namespace ram::resp {
+
+Executor::Executor(ExecutorPort& port, const Context& context,
+                   std::shared_ptr<Transaction> transaction)
+    : port_(port), context_(context), transaction_(std::move(transaction)) {}
+
+void Executor::start() {
+  if (has_scripts(*transaction_)) return start_worker();
+  bool has_data = !transaction_->watches.empty();
+  bool writes = false;    // changes keys
+  bool uses_log = false;  // changes keys, or publishes
+  for (const Deferred& one : transaction_->commands) {
+    const Command& command = one.command();
+    if (!command.is_data_command()) continue;
+    has_data = true;
+    writes |= command.has(kWrite);
+    uses_log |= !command.has(kReadonly);
+  }
+  if (!has_data) {
+    replies_.each.resize(transaction_->commands.size());
+    stage_ = Stage::kControl;
+  } else if (!writes || context_.reports_misses || !try_logged()) {
+    start_optimistic(uses_log);
+  }
+}
+
+bool Executor::run(Budget budget) {
+  for (bool goes_on = true; goes_on;) {
+    switch (stage_) {
+      case Stage::kLogged:
+        goes_on = await_logged();
+        break;
+      case Stage::kFence:
+        goes_on = await_fence();
+        break;
+      case Stage::kAttempt:
+        goes_on = run_attempt(budget);
+        break;
+      case Stage::kCommit:
+        goes_on = await_commit();
+        break;
+      case Stage::kWorker:
+        goes_on = await_worker();
+        break;
+      case Stage::kControl:
+        goes_on = run_controls();
+        break;
+      case Stage::kFinished:
+        return true;
+    }
+  }
+  return false;
+}
+
+void Executor::refuse(std::string why) {
+  attempt_.reset();
+  port_.release();
+  refusal_ = std::move(why);
+  stage_ = Stage::kFinished;
+}
+
+// The log knows an absent key only by a stamp that it shares with other keys. If only those have
+// changed, the transaction starts again, in the next turn.
+void Executor::on_watch_failed() {
+  attempt_.reset();
+  port_.release();
+  if (!port_.renew_watches(*transaction_)) return refuse({});
+  if (context_.clock.now() >= context_.deadline) {
+    return refuse(
+        "TRYAGAIN other keys were deleted too often to confirm that the watched keys are still "
+        "absent; nothing was applied. Watch fewer absent keys, or use SET NX or MSETNX");
+  }
+  start();
+  port_.yield();
+}
+
+// ---- logged ----
+
+// Returns false if a command does not fit this plan, or if there is nothing to commit.
+bool Executor::try_logged() {
+  const std::vector<Deferred>& commands = transaction_->commands;
+  const bool fits = std::ranges::all_of(commands, [this](const Deferred& one) {
+    if (one.command().is<ReadHandler>()) return is_worth_capturing(one, context_.node);
+    return !one.command().is<UpdateHandler>();
+  });
+  if (!fits) return false;
+  replies_ = {.each = std::vector<std::string>(commands.size())};
+  steps_.clear();
+  steps_.reserve(commands.size());
+  Batch batch;
+  transaction_->guard(batch);
+  for (size_t i = 0; i < commands.size(); ++i) {
+    const Deferred& one = commands[i];
+    if (!one.command().is_data_command()) continue;
+    const size_t step = batch.steps();
+    batch.step();
+    if (one.command().is<ReadHandler>()) {
+      capture(one, batch);
+      steps_.push_back({.command = i, .step = step, .answer = nullptr});
+      continue;
+    }
+    WriteCall call{.table = one.table(),
+                   .words = one.words(),
+                   .batch = batch,
+                   .clock = context_.clock,
+                   .names_events = context_.names_events,
+                   .owner = one.command().has(kOwns) ? context_.owner : nullptr};
+    Reply error(replies_.each[i], context_.version);
+    std::get<WriteHandler>(one.command().handler)(call, error);
+    if (call.answer != nullptr)
+      steps_.push_back({.command = i, .step = step, .answer = call.answer});
+  }
+  if (batch.edits() == 0) return false;
+  port_.commit(std::move(batch), transaction_->bytes);
+  stage_ = Stage::kLogged;
+  return true;
+}
+
+bool Executor::await_logged() {
+  Result<BatchResult>* const done = port_.commit_result();
+  if (done == nullptr) return false;
+  Result<BatchResult>& result = *done;
+  if (!result.ok() && result.status().code() != Code::kInvalid) {
+    refuse(error_line(result.status()));
+    return true;
+  }
+  if (!result.ok()) {
+    port_.release();
+    start_optimistic(/*writes=*/true);
+    return true;
+  }
+  if (result->outcome != Outcome::kApplied) {
+    on_watch_failed();
+    return stage_ == Stage::kFinished;
+  }
+  Lookups lookups;
+  for (const Step& step : steps_) {
+    BatchResult& its = result->steps.at(step.step);
+    its.revision = result->revision;
+    Reply reply(replies_.each[step.command], context_.version);
+    if (step.answer != nullptr) {
+      reply_to_write(step.answer, its, reply);
+    } else {
+      reply_from_capture(transaction_->commands[step.command], its, lookups, reply);
+    }
+  }
+  port_.note_reads(lookups, {});
+  port_.release();
+  stage_ = Stage::kControl;
+  return true;
+}
+
+// ---- optimistic ----
+
+void Executor::start_optimistic(bool writes) {
+  is_fresh_ = context_.node.may_read_all({.reads = context_.reads, .timeout = std::nullopt});
+  // A transaction that writes needs no read barrier: its commit fails if its snapshot was stale.
+  stage_ = is_fresh_ || writes ? Stage::kAttempt : Stage::kFence;
+  if (stage_ == Stage::kFence) port_.fence();
+}
+
+bool Executor::await_fence() {
+  const Status* const fenced = port_.fence_result();
+  if (fenced == nullptr) return false;
+  if (!fenced->ok()) {
+    refuse(error_line(*fenced));
+    return true;
+  }
+  port_.release();
+  is_fresh_ = true;
+  stage_ = Stage::kAttempt;
+  return true;
+}
+
+bool Executor::run_attempt(Budget budget) {
+  if (attempt_ == nullptr) {
+    attempt_.reset(new Attempt(context_.node.attempt()));  // make_unique would need a move
+    run_.emplace(*transaction_, replies_, context_.version, context_.limits, context_.owner);
+    looked_.clear();
+    if (!transaction_->holds(*attempt_)) {
+      on_watch_failed();
+      return stage_ == Stage::kFinished;
+    }
+  }
+  const Instant slice_end = context_.clock.now() + kScriptSlice;
+  switch (run_commands(budget, slice_end)) {
+    case AttemptRun::End::kDone:
+      break;
+    case AttemptRun::End::kTooLarge:
+      refuse(replies_too_large(context_.limits.reply_bytes_max));
+      return true;
+    case AttemptRun::End::kStopped:
+    case AttemptRun::End::kPaused:
+      // Other clients wait while it runs here.
+      context_.clock.now() < slice_end ? port_.yield() : start_worker();
+      return false;
+  }
+  const std::unique_ptr<Attempt> attempt = std::move(attempt_);
+  if (attempt->changes()) {
+    Batch batch = attempt->batch();
+    transaction_->guard(batch);
+    port_.commit(std::move(batch), transaction_->bytes);
+    stage_ = Stage::kCommit;
+  } else if (is_fresh_) {
+    finish_attempt(/*revision=*/0);
+  } else {
+    // No commit confirms the snapshot, so it runs again after a read barrier.
+    port_.fence();
+    stage_ = Stage::kFence;
+  }
+  return true;
+}
+
+AttemptRun::End Executor::run_commands(Budget budget, Instant slice_end) {
+  UpdateCall call{.attempt = *attempt_,
+                  .clock = context_.clock,
+                  .names_events = context_.names_events,
+                  .looked = context_.reports_misses ? &looked_ : nullptr,
+                  .user = context_.user};
+  const size_t bytes_before = run_->bytes();
+  const auto may_run = [&](const Deferred& one) {
+    if (!one.command().is_data_command()) return true;
+    if (budget.keys == 0 || run_->bytes() - bytes_before >= budget.bytes) return false;
+    if (context_.clock.now() >= slice_end) return false;
+    budget.keys -= std::min(budget.keys, one.words().size());
+    return true;
+  };
+  const AttemptRun::End end = run_->run(call, may_run, [](const Deferred&, std::string&) {});
+  budget.bytes -= std::min(budget.bytes, run_->bytes() - bytes_before);
+  port_.note_reads(call.lookups, {});
+  return end;
+}
+
+bool Executor::await_commit() {
+  const Result<BatchResult>* const done = port_.commit_result();
+  if (done == nullptr) return false;
+  const Result<BatchResult>& result = *done;
+  if (!result.ok()) {
+    refuse(error_line(result.status()));
+  } else if (result->outcome != Outcome::kApplied) {
+    start_worker();  // where conflicting transactions take turns
+  } else {
+    finish_attempt(result->revision);
+  }
+  return true;
+}
+
+void Executor::finish_attempt(uint64_t revision) {
+  port_.release();
+  port_.note_reads({}, looked_);
+  replies_.write_unwritten(revision, context_.version);
+  stage_ = Stage::kControl;
+}
+
+// ---- on a worker ----
+
+void Executor::start_worker() {
+  attempt_.reset();
+  run_.reset();
+  replies_ = {};
+  port_.release();
+  port_.hand_to_worker(transaction_);
+  stage_ = Stage::kWorker;
+}
+
+bool Executor::await_worker() {
+  ScriptJob::Replies* const result = port_.worker_result();
+  if (result == nullptr) return false;
+  if (result->is_refused && result->refusal.empty()) {
+    on_watch_failed();
+    return stage_ == Stage::kFinished;
+  }
+  if (result->is_refused) {
+    refuse(std::move(result->refusal));
+    return true;
+  }
+  replies_.each = std::move(result->each);
+  RAM_CHECK(replies_.each.size() == transaction_->commands.size());
+  port_.release();
+  stage_ = Stage::kControl;
+  return true;
+}
+
+// ---- Control commands ----
+
+// Two passes. Subscriptions change in the second, when nothing can wait any more: a message must
+// not reach the client before the reply to EXEC.
+bool Executor::run_controls() {
+  const size_t count = transaction_->commands.size();
+  for (; next_control_ < 2 * count; ++next_control_) {
+    const bool is_second_pass = next_control_ >= count;
+    const size_t index = is_second_pass ? next_control_ - count : next_control_;
+    const Deferred& one = transaction_->commands[index];
+    if (!one.command().is<ControlHandler>() || one.command().has(kSubscribes) != is_second_pass) {
+      continue;
+    }
+    if (!port_.run_control(one, replies_.each[index])) return false;
+  }
+  stage_ = Stage::kFinished;
+  return true;
+}
+
+}  // namespace ram::resp

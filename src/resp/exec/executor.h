@@ -1,0 +1,145 @@
+// Runs a list of commands as one transaction: those between MULTI and EXEC, or a single command
+// that cannot take the pipeline's direct path.
+//
+// The data commands take effect at one point, by the first of these plans that fits:
+//
+// - Worker: the list has a script. A script thread runs all of it (script_runner.h).
+// - Logged: it writes, and has only Writes and Reads that can be captured (capture.h). Each command
+//   is a step of one log entry, so the transaction never conflicts.
+// - Optimistic: the commands run here on an Attempt, which is committed if nothing that they read
+//   has changed. A list that only reads needs no commit. After a conflict, or if it takes long, the
+//   list moves to a worker.
+//
+// The log may refuse a logged transaction, because its answers are too large or a member is too old
+// for steps. It then runs as an optimistic one.
+//
+// The Control commands run after that. A command that fails does not affect the others. A changed
+// watched key, or a failed commit, fails the whole list, and no Control command runs.
+//
+// Loop thread only.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/clock.h"
+#include "ram/attempt.h"
+#include "ram/batch.h"
+#include "ram/node.h"
+#include "resp/exec/attempt_run.h"
+#include "resp/exec/script_job.h"
+#include "resp/exec/transaction.h"
+
+namespace ram::resp {
+
+// What an Executor needs of its connection.
+class ExecutorPort {
+ public:
+  // Requests to the node. At most one is open, until release(). Its result is null until it has
+  // arrived; the Executor is run again then.
+  virtual void commit(Batch batch, size_t bytes) = 0;
+  virtual Result<BatchResult>* commit_result() = 0;
+  virtual void fence() = 0;
+  virtual const Status* fence_result() = 0;
+  virtual void hand_to_worker(std::shared_ptr<const Transaction> transaction) = 0;
+  virtual ScriptJob::Replies* worker_result() = 0;
+  virtual void release() = 0;
+
+  // Returns false if the reply is not known yet. It is then called again with the same command.
+  virtual bool run_control(const Deferred& command, std::string& reply) = 0;
+  // Has the Executor run again in the next turn.
+  virtual void yield() = 0;
+  // Reports lookups for INFO, and keys for keymiss notifications.
+  virtual void note_reads(const Lookups& lookups, std::span<const Looked> looked) = 0;
+  // Calls Transaction::renew() with what the front knows of absent keys.
+  virtual bool renew_watches(Transaction& transaction) = 0;
+
+ protected:
+  ~ExecutorPort() = default;
+};
+
+class Executor {
+ public:
+  // Everything that it refers to outlives the Executor.
+  struct Context {
+    Node& node;
+    const Clock& clock;
+    Version version;
+    Reads reads;
+    std::string_view user;
+    const Owner* owner;  // null unless a command has kOwns
+    bool names_events;   // as in WriteCall
+    bool reports_misses;
+    AttemptLimits limits;
+    Instant deadline;
+  };
+  // What the connection may still do in this turn.
+  struct Budget {
+    size_t& keys;
+    size_t& bytes;
+  };
+
+  Executor(ExecutorPort& port, const Context& context, std::shared_ptr<Transaction> transaction);
+
+  // Picks a plan and sends its first request.
+  void start();
+  // Continues as far as possible. Returns true when the transaction is finished.
+  bool run(Budget budget);
+
+  // Once it is finished, and if nothing was applied: the error line, or an empty string if a
+  // watched key has changed. Otherwise replies() has the reply of each command.
+  const std::optional<std::string>& refusal() const { return refusal_; }
+  CommandReplies& replies() { return replies_; }
+  const Transaction& transaction() const { return *transaction_; }
+  // Of the replies that an optimistic run has gathered.
+  size_t bytes() const { return run_ ? run_->bytes() : 0; }
+
+ private:
+  enum class Stage : uint8_t { kLogged, kFence, kAttempt, kCommit, kWorker, kControl, kFinished };
+  // Where a data command stands in a logged transaction.
+  struct Step {
+    size_t command;
+    size_t step;
+    AnswerWriter answer;  // null for a Read
+  };
+
+  // The await and run functions return false if they have to wait, and true if they changed stage.
+  bool try_logged();
+  bool await_logged();
+  void start_optimistic(bool writes);
+  bool await_fence();
+  bool run_attempt(Budget budget);
+  AttemptRun::End run_commands(Budget budget, Instant slice_end);
+  bool await_commit();
+  void finish_attempt(uint64_t revision);
+  void start_worker();
+  bool await_worker();
+  bool run_controls();
+
+  void on_watch_failed();
+  void refuse(std::string why);
+
+  ExecutorPort& port_;
+  const Context context_;
+  const std::shared_ptr<Transaction> transaction_;  // shared with a worker, which only reads it
+  Stage stage_ = Stage::kControl;
+  CommandReplies replies_;
+  std::optional<std::string> refusal_;
+
+  std::vector<Step> steps_;
+
+  std::unique_ptr<Attempt> attempt_;  // while commands run on it
+  std::optional<AttemptRun> run_;
+  bool is_fresh_ = false;  // a snapshot taken now has every write that was acknowledged before
+  std::vector<Looked> looked_;
+
+  size_t next_control_ = 0;
+};
+
+}  // namespace ram::resp

@@ -1,0 +1,188 @@
+// How transactions and scripts enter a connection's pipeline, and how their replies leave it.
+// exec/executor.h and exec/script_runner.h run them.
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/limits.h"
+#include "resp/exec/script_runner.h"
+#include "resp/registry/command_table.h"
+#include "resp/session/connection.h"
+#include "resp/session/execution.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+namespace {
+
+constexpr size_t kPipelinedScriptsMax = 64;
+
+std::string transaction_too_large() {
+  return "ERR the transaction is larger than " + std::to_string(kTransactionBytesMax) + " bytes";
+}
+
+}  // namespace
+
+// ---- transactions ----
+
+bool Connection::defer(const Command& command, Words words) {
+  // WATCH, which is refused here, may be waiting for its turn.
+  if (!queue_.empty()) return false;
+  if (!client_.transaction->add(command, words)) return refuse(transaction_too_large());
+  return reply([](Reply& to) {
+    to.simple("QUEUED");
+    return true;
+  });
+}
+
+bool Connection::dispatch_exec(const Command& command, Words words) {
+  if (!queue_.empty()) return false;
+  if (!client_.in_multi()) return refuse_exec("ERR EXEC without MULTI");
+  std::unique_ptr<Transaction> transaction = std::move(client_.transaction);
+  if (transaction->is_refused) {
+    return refuse_exec("EXECABORT Transaction discarded because of previous errors.");
+  }
+  if (const std::string why = lost_rights(*transaction); !why.empty()) return refuse_exec(why);
+  if (transaction->is_blind) return refuse_exec({});
+  execute(command, words, std::move(transaction), /*is_alone=*/false);
+  return true;
+}
+
+// The client's watched keys stay watched.
+bool Connection::dispatch_alone(const Command& command, Words words) {
+  if (!queue_.empty()) return false;
+  auto alone = std::make_unique<Transaction>();
+  alone->table = client_.table;
+  if (!alone->add(command, words)) return refuse(transaction_too_large());
+  execute(command, words, std::move(alone), /*is_alone=*/true);
+  return true;
+}
+
+void Connection::execute(const Command& command, Words words,
+                         std::unique_ptr<Transaction> transaction, bool is_alone) {
+  const bool is_tracked = client_.tracked != nullptr && client_.tracked->remembers();
+  const bool owns = std::ranges::any_of(transaction->commands, [this](const Deferred& one) {
+    return owner_for(one.command()) != nullptr;
+  });
+  execution_ = std::make_unique<Execution>(
+      front_, *this, std::move(transaction),
+      Execution::Options{
+          .is_alone = is_alone, .is_tracked = is_tracked, .owner = owns ? owner_ : nullptr});
+  enqueue({.command = &command,
+           .kind = Kind::kRead,  // which holds no call: the Execution has its own
+           .exclusive = true,
+           .words = 0,
+           .call = 0,
+           .fence = 0,
+           .answer = nullptr,
+           .begin = parsed_ + parser_.size()},
+          words);
+}
+
+bool Connection::refuse_exec(std::string_view error) {
+  return reply([error](Reply& to) {
+    error.empty() ? to.null_array() : to.error(error);
+    return true;
+  });
+}
+
+bool Connection::answer_exec(const Queued& exec) {
+  if (!execution_->executor().run({.keys = keys_budget_, .bytes = bytes_budget_})) return false;
+  const std::unique_ptr<Execution> execution = std::move(execution_);
+  Executor& executor = execution->executor();
+  if (executor.refusal()) return refuse_exec(*executor.refusal());
+  CommandReplies& replies = executor.replies();
+  if (execution->is_alone()) {
+    replies.join_pieces();
+    return reply([&replies](Reply& to) {
+      to.raw(replies.each.front());
+      return true;
+    });
+  }
+  for (size_t i = 0; i < replies.each.size(); ++i) {
+    front_.command_stats().answered(executor.transaction().commands[i].command(), exec.asked,
+                                    replies.each[i].starts_with('-'));
+  }
+  const size_t before = output_.size();
+  reply([&replies](Reply& to) {
+    to.array(replies.each.size());
+    return true;
+  });
+  // Nothing was written if the client wants no replies.
+  if (output_.size() > before) append_replies(replies);
+  return true;
+}
+
+void Connection::append_replies(CommandReplies& replies) {
+  Progress rest;
+  auto long_reply = replies.pieces.begin();
+  for (size_t i = 0; i < replies.each.size(); ++i) {
+    std::string& output = rest.pieces.empty() ? output_ : rest.pieces.back();
+    output += replies.each[i];
+    // Every command needs a reply, or the client would lose count.
+    if (replies.each[i].empty()) Reply(output, client_.version).null();
+    if (long_reply == replies.pieces.end() || long_reply->first != i) continue;
+    for (std::string& piece : long_reply->second) rest.pieces.push_back(std::move(piece));
+    ++long_reply;
+  }
+  for (const std::string& piece : rest.pieces) rest.bytes += piece.size();
+  if (!rest.pieces.empty()) append_pieces(rest);
+}
+
+// ---- scripts outside MULTI ----
+//
+// Pipelined scripts go to the script threads together, and share a commit if they can.
+
+bool Connection::is_next_script() {
+  const Words words = request();
+  const Command* const command = words.empty() ? nullptr : find_command(words);
+  return command != nullptr && is_script(*command) && !client_.skip_next_reply;
+}
+
+bool Connection::dispatch_script(const Command& command, Words words) {
+  if (scripts_ != nullptr) {
+    // A script that follows SCRIPT FLUSH is cached only after the flush has taken effect.
+    return scripts_->commands.size() < kPipelinedScriptsMax &&
+           std::get<Scripted>(scripts_->commands.back().command().handler) != Scripted::kFlush &&
+           scripts_->add(command, words);
+  }
+  if (!queue_.empty()) return false;
+  auto first = std::make_shared<Transaction>();
+  first->table = client_.table;
+  if (!first->add(command, words)) {
+    return refuse("ERR a script and its arguments have at most " +
+                  std::to_string(kTransactionBytesMax) + " bytes");
+  }
+  scripts_ = std::move(first);
+  enqueue({.command = &command,
+           .kind = Kind::kCall,
+           .exclusive = true,
+           .is_tracked = client_.tracked != nullptr && client_.tracked->remembers_scripts(),
+           .words = 0,
+           .call = front_.begin_call(*this),
+           .fence = 0,
+           .answer = nullptr,
+           .begin = parsed_ + parser_.size()},
+          words);
+  return true;
+}
+
+void Connection::hand_over_scripts() {
+  const size_t count = scripts_->commands.size();
+  const bool is_tracked = queue_.back().is_tracked;
+  ScriptJob job = script_job_for(front_, client_, std::exchange(scripts_, nullptr), is_tracked);
+  job.is_row = true;
+  job.deadline = job.asked + front_.options().patience();
+  job.done = [finish = front_.finish_of(queue_.back().call), count, is_tracked, front = &front_,
+              id = client_.id](ScriptJob::Replies done) {
+    finish([front, id, count, is_tracked, replies = std::move(done)](Reply& reply) {
+      // The connection still exists, or its reply would not be written.
+      note_script_job(replies, *front, *front->connections().at(id), is_tracked);
+      for (size_t i = 0; i < count; ++i) {
+        replies.is_refused ? reply.error(replies.refusal) : reply.raw(replies.each[i]);
+      }
+    });
+  };
+  front_.scripts().run(std::move(job));
+}
+
+}  // namespace ram::resp

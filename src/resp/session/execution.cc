@@ -1,0 +1,157 @@
+#include "resp/session/execution.h"
+
+#include <utility>
+
+#include "resp/exec/script_runner.h"
+#include "resp/push/tracking.h"
+#include "resp/session/client_call.h"
+#include "resp/session/client_line.h"
+#include "resp/session/connection.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+
+Execution::Execution(Front& front, Connection& connection, std::shared_ptr<Transaction> transaction,
+                     Options options)
+    : front_(front),
+      connection_(connection),
+      options_(std::move(options)),
+      deadline_(front.clock().now() + front.options().patience()),
+      executor_(*this, context(), transaction) {
+  // Spares a first try that would fail on the stamps of absent keys.
+  if (!transaction->watches.empty()) renew_watches(*transaction);
+  if (options_.is_tracked) {
+    for (const Deferred& one : transaction->commands) {
+      if (!one.command().has(kReadonly)) continue;
+      front_.tracking().note(connection_, one.command(), one.words(), one.table());
+    }
+  }
+  executor_.start();
+}
+
+Execution::~Execution() {
+  release();
+}
+
+Executor::Context Execution::context() const {
+  const Client& client = connection_.client();
+  const FrontOptions& limits = front_.options();
+  const value::KeyEvents& events = front_.key_events();
+  return {.node = front_.node(),
+          .clock = front_.clock(),
+          .version = client.version,
+          .reads = client.reads,
+          .user = client.identity.visitor->name,
+          .owner = options_.owner.get(),
+          .names_events = events.any(),
+          .reports_misses = events.have_misses(),
+          .limits = {.reply_bytes_max = limits.reply_bytes_max,
+                     .keys_per_turn = limits.keys_per_turn,
+                     .turn_bytes_max = limits.turn_bytes_max},
+          .deadline = deadline_};
+}
+
+void Execution::commit(Batch batch, size_t bytes) {
+  call_ = front_.commit(connection_, std::move(batch), bytes);
+}
+
+Result<BatchResult>* Execution::commit_result() {
+  Front::Call& call = front_.call(call_.value());
+  return call.done ? &call.result : nullptr;
+}
+
+void Execution::fence() {
+  fence_ = front_.join_fence(connection_);
+}
+
+const Status* Execution::fence_result() {
+  return front_.fence_status(fence_);
+}
+
+void Execution::hand_to_worker(std::shared_ptr<const Transaction> transaction) {
+  call_ = front_.begin_call(connection_);
+  from_worker_ = std::make_shared<ScriptJob::Replies>();
+  ScriptJob job =
+      script_job_for(front_, connection_.client(), std::move(transaction), options_.is_tracked);
+  job.owner = options_.owner;
+  job.deadline = deadline_;
+  job.done = [finish = front_.finish_of(*call_), into = from_worker_](ScriptJob::Replies replies) {
+    *into = std::move(replies);
+    finish([](Reply&) {});
+  };
+  front_.scripts().run(std::move(job));
+}
+
+ScriptJob::Replies* Execution::worker_result() {
+  if (!front_.call(call_.value()).done) return nullptr;
+  note_script_job(*from_worker_, front_, connection_, options_.is_tracked);
+  return from_worker_.get();
+}
+
+void Execution::release() {
+  if (call_) front_.abandon_call(*call_);
+  if (fence_ != 0) front_.leave_fence(fence_);
+  call_.reset();
+  fence_ = 0;
+}
+
+bool Execution::run_control(const Deferred& command, std::string& reply) {
+  Reply to(reply, connection_.client().version);
+  if (!call_) {
+    ClientCall control(front_, connection_, command.words(), /*in_transaction=*/true);
+    std::get<ControlHandler>(command.command().handler)(control, to);
+    call_ = control.deferred();
+    if (!call_) return true;
+  }
+  const Front::Call& call = front_.call(*call_);
+  if (!call.done) return false;
+  call.answer(to);
+  release();
+  return true;
+}
+
+void Execution::yield() {
+  front_.again(connection_);
+}
+
+void Execution::note_reads(const Lookups& lookups, std::span<const Looked> looked) {
+  front_.stats().lookups += lookups;
+  if (!looked.empty()) front_.miss(looked);
+}
+
+bool Execution::renew_watches(Transaction& transaction) {
+  const Moment now = front_.node().moment();  // first, so that the history covers it
+  return transaction.renew(now, connection_.client().absent_keys->catch_up());
+}
+
+ScriptJob script_job_for(Front& front, const Client& client,
+                         std::shared_ptr<const Transaction> transaction, bool is_tracked) {
+  return {.said = std::move(transaction),
+          .version = client.version,
+          .reads = client.reads,
+          .names_events = front.key_events().any(),
+          .asks_for_looks = is_tracked || front.key_events().have_misses(),
+          .memory_limit = front.options().memory_bytes_max,
+          .user = client.identity.visitor->user,
+          .user_name = client.identity.visitor->name,
+          .loop = front.loop_link(),
+          .client = client.id,
+          .asked = front.clock().now()};
+}
+
+void note_script_job(const ScriptJob::Replies& replies, Front& front, Connection& connection,
+                     bool is_tracked) {
+  front.stats().lookups += replies.lookups;
+  front.miss(replies.looked);
+  if (is_tracked) front.tracking().follow(connection, replies.looked);
+  if (replies.denied.empty()) return;
+  const Instant now = front.clock().now();
+  front.denials().add({.reason = replies.denied,
+                       .context = "lua",
+                       .object = replies.denied_object,
+                       .user = connection.client().identity.visitor->name,
+                       .client = client_line(connection, now),
+                       .at = now});
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,72 @@
+// A transaction of one connection, while it runs: its Executor, and that Executor's way to the
+// front.
+//
+// Loop thread only.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+
+#include "resp/exec/executor.h"
+#include "resp/exec/script_job.h"
+
+namespace ram::resp {
+
+class Execution final : private ExecutorPort {
+ public:
+  struct Options {
+    bool is_alone = false;    // its reply is that of its only command, not an array
+    bool is_tracked = false;  // the client caches what it reads
+    std::shared_ptr<const Owner> owner;
+  };
+
+  // Starts the transaction. `front` and `connection` outlive this.
+  Execution(Front& front, Connection& connection, std::shared_ptr<Transaction> transaction,
+            Options options);
+  // An open request still completes, but its result is dropped.
+  ~Execution();
+  Execution(const Execution&) = delete;
+  Execution& operator=(const Execution&) = delete;
+
+  Executor& executor() { return executor_; }
+  bool is_alone() const { return options_.is_alone; }
+
+ private:
+  Executor::Context context() const;
+
+  void commit(Batch batch, size_t bytes) override;
+  Result<BatchResult>* commit_result() override;
+  void fence() override;
+  const Status* fence_result() override;
+  void hand_to_worker(std::shared_ptr<const Transaction> transaction) override;
+  ScriptJob::Replies* worker_result() override;
+  void release() override;
+  bool run_control(const Deferred& command, std::string& reply) override;
+  void yield() override;
+  void note_reads(const Lookups& lookups, std::span<const Looked> looked) override;
+  bool renew_watches(Transaction& transaction) override;
+
+  Front& front_;
+  Connection& connection_;
+  const Options options_;
+  const Instant deadline_;
+  // The open request, if any.
+  std::optional<uint32_t> call_;
+  uint64_t fence_ = 0;
+  std::shared_ptr<ScriptJob::Replies> from_worker_;  // shared with the worker, which fills it
+  Executor executor_;
+};
+
+// A job for the script threads, with the client's settings. The caller adds `deadline` and `done`.
+ScriptJob script_job_for(Front& front, const Client& client,
+                         std::shared_ptr<const Transaction> transaction, bool is_tracked);
+
+// Passes what a job has read or was denied on to INFO, ACL LOG, notifications and tracking.
+void note_script_job(const ScriptJob::Replies& replies, Front& front, Connection& connection,
+                     bool is_tracked);
+
+}  // namespace ram::resp
