@@ -21,12 +21,13 @@ ram_test(NAME resp
   SOURCES ${ram_folder_tests} server_test.cc testing/fake_cluster_test.cc
   DEPENDS resp resp_fake)
 
-# Writes docs/commands.md; the test fails when it is stale. It calls no node: the stand-in will do.
+# Writes the generated pages of docs/reference; the test fails when one is stale. It calls no node,
+# so it links the fake one.
 if(RAM_TESTS)
   add_executable(ram-resp-docs admin/resp_docs.cc)
   ram_target_basics(ram-resp-docs)
   target_link_libraries(ram-resp-docs PRIVATE ram_resp ram_resp_fake)
   add_dependencies(unit_tests ram-resp-docs)
   ram_script_test(NAME resp_docs_are_fresh LABELS quick
-    COMMAND ram-resp-docs --check ${PROJECT_SOURCE_DIR}/docs/commands.md)
+    COMMAND ram-resp-docs --check ${PROJECT_SOURCE_DIR}/docs/reference)
 endif()

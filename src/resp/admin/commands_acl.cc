@@ -420,40 +420,41 @@ constexpr uint32_t kAboutUsers = kByAdmins | kAsksOthers;
 
 const Command kRows[] = {
     row("acl", "subcommand ...", -2, kContainer, "",
-        "Users and their rights; the same on all nodes, at once.", "", {}, "0.2.0"),
+        "Users and their rights. Changes apply to all nodes at once.", "", {}, "0.2.0"),
     row("acl|cat", "[category]", -2, kAboutUs, "O(n), n: commands",
-        "The categories of commands, or the commands of one.", "array of bulks", cat, "0.2.0"),
+        "Lists the ACL categories, or the commands in one category.", "array of bulks", cat,
+        "0.2.0"),
     row("acl|deluser", "username [username ...]", -3, kAboutUsers, "O(n), n: users",
-        "Removes users. Their connections, at any node, can do nothing from then on.",
-        "integer: how many there were", deluser, "0.2.0"),
+        "Deletes users. Their connections, on any node, can run no further commands.",
+        "integer: how many users existed", deluser, "0.2.0"),
     row("acl|dryrun", "username command [arg [arg ...]]", -4, kAboutUsers, "O(n), n: rules",
-        "Whether a user may run a command; it is not run.", "OK, or a bulk that says why not",
-        dryrun, "0.2.0"),
+        "Checks whether a user may run a command, without running it.",
+        "OK, or a bulk with the reason for the denial", dryrun, "0.2.0"),
     row("acl|genpass", "[bits]", -2, kAboutUs, "O(1)",
-        "A password that nobody can guess, of 256 bits or as many as are asked for.", "bulk",
-        genpass, "0.2.0"),
+        "Generates a random password of 256 bits, or of the given length.", "bulk", genpass,
+        "0.2.0"),
     row("acl|getuser", "username", 3, kAboutUsers, "O(n), n: rules", "The rules of a user.",
         "map: flags passwords commands keys channels selectors; databases if it may not use every "
         "table; null if there is no such user",
         getuser, "0.2.0"),
     help_row("acl|help"),
     row("acl|list", "", 2, kAboutUsers, "O(n), n: users",
-        "All users, each in a line that begins with `user` and its name; ACL SETUSER with `reset` "
-        "before the rest makes it again.",
+        "Lists all users, one line each: `user`, the name, and the rules. ACL SETUSER with `reset` "
+        "and those rules recreates the user.",
         "array of bulks", list, "0.2.0"),
     row("acl|log", "[count|RESET]", -2, kByAdmins, "O(n), n: entries",
-        "What this node refused last for want of a right or a password.",
+        "The latest requests that this node denied for a missing right or a wrong password.",
         "array of maps: count reason context object username age-seconds client-info; OK for RESET",
         log, "0.2.0"),
     row("acl|setuser", "username [rule [rule ...]]", -3, kAboutUsers, "O(n), n: rules",
-        "Makes a user, or changes it. The rules are those of Redis, and `db=name[,name...]` for "
-        "patterns of tables, `alldbs` (so it is from the start), `resetdbs`. A right that is taken "
-        "away is gone on every node when the answer comes, for open connections, too.",
+        "Creates or changes a user. The rules are those of Redis. In addition, `db=name[,name...]` "
+        "allows tables by pattern, `alldbs` (the default) allows all tables, and `resetdbs` none. "
+        "When the reply arrives, a revoked right is gone on every node, also for open connections.",
         "OK", setuser, "0.2.0"),
     row("acl|users", "", 2, kAboutUsers, "O(n), n: users", "The names of all users.",
         "array of bulks", users, "0.2.0"),
-    row("acl|whoami", "", 2, kAboutUs, "O(1)", "As which user this connection is let in.", "bulk",
-        whoami, "0.2.0"),
+    row("acl|whoami", "", 2, kAboutUs, "O(1)", "The user that this connection is authenticated as.",
+        "bulk", whoami, "0.2.0"),
 };
 
 }  // namespace acl_family

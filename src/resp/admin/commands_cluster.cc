@@ -59,21 +59,20 @@ constexpr uint32_t kByOperators = kAdmin | kLoading | kStale;
 
 const Command kRows[] = {
     row("ram.evict", "name", 2, kByOperators | kAsksOthers, {}, "O(1)",
-        "Takes a dead member out of the cluster; one that is alive is refused. Happens by itself "
-        "after --evict-after.",
-        "OK, once it is a member no more", evict),
+        "Removes a dead member from the cluster. A live member is refused. This happens "
+        "automatically after `--evict-after`.",
+        "OK, once the member is removed", evict),
     row("ram.leave", "", 1, kByOperators, {}, "O(1)",
-        "Has the asked node leave the cluster and end, as SIGTERM does: others take over first, "
-        "and "
-        "nobody waits for it.",
-        "OK, once it has left; an error if it could not in time, and ends all the same. Then the "
-        "connection closes",
+        "Makes this node leave the cluster and stop, as SIGTERM does. Other nodes take over first, "
+        "so no client has to wait.",
+        "OK once the node has left, or an error if it could not leave in time. Either way it "
+        "stops, and the connection closes",
         leave),
     row("ram.raise", "", 1, kByOperators | kAsksOthers, {}, "O(1)",
-        "After an upgrade node by node: has the cluster use at once what all its members "
-        "understand, and no older version can join any more. Happens by itself after "
-        "--evict-after. If a member runs an older version, or holds the level, it is named.",
-        "OK, once it does", raise, "0.2.0"),
+        "Raises the cluster level at once after a rolling upgrade, to what all members support. "
+        "Older versions can then no longer join. This happens automatically after `--evict-after`. "
+        "The error names a member that runs an older version or holds the level.",
+        "OK, once the level is raised", raise, "0.2.0"),
     row("ram.recover", "[OTHERS-ARE-DEAD]", -1, kByOperators, {}, "O(1)",
         "Goes on from what the asked node has, as a cluster of one, when the majority is lost for "
         "good. Refused while it may not be; without OTHERS-ARE-DEAD the refusal says who is "
@@ -81,8 +80,8 @@ const Command kRows[] = {
         "and what this node has.",
         "bulk: what was done", recover),
     row("ram.transfer", "[name]", -1, kByOperators | kAsksOthers, {}, "O(1)",
-        "Moves leadership to the voter of that name, or to whoever is ready.",
-        "OK, once it has moved", transfer),
+        "Transfers leadership to the named voter, or to any voter that is ready.",
+        "OK, once leadership has moved", transfer),
 };
 
 }  // namespace cluster_family

@@ -276,16 +276,15 @@ constexpr uint32_t kAlways = kLoading | kStale | kAdmin;
 const Command kRows[] = {
     row("config", "subcommand ...", -2, kContainer, "", "The options of the node.", "", {}),
     row("config|get", "pattern [pattern ...]", -3, kAlways, "O(n), n: options",
-        "Options by name or pattern: those of `ram serve`, by the names of its flags, and what "
-        "programs ask Redis for.",
+        "Returns options by name or pattern: the flags of `ram serve`, and the Redis settings that "
+        "clients ask for.",
         "map", config_get),
     help_row("config|help"),
     row("config|resetstat", "", 2, kAlways, "O(1)",
-        "What this node counted of its clients and their commands (`INFO stats`) begins at 0 "
-        "again.",
-        "OK", config_resetstat, "0.2.0"),
+        "Resets this node's counters of clients and commands (`INFO stats`).", "OK",
+        config_resetstat, "0.2.0"),
     row("config|rewrite", "", 2, kAlways, "O(1)",
-        "Refused: a node writes no file, and CONFIG SET holds until it ends.", "error",
+        "Fails. A node writes no files, and CONFIG SET lasts until the node stops.", "error",
         config_rewrite, "0.2.0"),
     row("config|set", "name value [name value ...]", -4, kAlways, "O(n), n: options",
         "Changes `log-level` (`loglevel`), `max-clients` (`maxclients`) and `request-timeout` of "

@@ -164,27 +164,31 @@ constexpr uint32_t kAboutUs = kLoading | kStale | kInScripts;
 
 const Command kRows[] = {
     row("auth", "[username] password", -2, kAlways, "O(1)",
-        "Says who the client is; without a name, `default`.", "OK, or an error", auth)
+        "Authenticates the connection. Without a username, the user is `default`.",
+        "OK, or an error", auth)
         .inspected_by(needs_of_auth),
-    row("echo", "message", 2, kFast | kAboutUs, "O(1)", "Answers with its argument.", "bulk", echo),
+    row("echo", "message", 2, kFast | kAboutUs, "O(1)", "Returns its argument.", "bulk", echo),
     row("hello", "[version [AUTH username password] [SETNAME name]]", -1, kAlways, "O(1)",
-        "Switches this connection to RESP2 or RESP3, and tells about the server.",
+        "Switches this connection to RESP2 or RESP3, and describes the server.",
         "map: server version proto id mode role modules ram", hello)
         .inspected_by(needs_of_hello),
     row("ping", "[message]", -1, kFast | kListening | kInScripts, "O(1)",
-        "Answers if this node serves. `LOADING`: it is not yet, or no longer, part of a cluster. "
-        "`CLUSTERDOWN`: it is leaving, or has known for a while that it reaches no majority.",
-        "PONG, or the message as a bulk; else an error", ping),
+        "Replies if this node can serve clients. Fails with `LOADING` if the node is not yet, or "
+        "no longer, part of a cluster. Fails with `CLUSTERDOWN` if it is leaving, or has had no "
+        "quorum for a while.",
+        "PONG, or the message as a bulk", ping),
     row("quit", "", -1, kAlways | kUnqueued | kListening, "O(1)", "Closes this connection.", "OK",
         quit),
     row("readonly", "", 1, kFast | kAboutUs, "O(1)",
-        "Accepted; every node reads and writes always.", "OK", say_ok),
+        "Accepted, but has no effect. Every node serves reads and writes.", "OK", say_ok),
     row("readwrite", "", 1, kFast | kAboutUs, "O(1)",
-        "Accepted; every node reads and writes always.", "OK", say_ok),
+        "Accepted, but has no effect. Every node serves reads and writes.", "OK", say_ok),
     row("reset", "", 1, kAlways | kUnqueued | kListening, "O(1)",
-        "Makes this connection what it was when it began.", "RESET", reset),
+        "Resets this connection to its initial state.", "RESET", reset),
     row("select", "table", 2, kFast | kAboutUs | kNamesTable, "O(1)",
-        "Switches this connection to another table, by any name; the first is `0`.", "OK", select),
+        "Switches this connection to another table, which can have any name. Connections start in "
+        "table `0`.",
+        "OK", select),
 };
 
 }  // namespace connection_family

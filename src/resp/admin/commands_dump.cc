@@ -108,21 +108,21 @@ void in(WriteCall& call, Reply& error) {
 
 const Command kRows[] = {
     row("ram.dump", "subcommand ...", -2, kContainer, "",
-        "All tables as of one moment, as commands (docs/formats/dump.md); `ram dump` writes them "
-        "to a file.",
+        "Reads all tables from one snapshot, as commands (docs/formats/dump.md). `ram dump` writes "
+        "them to a file.",
         "", {}, "0.2.0"),
     row("ram.dump|next", "", 2, kReadonly | kAdmin | kAllTables | kReadsAllKeys, "O(n), n: bytes",
-        "The next commands, some 512 KiB of them, or none for now. A reader that takes nothing for "
-        "20 s is given up.",
+        "The next commands of the dump, about 512 KiB, or none if it has none ready. The dump is "
+        "abandoned if the client reads nothing for 20 s.",
         "bulk; null at the end", next, "0.2.0"),
     row("ram.dump|start", "", 2, kReadonly | kAdmin | kAsksOthers | kAllTables | kReadsAllKeys,
         "O(n), n: tables",
-        "Begins a dump of this moment, for this connection. One at a time at each node. It "
-        "contains the users only if the connection may run ACL LIST.",
+        "Starts a dump of the current snapshot for this connection. Each node runs one dump at a "
+        "time. The dump contains the users only if the connection may run ACL LIST.",
         "OK", start, "0.2.0"),
     row("ram.in", "table command key [argument [argument ...]]", -4,
         kWrite | kDenyOom | kWraps | kNamesTable, {key_at(3, use::kRW)}, "O(1)",
-        "Runs a write of one key in that table, by any name, whichever table the connection is at.",
+        "Runs a write of one key in the given table, whichever table is selected.",
         "that of the command", in, "0.2.0"),
 };
 

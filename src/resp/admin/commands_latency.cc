@@ -74,23 +74,23 @@ void doctor(ControlCall&, Reply& reply) {
 constexpr uint32_t kAlways = kAdmin | kLoading | kStale;
 
 const Command kRows[] = {
-    row("latency", "subcommand ...", -2, kContainer, "", "How long commands take, at this node.",
-        "", {}, "0.2.0"),
-    row("latency|doctor", "", 2, kAlways, "O(1)", "Says where to look.", "text", doctor, "0.2.0"),
+    row("latency", "subcommand ...", -2, kContainer, "", "Command latencies on this node.", "", {},
+        "0.2.0"),
+    row("latency|doctor", "", 2, kAlways, "O(1)", "Says where to find latency data.", "text",
+        doctor, "0.2.0"),
     row("latency|graph", "event", 3, kAlways, "O(1)",
-        "Refused: no events are watched, such as a fork or a write to disk, as there are none.",
-        "error", graph, "0.2.0"),
+        "Fails. Ram has no latency events such as forks or disk writes.", "error", graph, "0.2.0"),
     help_row("latency|help"),
     row("latency|histogram", "[command [command ...]]", -2, kAlways, "O(n), n: commands",
-        "How often each command was called, and how many calls took at most so many microseconds, "
-        "from when they were read until they were answered.",
+        "For each command, the number of calls and a cumulative histogram in microseconds. A call "
+        "is timed from when its request was read until it was answered.",
         "map: by command, a map of `calls` and `histogram_usec`", histogram, "0.2.0"),
-    row("latency|history", "event", 3, kAlways, "O(1)", "No events are watched.",
-        "array, which is empty", no_events, "0.2.0"),
-    row("latency|latest", "", 2, kAlways, "O(1)", "No events are watched.", "array, which is empty",
+    row("latency|history", "event", 3, kAlways, "O(1)", "Ram records no latency events.",
+        "empty array", no_events, "0.2.0"),
+    row("latency|latest", "", 2, kAlways, "O(1)", "Ram records no latency events.", "empty array",
         no_events, "0.2.0"),
-    row("latency|reset", "[event [event ...]]", -2, kAlways, "O(1)", "No events are watched.",
-        "integer: 0", reset, "0.2.0"),
+    row("latency|reset", "[event [event ...]]", -2, kAlways, "O(1)",
+        "Ram records no latency events.", "integer: 0", reset, "0.2.0"),
 };
 
 }  // namespace latency_family

@@ -74,22 +74,22 @@ void malloc_stats(ControlCall&, Reply& reply) {
 }
 
 const Command kRows[] = {
-    row("memory", "subcommand ...", -2, kContainer, "", "What takes memory.", "", {}, "0.2.0"),
+    row("memory", "subcommand ...", -2, kContainer, "", "Memory usage.", "", {}, "0.2.0"),
     row("memory|doctor", "", 2, kInScripts, "O(1)",
-        "What the data and the process take, and may take.", "text", doctor, "0.2.0"),
+        "How much memory the data and the process use, and the limit.", "text", doctor, "0.2.0"),
     help_row("memory|help"),
-    row("memory|malloc-stats", "", 2, kInScripts, "O(1)", "Says that there are none.", "bulk",
-        malloc_stats, "0.2.0"),
+    row("memory|malloc-stats", "", 2, kInScripts, "O(1)",
+        "Replies that the allocator has no statistics.", "bulk", malloc_stats, "0.2.0"),
     row("memory|purge", "", 2, kInScripts, "O(1)",
-        "Accepted: memory that was given up goes back to the system by itself.", "OK", purge,
+        "Accepted, but has no effect. Freed memory returns to the system by itself.", "OK", purge,
         "0.2.0"),
     row("memory|stats", "", 2, kInScripts, "O(n), n: tables",
-        "Those of Redis' figures that ram has: peak.allocated total.allocated startup.allocated "
+        "The figures of Redis that apply to ram: peak.allocated total.allocated startup.allocated "
         "clients.normal keys.count keys.bytes-per-key dataset.bytes. INFO memory has more.",
         "map", stats, "0.2.0"),
     row("memory|usage", "key [SAMPLES count]", -3, kReadonly, {key_at(2, use::kMetadata)}, "O(1)",
-        "What a key takes with its value, in bytes, about.", "integer; null if there is none",
-        usage, "0.2.0")
+        "The approximate number of bytes that a key and its value use.",
+        "integer, or null if the key is absent", usage, "0.2.0")
         .capturing(Capture::kSmallValue),
 };
 

@@ -89,33 +89,33 @@ constexpr uint32_t kFlags = kPubsub | kLoading | kStale | kInScripts;
 
 const Command kRows[] = {
     row("publish", "channel message", 3, kFast | kPubsub, "O(n), n: patterns, beside a write",
-        "Sends a message to all that subscribe to the channel. It is a write, in its place among "
-        "the others; nothing is kept of it.",
-        "integer: how many subscribers it reaches in the whole cluster, as far as this node has "
-        "heard",
+        "Sends a message to the subscribers of a channel. The message is ordered with the writes, "
+        "but not stored.",
+        "integer: the number of subscribers in the whole cluster, as far as this node knows",
         publish, "0.2.0")
         .inspected_by(needs_of_publish),
     row("pubsub", "subcommand ...", -2, kContainer, "",
-        "Who subscribes to what, in the whole cluster. Nodes tell each other with their "
-        "heartbeats: a tenth of `--failover-after`.",
+        "The subscriptions in the whole cluster. Nodes exchange them with their heartbeats, every "
+        "tenth of `--failover-after`.",
         "", {}, "0.2.0"),
     row("pubsub|channels", "[pattern]", -2, kFlags, "O(n), n: channels",
-        "Channels that somebody subscribes to.", "array", channels, "0.2.0"),
+        "The channels that have subscribers.", "array", channels, "0.2.0"),
     help_row("pubsub|help"),
     row("pubsub|numpat", "", 2, kFlags, "O(n), n: patterns",
-        "How many patterns somebody subscribes to.", "integer", numpat, "0.2.0"),
+        "The number of patterns that have subscribers.", "integer", numpat, "0.2.0"),
     row("pubsub|numsub", "[channel [channel ...]]", -2, kFlags, "O(n), n: channels",
-        "How many subscribe to each channel, patterns left out.", "array: channel, number, ...",
-        numsub, "0.2.0"),
+        "The number of subscribers of each channel, not counting patterns.",
+        "array: channel, number, ...", numsub, "0.2.0"),
     row("pubsub|shardchannels", "[pattern]", -2, kFlags, "O(n), n: channels",
-        "As CHANNELS, of SSUBSCRIBE.", "array", shard_channels, "0.2.0"),
+        "Like PUBSUB CHANNELS, for sharded channels.", "array", shard_channels, "0.2.0"),
     row("pubsub|shardnumsub", "[channel [channel ...]]", -2, kFlags, "O(n), n: channels",
-        "As NUMSUB, of SSUBSCRIBE.", "array: channel, number, ...", shard_numsub, "0.2.0"),
+        "Like PUBSUB NUMSUB, for sharded channels.", "array: channel, number, ...", shard_numsub,
+        "0.2.0"),
     row("spublish", "channel message", 3, kFast | kPubsub, one_key(use::kNotKey),
         "O(1), beside a write",
-        "As PUBLISH, to those that SSUBSCRIBE. In a cluster of Redis each shard has such channels; "
-        "here they are merely apart from the others.",
-        "integer: how many subscribers it reaches", say<&Batch::publish_sharded>, "0.2.0")
+        "Like PUBLISH, for the subscribers of SSUBSCRIBE. Ram has no shards, so sharded channels "
+        "are only a separate namespace.",
+        "integer: the number of subscribers", say<&Batch::publish_sharded>, "0.2.0")
         .inspected_by(needs_of_publish),
 };
 

@@ -172,48 +172,51 @@ const Command kRows[] = {
         "key revision value [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
         "unix-time-milliseconds | KEEPTTL]",
         -4, kWrite | kDenyOom | kFast | kRepliesRevision, one_key(use::kModify), "O(1)",
-        "Sets a key if `revision` last changed it; 0: if it is absent. It ends as after SET.",
-        "integer: the revision of the write; null if the key has another", cas),
+        "Compare-and-set: sets a key if its revision is `revision`, or with 0 if it is absent. The "
+        "TTL options are those of SET.",
+        "integer: the revision of the write, or null if the key has another revision", cas),
     row("ram.digest", "", 1, kAlways, {}, "O(1)",
-        "A hash of the whole state: two nodes with equal `applied` have equal `digest`.",
+        "A hash of the whole state. Two nodes with the same `applied` have the same `digest`.",
         "map: applied revision digest", digest),
     row("ram.getrev", "key", 2, kReadonly | kFast | kReadsRevision, one_key(use::kRead), "O(1)",
-        "The value of a key, and the revision that last changed it.",
-        "map: value revision; null if there is none", getrev)
+        "The value of a key, and the revision of its last change.",
+        "map: value revision. Null if the key is absent", getrev)
         .capturing(Capture::kNothing),
     row("ram.members", "", 1, kAlways, {}, "O(n), n: members",
-        "The members of the cluster, as this node knows them. role: voter, standby. state: up, "
-        "silent, catching-up, leaving. At the leader, and not counted as members, also those that "
-        "have asked to become one: role and state joining; waiting_for: what it takes. At the "
-        "leader, of others: lease_reason: why it has no lease (silent, not-asked, "
-        "leader-has-none, lags, readmission in readmit_ms, behind, not-granted, off); delayed_ms, "
-        "delaying_ms: for how long writes that a majority had waited for it, in all and just now. "
-        "level: what it understands, 0 for 0.1; holds_level: less than it could (--hold-level). "
-        "own_order: scans go on at no other node until it is started again.",
+        "The members of the cluster, as this node knows them. `role` is voter or standby. `state` "
+        "is up, silent, catching-up or leaving. The leader also lists nodes that have asked to "
+        "join: their role and state are joining, and `waiting_for` says what they need. At the "
+        "leader, `lease_reason` says why another member has no read lease: silent, not-asked, "
+        "leader-has-none, lags, readmission (in `readmit_ms`), behind, not-granted or off. "
+        "`delayed_ms` is the total time for which committed writes have waited for that member, "
+        "and `delaying_ms` the current wait. `level` is the cluster level that a member supports, "
+        "0 for version 0.1. `holds_level` means that it reports less than it could "
+        "(`--hold-level`). `own_order` means that its scan cursors are valid on no other node "
+        "until it restarts.",
         "array of maps: name id address client role state leader lag lease version since_ms "
         "lease_ms lease_reason readmit_ms delayed_ms delaying_ms waiting_for level holds_level "
         "own_order",
         members),
     row("ram.own", "key value [NX|XX]", -3, kWrite | kDenyOom | kFast | kOwns | kRepliesRevision,
         one_key(use::kModify), "O(1)",
-        "Sets a key that goes when this connection does, for whatever reason: within a second, or, "
-        "if its node dies, after --owner-timeout. With NX only if it is absent, with XX only if it "
-        "exists. Any other write of it, by anybody, has it stay; so does a new end. A connection "
-        "that may have lost what it owns is closed, before anybody else can own it. Not in "
-        "scripts.",
-        "integer: the revision of the write, a fencing token; null if NX or XX forbade it", own,
-        "0.2.0"),
+        "Sets an ephemeral key, which is deleted when this connection ends for any reason: within "
+        "a second, or after `--owner-timeout` if its node dies. With NX only if the key is absent, "
+        "with XX only if it exists. Any other write to the key, or a new TTL, makes it an ordinary "
+        "key. A connection that may have lost its keys is closed before anybody else can own them. "
+        "Not allowed in scripts.",
+        "integer: the revision of the write, usable as a fencing token. Null if NX or XX prevented "
+        "the write",
+        own, "0.2.0"),
     row("ram.reads", "[local|leader|quorum|stale]", -1, kLoading | kStale | kFast, {}, "O(1)",
-        "How this connection reads. `local`: from this node's memory while it holds a lease, else "
-        "through the leader; `leader`: always asks it; `quorum`: and it asks a majority. These "
-        "three see every write that was acknowledged before, and `quorum` trusts no clock. "
-        "`stale`: what "
-        "this node has, at once, perhaps old.",
-        "OK; without an argument a bulk: how it reads", reads),
-    row("ram.status", "", 1, kAlways | kFast, {}, "O(1)", "What this node is and does.",
-        "map: those of the facts (below) that have a name there", status),
+        "Sets the read mode of this connection. `local` reads from this node's memory while it "
+        "holds a read lease, and otherwise asks the leader. `leader` always asks the leader. "
+        "`quorum` also has the leader ask a quorum, and trusts no clock. These three are "
+        "linearizable. `stale` returns at once what this node has, which may be old.",
+        "OK. Without an argument, a bulk: the current mode", reads),
+    row("ram.status", "", 1, kAlways | kFast, {}, "O(1)", "The state and metrics of this node.",
+        "map: the metrics that have a RAM.STATUS name (docs/reference/metrics.md)", status),
     row("ram.tables", "", 1, kAlways | kAllTables, {}, "O(n), n: tables",
-        "All tables and how many keys each has, as of now on this node.",
+        "All tables and their numbers of keys, as this node has them now.",
         "array of maps: name size", tables),
 };
 

@@ -112,22 +112,23 @@ constexpr uint32_t kAlways = kLoading | kStale;
 
 const Command kRows[] = {
     row("cluster", "subcommand [argument [argument ...]]", -2, kAlways, "O(1)",
-        "Refused: ram is no Redis Cluster, and no key is elsewhere.", "error", cluster),
+        "Fails. Ram is not a Redis Cluster, and every node has every key.", "error", cluster),
     row("info", "[section [section ...]]", -1, kAlways | kInScripts,
         "O(n), n: connections and tables",
-        "Facts about the server: server clients memory persistence stats replication cpu "
-        "errorstats cluster keyspace ram; and if asked for, or with `all`, commandstats "
-        "latencystats, where a command "
-        "takes from when it was read until its reply is sent, a write so as long as its majority.",
+        "Information about the node, in the sections server, clients, memory, persistence, stats, "
+        "replication, cpu, errorstats, cluster, keyspace and ram. The sections commandstats and "
+        "latencystats appear when they are named, or with `all`. They time a command from when it "
+        "was read until its reply is sent, so a write includes its commit.",
         "text", info)
         .also_in("dangerous"),
-    row("module", "subcommand ...", -2, kContainer, "", "There are no modules.", "", {}, "0.2.0"),
+    row("module", "subcommand ...", -2, kContainer, "", "Ram has no modules.", "", {}, "0.2.0"),
     help_row("module|help"),
-    row("module|list", "", 2, kAdmin, "O(1)", "There are none.", "array: empty", module_list,
+    row("module|list", "", 2, kAdmin, "O(1)", "Ram has no modules.", "empty array", module_list,
         "0.2.0"),
     row("role", "", 1, kAlways | kFast, "O(1)",
-        "A master: every node takes writes. One that cannot, as it joins, leaves or reaches no "
-        "majority, looks like a replica without a master. RAM.STATUS has the role in the cluster.",
+        "Replies `master`, because every node accepts writes. A node that is joining, leaving or "
+        "without a quorum looks like a replica that has lost its master. RAM.STATUS has the node's "
+        "role in the cluster.",
         "array: `master`, the applied index, an empty array; or `slave`, `?`, 0, `sync` or "
         "`connect`, the applied index",
         role)
@@ -135,9 +136,10 @@ const Command kRows[] = {
     row("time", "", 1, kAlways | kFast | kInScripts, "O(1)", "The wall clock of this node.",
         "array: seconds and microseconds", time),
     row("wait", "copies timeout", 3, kBlocks, "O(1)",
-        "Waits until so many other nodes hold everything this connection wrote, or the timeout (in "
-        "milliseconds; 0: none). An acknowledged write is on a majority without it.",
-        "integer: how many do", wait)
+        "Waits until the given number of other nodes have all writes of this connection, or until "
+        "the timeout in milliseconds (0: none). An acknowledged write is on a quorum even without "
+        "WAIT.",
+        "integer: how many other nodes have the writes", wait)
         .also_in("connection"),
 };
 

@@ -49,21 +49,21 @@ void reset(ControlCall& call, Reply& reply) {
 constexpr uint32_t kAlways = kAdmin | kLoading | kStale;
 
 const Command kRows[] = {
-    row("slowlog", "subcommand ...", -2, kContainer, "",
-        "The commands that took longest of late, at this node.", "", {}, "0.2.0"),
+    row("slowlog", "subcommand ...", -2, kContainer, "", "The recent slow commands on this node.",
+        "", {}, "0.2.0"),
     row("slowlog|get", "[count]", -2, kAlways, "O(n), n: entries",
-        "The last 10 that took `slowlog-log-slower-than` microseconds or more, or so many; -1: "
-        "all, of which `slowlog-max-len` are kept. CONFIG SET changes both. A command takes from "
-        "when it was read until it is answered, a write so as long as its majority; of those in a "
-        "pipeline that waited together, the first is kept. Of its words "
-        "only the name and the first key are kept, as the others may be secret.",
-        "array of arrays: id, when (seconds since 1970), how long (microseconds), words, the "
-        "client's address and name",
+        "The latest commands that took at least `slowlog-log-slower-than` microseconds: 10 by "
+        "default, or all for -1. The log keeps `slowlog-max-len` entries. CONFIG SET changes both "
+        "settings. A command is timed from when it was read until it was answered, so a write "
+        "includes its commit. Of pipelined commands that waited together, only the first is "
+        "logged. An entry has only the command's name and first key, because other arguments may "
+        "be secret.",
+        "array of arrays: ID, Unix time in seconds, duration in microseconds, arguments, client "
+        "address, client name",
         get, "0.2.0"),
     help_row("slowlog|help"),
-    row("slowlog|len", "", 2, kAlways, "O(1)", "How many entries there are.", "integer", len,
-        "0.2.0"),
-    row("slowlog|reset", "", 2, kAlways, "O(1)", "Forgets them.", "OK", reset, "0.2.0"),
+    row("slowlog|len", "", 2, kAlways, "O(1)", "The number of entries.", "integer", len, "0.2.0"),
+    row("slowlog|reset", "", 2, kAlways, "O(1)", "Deletes all entries.", "OK", reset, "0.2.0"),
 };
 
 }  // namespace slowlog_family

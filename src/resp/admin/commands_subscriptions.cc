@@ -73,29 +73,29 @@ constexpr std::string_view kReply = "a message for each";
 
 const Command kRows[] = {
     row("psubscribe", "pattern [pattern ...]", -2, kFlags, "O(n), n: patterns",
-        "As SUBSCRIBE, to all channels whose names match: `* ? [abc] [^a-z]` and `\\` before a "
-        "plain character; what matches `+switch-master` hears of that, too. A pattern that begins "
-        "with a wildcard costs each message a look.",
+        "Like SUBSCRIBE, for all channels that match a pattern: `* ? [abc] [^a-z]`, and `\\` to "
+        "escape a character. A pattern that matches `+switch-master` gets those messages, too. A "
+        "pattern that starts with a wildcard is tested against every message.",
         kReply, begin<ChannelKind::kPattern>, "0.2.0")
         .inspected_by(needs_of_subscribe<true>),
     row("punsubscribe", "[pattern [pattern ...]]", -1, kFlags, "O(n), n: patterns",
-        "Ends PSUBSCRIBE; of all patterns if none is named.", kReply, end<ChannelKind::kPattern>,
+        "Unsubscribes from the given patterns, or from all.", kReply, end<ChannelKind::kPattern>,
         "0.2.0"),
     row("ssubscribe", "channel [channel ...]", -2, kFlags, all_keys(use::kNotKey),
-        "O(n), n: channels", "As SUBSCRIBE, to what SPUBLISH publishes.", kReply,
+        "O(n), n: channels", "Like SUBSCRIBE, for the messages of SPUBLISH.", kReply,
         begin<ChannelKind::kSharded>, "0.2.0")
         .inspected_by(needs_of_subscribe<false>),
     row("subscribe", "channel [channel ...]", -2, kFlags, "O(n), n: channels",
-        "From now on the client gets each message that is published on these channels, at "
-        "whichever node. On `+switch-master` comes, as from Redis' Sentinel, within a second or "
-        "two, that another node leads: `mymaster` and both addresses.",
+        "Subscribes to the messages that are published on these channels, on any node. Like Redis "
+        "Sentinel, the channel `+switch-master` announces a new leader within a second or two, "
+        "with the master's name and both addresses.",
         kReply, begin<ChannelKind::kPlain>, "0.2.0")
         .inspected_by(needs_of_subscribe<false>),
     row("sunsubscribe", "[channel [channel ...]]", -1, kFlags, all_keys(use::kNotKey),
-        "O(n), n: channels", "Ends SSUBSCRIBE; of all channels if none is named.", kReply,
+        "O(n), n: channels", "Unsubscribes from the given sharded channels, or from all.", kReply,
         end<ChannelKind::kSharded>, "0.2.0"),
     row("unsubscribe", "[channel [channel ...]]", -1, kFlags, "O(n), n: channels",
-        "Ends SUBSCRIBE; of all channels if none is named.", kReply, end<ChannelKind::kPlain>,
+        "Unsubscribes from the given channels, or from all.", kReply, end<ChannelKind::kPlain>,
         "0.2.0"),
 };
 

@@ -179,23 +179,23 @@ constexpr uint32_t kAboutUs = kLoading | kStale | kKeepsCaching;
 
 const Command kRows[] = {
     row("client|caching", "YES|NO", 3, kAboutUs, "O(1)",
-        "Whether what the next command reads, or the next transaction, is followed: for TRACKING "
-        "with OPTIN or OPTOUT.",
+        "Whether the keys that the next command or transaction reads are tracked. For CLIENT "
+        "TRACKING with OPTIN or OPTOUT.",
         "OK", caching, "0.2.0"),
     row("client|getredir", "", 2, kAboutUs, "O(1)",
-        "To which connection the news of TRACKING goes.",
-        "integer: its number; 0: to this one, -1: TRACKING is off", getredir, "0.2.0"),
+        "The connection that receives this client's invalidations.",
+        "integer: its ID, 0 for this connection, or -1 if tracking is off", getredir, "0.2.0"),
     row("client|tracking",
         "ON|OFF [REDIRECT id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] [OPTOUT] "
         "[NOLOOP]",
         -3, kAboutUs, "O(1)",
-        "From now on the client is told once when a key changes that it has read, at whichever "
-        "node it is written: so that it may keep what it reads. In RESP3 as a push, `invalidate` "
-        "and the keys, or null for all that it has; in RESP2 to another connection (REDIRECT) that "
-        "subscribes to `__redis__:invalidate`. With BCAST it is told of all keys, or those that "
-        "begin so; with NOLOOP not of its own writes, those of its scripts aside.",
+        "Turns client-side caching on or off. The client gets one invalidation when a key that it "
+        "has read changes, on any node. In RESP3 that is a push: `invalidate` and the keys, or "
+        "null for all keys. In RESP2 it goes to another connection (REDIRECT) that subscribes to "
+        "`__redis__:invalidate`. BCAST reports all keys, or those with the given prefixes. NOLOOP "
+        "omits the client's own writes, except those of its scripts.",
         "OK", tracking, "0.2.0"),
-    row("client|trackinginfo", "", 2, kAboutUs, "O(1)", "What TRACKING has set.",
+    row("client|trackinginfo", "", 2, kAboutUs, "O(1)", "The tracking settings of this connection.",
         "map: `flags`, `redirect`, `prefixes`", trackinginfo, "0.2.0"),
 };
 

@@ -63,22 +63,22 @@ constexpr uint32_t kAlways = kLoading | kStale | kFast;
 
 const Command kRows[] = {
     row("discard", "", 1, kAlways | kUnqueued, "O(1)",
-        "Forgets what was said since MULTI, and what is watched.", "OK", discard),
+        "Discards the commands queued since MULTI, and ends all watches.", "OK", discard),
     row("exec", "", 1, kLoading | kStale | kUnqueued, "that of its commands",
-        "Applies what was said since MULTI, in one transaction: no client of any node sees a part "
-        "of "
-        "it. A command that fails leaves the others standing.",
-        "array: the reply of each command; null if something that is watched has changed; "
-        "`EXECABORT` if a command was refused",
+        "Runs the commands queued since MULTI as one transaction. No client of any node sees a "
+        "part of it. A command that fails does not undo the others.",
+        "array: the reply of each command. Null if a watched key has changed. `EXECABORT` if a "
+        "command was refused when it was queued",
         Exec()),
     row("multi", "", 1, kAlways | kUnqueued, "O(1)",
-        "Begins a transaction: the commands that follow are kept until EXEC, or DISCARD.", "OK",
+        "Starts a transaction. The following commands are queued until EXEC or DISCARD.", "OK",
         multi),
-    row("unwatch", "", 1, kAlways, "O(1)", "Forgets what is watched.", "OK", unwatch),
+    row("unwatch", "", 1, kAlways, "O(1)", "Ends all watches that WATCH has set.", "OK", unwatch),
     row("watch", "key [key ...]", -2, kAlways | kUnqueued | kGuardsExec, all_keys(use::kMetadata),
         "O(n), n: keys",
-        "Has the next EXEC apply nothing if anything happened to one of the keys by then: it was "
-        "written, even with the value it had, given another end, or erased; or it came and went.",
+        "Makes the next EXEC apply nothing if one of the keys changes before it. Every write "
+        "counts, even of the same value. So do a new TTL, a deletion, and a key that is created "
+        "and deleted again.",
         "OK", watch)
         .capturing(Capture::kNothing),
 };

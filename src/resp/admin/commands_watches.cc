@@ -94,23 +94,22 @@ AccessNeeds needs_of_watch(Words words) {
 
 const Command kRows[] = {
     row("ram.unwatch", "[key [PREFIX]]", -1, kLoading | kStale | kListening | kUnqueued, "O(1)",
-        "Ends RAM.WATCH of that key, or of the keys that begin so; of all if none is named.",
+        "Ends the RAM.WATCH of a key or prefix, or all watches if none is given.",
         "integer: how many watches ended", unwatch, "0.2.0"),
     row("ram.watch", "key [PREFIX] [AFTER place] [PROGRESS]", -2,
         kReadonly | kAsksOthers | kListening, one_key(use::kRead),
         "O(1); with AFTER O(n), n: changes since then",
-        "From now on the client is told each change of the key once, in order; with PREFIX, of all "
-        "keys that begin so. What it is told: `ram.change`, the key as it was named here, and an "
-        "array: place, cause (put, erased, expired, evicted, owner-gone, or cleared: all of the "
-        "table), table, key, and the value, if it has one. Whoever is told reads that value from "
-        "the same node, or a later one. AFTER goes on where another watch ended, at whichever "
-        "node: after the place that was told last. If that is too long ago (--watch-history), or "
-        "of another cluster, the answer is `GONE`: watch without AFTER, and then read what there "
-        "is. With PROGRESS the client also gets `ram.progress`, the key as named, and a newer "
-        "place "
-        "to resume from: about once a second while other keys change, and before `ram.end`. "
-        "`ram.end` says why a watch ends, and the connection is closed.",
-        "bulk: the place after which all changes are told", watch, "0.2.0")
+        "Sends the client every change of a key, once and in order. With PREFIX it covers all keys "
+        "with that prefix. Each event is `ram.change`, the key as given here, and an array: "
+        "position (`place`), cause, table, key, and the value if there is one. The cause is `put`, "
+        "`erased`, `expired`, `evicted`, `owner-gone`, or `cleared` for the whole table. A read on "
+        "the same node after an event returns that value or a newer one. AFTER resumes after a "
+        "position, on any node. If the position is too old (`--watch-history`) or from another "
+        "cluster, the reply is `GONE`: watch without AFTER, and then read the current data. With "
+        "PROGRESS the client also gets `ram.progress`, the key as given, and a newer position to "
+        "resume from: about once a second while other keys change, and before `ram.end`. `ram.end` "
+        "says why a watch has ended, and the connection is then closed.",
+        "bulk: the position after which all changes are sent", watch, "0.2.0")
         .inspected_by(needs_of_watch),
 };
 

@@ -80,7 +80,7 @@ Value buffered(const MetricSource& source) {
 Value blocked(const MetricSource& source) {
   return over_connections(source, [](uint64_t count, const Connection& connection) {
     const Command* const last = connection.client().last_command;
-    return count + (last != nullptr && last->name == "wait" && connection.queued() > 0 ? 1 : 0);
+    return count + (last != nullptr && last->has(kBlocks) && connection.queued() > 0 ? 1 : 0);
   });
 }
 

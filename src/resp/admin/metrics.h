@@ -1,5 +1,5 @@
 // The table of metrics. RAM.STATUS, INFO, /metrics, the web page, `ram status` and the list in
-// docs/commands.md are views of its rows.
+// docs/reference/metrics.md are views of its rows.
 //
 // To add a metric, add a row in metrics.cc. A metric of the node also needs a field of NodeStatus
 // (include/ram/node.h), and a line in node/core_report.cc that fills it.

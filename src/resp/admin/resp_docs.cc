@@ -1,39 +1,49 @@
-// ram-resp-docs: writes docs/commands.md, or tells that it is stale.
+// ram-resp-docs: writes the generated pages of docs/reference, or checks that they are current.
 //
-//   ram-resp-docs FILE           writes FILE
-//   ram-resp-docs --check FILE   exits 1 unless FILE is what would be written
+//   ram-resp-docs DIRECTORY           writes the pages
+//   ram-resp-docs --check DIRECTORY   exits with 1 if a page differs from what would be written
 #include <cstdio>
 #include <fstream>
 #include <iterator>
 #include <string>
 #include <string_view>
 
-#include "resp/registry/command_table.h"
+#include "resp/admin/reference_pages.h"
 
 namespace {
 
-std::string read_file(const char* path) {
+bool is_current(const std::string& path, const std::string& text) {
   std::ifstream file(path, std::ios::binary);
-  return {std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
+  return std::string(std::istreambuf_iterator<char>(file), {}) == text;
+}
+
+bool write_page(const std::string& path, const std::string& text) {
+  std::ofstream file(path, std::ios::binary);
+  file << text;
+  file.close();
+  return !file.fail();
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  const std::string text = ram::resp::commands_markdown();
-  if (argc == 3 && std::string_view(argv[1]) == "--check") {
-    if (read_file(argv[2]) == text) return 0;
-    std::fprintf(stderr, "%s is stale.\nRemedy: ram-resp-docs %s\n", argv[2], argv[2]);
-    return 1;
-  }
-  if (argc != 2 || argv[1][0] == '-') {
-    std::fprintf(stderr, "usage: ram-resp-docs [--check] FILE\n");
+  const bool checks = argc == 3 && std::string_view(argv[1]) == "--check";
+  if (!checks && (argc != 2 || argv[1][0] == '-')) {
+    std::fprintf(stderr, "usage: ram-resp-docs [--check] docs/reference\n");
     return 2;
   }
-  std::ofstream file(argv[1], std::ios::binary);
-  file << text;
-  file.close();
-  if (file) return 0;
-  std::fprintf(stderr, "ram-resp-docs: cannot write %s\n", argv[1]);
-  return 1;
+  const char* const directory = argv[argc - 1];
+  for (const ram::resp::ReferencePage& page : ram::resp::reference_pages()) {
+    const std::string path = std::string(directory) + "/" + page.path;
+    if (is_current(path, page.text)) continue;
+    if (checks) {
+      std::fprintf(stderr, "%s is stale.\nRemedy: ram-resp-docs %s\n", path.c_str(), directory);
+      return 1;
+    }
+    if (!write_page(path, page.text)) {
+      std::fprintf(stderr, "ram-resp-docs: cannot write %s\n", path.c_str());
+      return 1;
+    }
+  }
+  return 0;
 }

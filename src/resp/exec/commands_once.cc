@@ -146,11 +146,9 @@ void once(UpdateCall& call, Reply& reply) {
 const Command kRows[] = {
     row("ram.once", "token command [argument [argument ...]]", -3,
         kWrite | kDenyOom | kSolo | kWraps | kWrapsScripts, {}, "that of the command",
-        "Runs a write of keys, or a script, unless this user ran one with this token within the "
-        "last hour. So a client "
-        "may send it again that had no answer, at any node.",
-        "the reply of the command, in the form of RESP2; the second time as it was the first", once,
-        "0.2.0"),
+        "Runs a write or a script, unless this user has run it with this token in the last hour. A "
+        "client that got no reply can therefore send it again, to any node.",
+        "the reply of the command, in RESP2 form. A retry gets the same reply", once, "0.2.0"),
 };
 
 }  // namespace once_family

@@ -101,7 +101,7 @@ class Reply {
 };
 
 // The error line for a call that failed: "CLUSTERDOWN no leader is known". The words are the
-// contract (docs/commands.md), the rest is for people.
+// contract (docs/reference/errors.md), the rest is for people.
 std::string error_line(const Status& status);
 
 }  // namespace ram::resp

@@ -77,7 +77,4 @@ constexpr Command row(std::string_view name, std::string_view syntax, int arity,
   return row(name, syntax, arity, flags, {}, complexity, summary, reply, handler, since);
 }
 
-// docs/commands.md.
-std::string commands_markdown();
-
 }  // namespace ram::resp

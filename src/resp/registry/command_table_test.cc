@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 
+#include "resp/admin/reference_pages.h"
 #include "resp/registry/missing_commands.h"
 
 namespace ram::resp {
@@ -156,8 +157,16 @@ TEST(CommandTable, WhatRamHasNotIsSaidAtTheEndOfTheLineThatClientsKnow) {
             "ERR unknown command 'NOSUCH', with args beginning with: ");
 }
 
+TEST(CommandTable, ARegisteredCommandIsNotMissing) {
+  std::string names;
+  MissingCommands{.names = "GET NOSUCH CLIENT|ID"}.for_each_name(
+      [&names](std::string_view name) { names += name; });
+  EXPECT_EQ(names, "NOSUCH");
+}
+
 TEST(CommandTable, DocumentsEveryCommand) {
-  const std::string text = commands_markdown();
+  std::string text;
+  for (const ReferencePage& page : reference_pages()) text += page.text;
   for (const Command& row : command_table()) {
     EXPECT_NE(text.find(row.summary), std::string::npos) << row.name;
   }
