@@ -174,7 +174,7 @@ inline constexpr size_t kClientOutputBytesMax = size_t{64} << 20;
 // skipped. As in Redis.
 inline constexpr size_t kSubscriberUnsentBytesMax = size_t{32} << 20;
 // Messages on their way from the node to its clients, as long as the server has not taken them.
-// Then all subscribers are closed.
+// Then the subscribers of the busiest channels are closed.
 inline constexpr size_t kMessagesWaitingBytesMax = size_t{64} << 20;
 // What all clients of a server may leave unread together. Beyond it clients are closed; from a
 // quarter of it on, a client's commands wait for what it has unread beyond a turn's worth: so those
