@@ -60,6 +60,7 @@ endif()
 foreach(directory IN ITEMS fuzz bench tests examples)
   add_subdirectory(${directory})
 endforeach()
+add_subdirectory(beam/c_src EXCLUDE_FROM_ALL)
 
 file(GLOB ram_public_headers CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/include/ram/*.h")
 ram_header_check(public ${ram_public_headers})

@@ -6,7 +6,7 @@ long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long split
   hand_off_long upgrade security_0_1)
 mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
 long_steps=(plain analyzer seeds-3 seeds-5 seeds-short rare-bugs asan-seeds deb-source image
-  "${platforms[@]}" "${long_cluster_tests[@]}")
+  beam-projects beam-newest "${platforms[@]}" "${long_cluster_tests[@]}")
 
 long_usage() {
   cat <<USAGE
@@ -18,6 +18,9 @@ long_usage() {
   asan-seeds   up to 2,000 seeds under the address sanitizer
   deb-source   the Debian packages, built from source and checked by lintian
   image        the container image
+  beam-projects
+               new mix and rebar3 projects that depend on ram, and their releases
+  beam-newest  the Erlang and Elixir tests on the newest OTP of conda-forge
   ${platforms[*]}
                other platforms (tests/platforms)
   ${long_cluster_tests[*]}
@@ -56,6 +59,8 @@ long_step() {
     asan-seeds) build_preset asan ram-sim && sanitized_seeds ;;
     deb-source) run_command tests/package/deb_source build/release ;;
     image) build_preset release ram ram_library && run_command tests/package/image build/release ;;
+    beam-projects) run_command beam/test/new_project mix rebar3 ;;
+    beam-newest) build_preset release ram && run_command beam/test/newest_otp ;;
     page-sizes | old-kernel)
       build_preset release ram store_test && run_command "tests/platforms/$1"
       ;;

@@ -1,0 +1,26 @@
+# ram_nif.so. Part of ram's own build where Erlang is installed, and of beam/CMakeLists.txt.
+
+find_program(RAM_ERL erl)
+if(NOT RAM_ERL)
+  return()
+endif()
+if(NOT EXISTS "${RAM_ERTS_INCLUDE}/erl_nif.h")
+  execute_process(
+    COMMAND "${RAM_ERL}" +S 1 -noshell -eval "io:put_chars(code:root_dir()), halt()."
+    OUTPUT_VARIABLE erlang_root)
+  set(RAM_ERTS_INCLUDE "${erlang_root}/usr/include" CACHE PATH "The folder of erl_nif.h" FORCE)
+endif()
+
+cmake_path(SET root NORMALIZE "${CMAKE_CURRENT_SOURCE_DIR}/../..")
+add_library(ram_nif MODULE
+  call.cc cluster.cc instance.cc key.cc module.cc reads.cc watches.cc writes.cc)
+target_include_directories(ram_nif PRIVATE "${root}" "${root}/src")
+target_include_directories(ram_nif SYSTEM PRIVATE "${RAM_ERTS_INCLUDE}")
+target_link_libraries(ram_nif PRIVATE ram::ram ram_flags)
+# nodelete: the node's threads outlive a purge of the module.
+target_link_options(ram_nif PRIVATE
+  "LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map" LINKER:-z,nodelete
+  LINKER:--as-needed)
+set_target_properties(ram_nif PROPERTIES
+  PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}" BUILD_RPATH "$ORIGIN"
+  CXX_VISIBILITY_PRESET hidden UNITY_BUILD ${RAM_UNITY} UNITY_BUILD_BATCH_SIZE 0)

@@ -1,0 +1,386 @@
+#include "beam/c_src/key.h"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cmath>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "base/limits.h"
+#include "beam/c_src/call.h"
+
+namespace ram::beam {
+namespace {
+
+constexpr uint8_t kEscape = 0;
+constexpr uint8_t kKeyVersion = 1;
+constexpr uint8_t kEscapedBinary = 255;
+
+constexpr int kDepthMax = 100;
+constexpr size_t kBignumBytesMax = 4000;  // its exponent must fit into 15 bits
+// A key of this size takes at most about 0.1 ms, whatever it is made of.
+constexpr size_t kInlineKeyBytesMax = 1024;
+
+enum Tag : uint8_t {
+  kNegative = 0x02,
+  kZero = 0x03,
+  kFraction = 0x04,  // followed by the tags of the exponents 1 to 64
+  kHuge = 0x45,
+  kFloatInMapKey = 0x46,
+  kAtom = 0x50,
+  kReference = 0x51,
+  kFun = 0x52,
+  kPort = 0x53,
+  kPid = 0x54,
+  kTuple = 0x55,
+  kMap = 0x56,
+  kNil = 0x57,
+  kCons = 0x58,
+  kBits = 0x59,
+};
+
+// Tags of Erlang's external term format.
+enum ExternalTag : uint8_t {
+  kBitBinaryExt = 77,
+  kNewPidExt = 88,
+  kNewPortExt = 89,
+  kNewerReferenceExt = 90,
+  kAtomExt = 100,
+  kSmallBigExt = 110,
+  kLargeBigExt = 111,
+  kExportExt = 113,
+  kSmallAtomExt = 115,
+  kAtomUtf8Ext = 118,
+  kSmallAtomUtf8Ext = 119,
+  kV4PortExt = 120,
+};
+
+std::string_view take_bytes(std::string_view& in, size_t count) {
+  const std::string_view taken = in.substr(0, count);
+  in.remove_prefix(taken.size());
+  return taken;
+}
+
+uint64_t take_word(std::string_view& in, size_t bytes) {
+  uint64_t word = 0;
+  for (const char byte : take_bytes(in, bytes)) word = word << 8 | static_cast<uint8_t>(byte);
+  return word;
+}
+
+}  // namespace
+
+KeyEncoder::Outcome KeyEncoder::encode(Term term) {
+  if (ErlNifBinary binary; enif_inspect_binary(env_, term, &binary) != 0) {
+    key_ = view_of(binary);
+    if (key_.size() > kKeyBytesMax) return Outcome::kInvalid;
+    if (key_.empty() || key_.front() == kEscape) {
+      add_byte(kEscape);
+      add_byte(kEscapedBinary);
+      key_ = out_.append(key_);
+    }
+  } else {
+    add_byte(kEscape);
+    add_byte(kKeyVersion);
+    if (!add_term(term, Place::kValue, 0)) return slow_ ? Outcome::kSlow : Outcome::kInvalid;
+    key_ = out_.append(trailer_);
+  }
+  return key_.size() <= kKeyBytesMax ? Outcome::kEncoded : Outcome::kInvalid;
+}
+
+bool KeyEncoder::may_take_long() {
+  slow_ = on_normal_scheduler();
+  return !slow_;
+}
+
+bool KeyEncoder::has_room(size_t bytes) {
+  const size_t size = out_.size() + bytes;
+  return size <= kInlineKeyBytesMax || (size <= kKeyBytesMax && may_take_long());
+}
+
+// NOLINTBEGIN(misc-no-recursion): bounded by kDepthMax
+bool KeyEncoder::add_term(Term term, Place place, int depth) {
+  if (depth > kDepthMax) return false;
+  for (Term head = 0; enif_get_list_cell(env_, term, &head, &term) != 0;) {
+    add_byte(kCons);
+    if (!add_term(head, place, depth + 1)) return false;
+  }
+  if (!has_room(1)) return false;
+  switch (enif_term_type(env_, term)) {
+    case ERL_NIF_TERM_TYPE_LIST:
+      add_byte(kNil);
+      return true;
+    case ERL_NIF_TERM_TYPE_FLOAT:
+      add_float(term, place);
+      return true;
+    case ERL_NIF_TERM_TYPE_INTEGER:
+      return add_integer(term);
+    case ERL_NIF_TERM_TYPE_ATOM:
+      return add_atom(term);
+    case ERL_NIF_TERM_TYPE_BITSTRING:
+      return add_bitstring(term);
+    case ERL_NIF_TERM_TYPE_TUPLE:
+      return add_tuple(term, place, depth);
+    case ERL_NIF_TERM_TYPE_MAP:
+      return add_map(term, place, depth);
+    case ERL_NIF_TERM_TYPE_PID:
+    case ERL_NIF_TERM_TYPE_PORT:
+    case ERL_NIF_TERM_TYPE_REFERENCE:
+      return add_external(term);
+    case ERL_NIF_TERM_TYPE_FUN:  // a closure can be of any size
+      return may_take_long() && add_external(term);
+    default:
+      return false;
+  }
+}
+
+bool KeyEncoder::add_tuple(Term term, Place place, int depth) {
+  const std::span<const Term> elements = get_tuple(env_, term);
+  add_byte(kTuple);
+  add_count(elements.size());
+  return std::ranges::all_of(elements, [&](Term each) { return add_term(each, place, depth + 1); });
+}
+
+// The order of iteration differs between releases and between runs, so the keys are sorted.
+bool KeyEncoder::add_map(Term term, Place place, int depth) {
+  size_t size = 0;
+  enif_get_map_size(env_, term, &size);
+  if (!has_room(size)) return false;
+  add_byte(kMap);
+  add_count(size);
+
+  using Pair = std::pair<std::string, Term>;
+  std::vector<Pair> pairs;
+  pairs.reserve(size);
+  const size_t start = out_.size();
+  ErlNifMapIterator iterator;
+  enif_map_iterator_create(env_, term, &iterator, ERL_NIF_MAP_ITERATOR_FIRST);
+  Term key = 0;
+  Term value = 0;
+  while (enif_map_iterator_get_pair(env_, &iterator, &key, &value) != 0) {
+    const size_t key_start = out_.size();
+    if (!add_term(key, Place::kMapKey, depth + 1)) break;
+    pairs.emplace_back(out_.substr(key_start), value);
+    enif_map_iterator_next(env_, &iterator);
+  }
+  enif_map_iterator_destroy(env_, &iterator);
+  if (pairs.size() != size) return false;
+
+  std::ranges::sort(pairs, {}, &Pair::first);
+  // Since OTP 27 a map can have both 0.0 and -0.0, which are one key here.
+  if (std::ranges::adjacent_find(pairs, {}, &Pair::first) != pairs.end()) return false;
+  out_.resize(start);
+  for (const Pair& pair : pairs) out_ += pair.first;
+  return std::ranges::all_of(
+      pairs, [&](const Pair& pair) { return add_term(pair.second, place, depth + 1); });
+}
+// NOLINTEND(misc-no-recursion)
+
+bool KeyEncoder::add_integer(Term term) {
+  if (ErlNifSInt64 number = 0; enif_get_int64(env_, term, &number) != 0) {
+    const auto bits = static_cast<uint64_t>(number);
+    add_number(number < 0, number < 0 ? 0 - bits : bits, 0);
+    return true;
+  }
+  // The NIF interface does not tell the size of a bignum, but it compares one in constant time.
+  constexpr double kShort = 1e100;
+  const bool is_short = enif_compare(term, enif_make_double(env_, kShort)) < 0 &&
+                        enif_compare(term, enif_make_double(env_, -kShort)) > 0;
+  return (is_short || may_take_long()) && add_external(term);
+}
+
+bool KeyEncoder::add_atom(Term term) {
+  std::array<char, 256> name;  // NOLINT(*-member-init): filled by the next call
+  const int size = enif_get_atom(env_, term, name.data(), name.size(), ERL_NIF_LATIN1);
+  if (size == 0) return add_external(term);  // OTP 25 hands out Latin-1 names only
+  add_byte(kAtom);
+  add_text({name.data(), static_cast<size_t>(size - 1)}, /*is_latin1=*/true);
+  return true;
+}
+
+bool KeyEncoder::add_bitstring(Term term) {
+  ErlNifBinary binary;
+  if (enif_inspect_binary(env_, term, &binary) == 0) return may_take_long() && add_external(term);
+  if (!has_room(binary.size)) return false;
+  add_byte(kBits);
+  add_text(view_of(binary));
+  add_byte(8);
+  return true;
+}
+
+// What the NIF interface cannot take apart is read from its external format.
+bool KeyEncoder::add_external(Term term) {
+  ErlNifBinary binary;
+  if (enif_term_to_binary(env_, term, &binary) == 0) return false;
+  const std::unique_ptr<ErlNifBinary, decltype(&enif_release_binary)> release(&binary,
+                                                                              enif_release_binary);
+  if (!has_room(binary.size / 2)) return false;
+  std::string_view whole = view_of(binary).substr(1);
+  std::string_view in = whole;
+  switch (const uint64_t tag = take_word(in, 1)) {
+    case kAtomExt:
+    case kSmallAtomExt:
+    case kAtomUtf8Ext:
+    case kSmallAtomUtf8Ext:
+      add_byte(kAtom);
+      add_external_atom(whole);
+      return true;
+    case kBitBinaryExt: {
+      take_word(in, 4);
+      const uint64_t last_bits = take_word(in, 1);
+      add_byte(kBits);
+      add_text(in);
+      add_byte(last_bits);
+      return true;
+    }
+    case kSmallBigExt:
+    case kLargeBigExt: {
+      take_word(in, tag == kSmallBigExt ? 1 : 4);
+      const bool negative = take_word(in, 1) != 0;
+      return add_bignum(in, negative);
+    }
+    case kNewPidExt: {  // node, number, serial, creation
+      const std::string_view numbers = in.substr(in.size() - 12);
+      add_byte(kPid);
+      out_.append(numbers.substr(4, 4)).append(numbers.substr(0, 4));
+      add_external_atom(in);
+      out_.append(numbers.substr(8));
+      return true;
+    }
+    case kNewPortExt:
+    case kV4PortExt: {  // node, number, creation
+      add_byte(kPort);
+      add_external_atom(in);
+      const uint64_t number = take_word(in, tag == kNewPortExt ? 4 : 8);
+      out_.append(in);
+      add_word(number, 8);
+      return true;
+    }
+    case kNewerReferenceExt: {  // count, node, creation, words from the least significant
+      size_t words = take_word(in, 2);
+      add_byte(kReference);
+      add_external_atom(in);
+      out_.append(take_bytes(in, 4));
+      add_byte(words);
+      while (words-- > 0) out_.append(in.substr(4 * words, 4));
+      return true;
+    }
+    case kExportExt:  // module, function, arity as a small integer
+      add_byte(kFun);
+      add_external_atom(in);
+      add_external_atom(in);
+      out_.push_back(in.back());
+      return true;
+    default:
+      return false;
+  }
+}
+
+// `magnitude` is little-endian, and not zero.
+bool KeyEncoder::add_bignum(std::string_view magnitude, bool negative) {
+  if (magnitude.size() > kBignumBytesMax) return false;
+  const auto bit = [magnitude](int index) -> unsigned {
+    if (index < 0) return 0;
+    return static_cast<uint8_t>(magnitude[static_cast<size_t>(index / 8)]) >> (index % 8) & 1U;
+  };
+  int high = static_cast<int>(magnitude.size()) * 8 - 1;
+  while (bit(high) == 0) --high;
+  int low = 0;
+  while (bit(low) == 0) ++low;
+
+  const size_t start = begin_number(negative, high + 1);
+  for (bool more = true; more;) {
+    unsigned digits = 0;
+    for (int i = 0; i < 7; ++i) digits = digits << 1 | bit(--high);
+    more = high > low;
+    add_byte(digits << 1 | (more ? 1U : 0U));
+  }
+  end_number(negative, start);
+  return true;
+}
+
+void KeyEncoder::add_float(Term term, Place place) {
+  double value = 0;
+  enif_get_double(env_, term, &value);
+  if (place == Place::kMapKey) {
+    add_byte(kFloatInMapKey);
+  } else if (value == std::trunc(value)) {
+    // Its body is that of the equal integer.
+    trailer_.push_back(static_cast<char>(out_.size() >> 8));
+    trailer_.push_back(static_cast<char>(out_.size()));
+  }
+  constexpr int kMantissaBits = 53;
+  int exponent = 0;
+  const double fraction = std::frexp(std::abs(value), &exponent);
+  add_number(value < 0, static_cast<uint64_t>(std::ldexp(fraction, kMantissaBits)),
+             exponent - kMantissaBits);
+}
+
+// The number is magnitude * 2^scale.
+void KeyEncoder::add_number(bool negative, uint64_t magnitude, int scale) {
+  if (magnitude == 0) {
+    add_byte(kZero);
+    return;
+  }
+  const int leading_zeros = std::countl_zero(magnitude);
+  const size_t start = begin_number(negative, 64 - leading_zeros + scale);
+  uint64_t digits = magnitude << leading_zeros << 1;  // without the leading one
+  for (bool more = true; more; digits <<= 7) {
+    more = (digits << 7) != 0;
+    add_byte(digits >> 57 << 1 | (more ? 1U : 0U));
+  }
+  end_number(negative, start);
+}
+
+// Returns where the magnitude starts.
+size_t KeyEncoder::begin_number(bool negative, int exponent) {
+  if (negative) add_byte(kNegative);
+  const size_t start = out_.size();
+  if (exponent >= 1 && exponent <= 64) {
+    add_byte(kFraction + static_cast<uint64_t>(exponent));
+  } else {
+    add_byte(exponent < 1 ? kFraction : kHuge);
+    add_word(static_cast<uint16_t>(exponent + 0x8000), 2);
+  }
+  return start;
+}
+
+void KeyEncoder::end_number(bool negative, size_t start) {
+  if (!negative) return;
+  for (size_t i = start; i < out_.size(); ++i) out_[i] = static_cast<char>(~out_[i]);
+}
+
+void KeyEncoder::add_external_atom(std::string_view& in) {
+  const uint64_t tag = take_word(in, 1);
+  const size_t size = take_word(in, tag == kAtomExt || tag == kAtomUtf8Ext ? 2 : 1);
+  add_text(take_bytes(in, size), /*is_latin1=*/tag == kAtomExt || tag == kSmallAtomExt);
+}
+
+void KeyEncoder::add_text(std::string_view bytes, bool is_latin1) {
+  for (const char each : bytes) {
+    const auto byte = static_cast<uint8_t>(each);
+    if (byte < 2) {
+      add_byte(1);
+      add_byte(byte + 1U);
+    } else if (is_latin1 && byte >= 0x80) {
+      add_byte(0xC0U | byte >> 6U);
+      add_byte(0x80U | (byte & 0x3FU));
+    } else {
+      add_byte(byte);
+    }
+  }
+  add_byte(0);
+}
+
+void KeyEncoder::add_count(size_t count) {
+  constexpr size_t kLong = 255;
+  add_byte(std::min(count, kLong));
+  if (count >= kLong) add_word(count, 4);
+}
+
+void KeyEncoder::add_word(uint64_t word, int bytes) {
+  while (bytes-- > 0) add_byte(word >> (8 * bytes));
+}
+
+}  // namespace ram::beam

@@ -1,0 +1,65 @@
+// Encodes a term as a key: docs/formats/beam-key.md. beam/src/ram_key.erl is the decoder.
+//
+// The bytes are the same on every OTP release, which those of term_to_binary are not, and their
+// order is the order of the terms.
+//
+// An encoder belongs to one NIF call, and encodes one key.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "beam/c_src/terms.h"
+
+namespace ram::beam {
+
+class KeyEncoder {
+ public:
+  enum class Outcome : uint8_t {
+    kEncoded,
+    kInvalid,  // a local fun, nested too deeply, or too long
+    kSlow,     // too much work for a normal scheduler; encode it on a dirty one
+  };
+
+  explicit KeyEncoder(ErlNifEnv* env) : env_(env) {}
+
+  Outcome encode(Term term);
+  // Valid while the encoder and the term live.
+  std::string_view key() const { return key_; }
+
+ private:
+  // Among the keys of a map, all integers sort before all floats.
+  enum class Place : uint8_t { kValue, kMapKey };
+
+  // These return false to give up, and set slow_ if a dirty scheduler could go on.
+  bool add_term(Term term, Place place, int depth);
+  bool add_tuple(Term term, Place place, int depth);
+  bool add_map(Term term, Place place, int depth);
+  bool add_integer(Term term);
+  bool add_atom(Term term);
+  bool add_bitstring(Term term);
+  bool add_external(Term term);
+  bool add_bignum(std::string_view magnitude, bool negative);
+  bool has_room(size_t bytes);
+  bool may_take_long();
+
+  void add_float(Term term, Place place);
+  void add_number(bool negative, uint64_t magnitude, int scale);
+  size_t begin_number(bool negative, int exponent);
+  void end_number(bool negative, size_t start);
+  void add_external_atom(std::string_view& in);
+  void add_text(std::string_view bytes, bool is_latin1 = false);
+  void add_count(size_t count);
+  void add_word(uint64_t word, int bytes);
+  void add_byte(uint64_t byte) { out_.push_back(static_cast<char>(byte)); }
+
+  ErlNifEnv* env_;
+  std::string out_;
+  std::string trailer_;
+  std::string_view key_;
+  bool slow_ = false;
+};
+
+}  // namespace ram::beam

@@ -1,0 +1,58 @@
+// The entry point of ram_nif.so.
+
+#include "beam/c_src/call.h"
+#include "beam/c_src/nifs.h"
+
+namespace ram::beam {
+namespace {
+
+int load(ErlNifEnv* env, void** /*data*/, Term /*info*/) {
+  atoms = {.ok = make_atom(env, "ok"),
+           .error = make_atom(env, "error"),
+           .none = make_atom(env, "none"),
+           .wait = make_atom(env, "wait"),
+           .stored = make_atom(env, "stored"),
+           .stopped = make_atom(env, "stopped"),
+           .lease = make_atom(env, "lease"),
+           .bad_key = make_atom(env, "bad_key")};
+  return nif::open_watch_type(env) ? 0 : 1;
+}
+
+// The node is in this library's statics. Another copy of the library, as a release upgrade would
+// load, could not reach it, so only the same one may be loaded again.
+int upgrade(ErlNifEnv* env, void** data, void** /*old_data*/, Term info) {
+  return atoms.ok != 0 ? load(env, data, info) : 1;
+}
+
+constexpr unsigned kDirtyCpu = ERL_NIF_DIRTY_JOB_CPU_BOUND;
+constexpr unsigned kDirtyIo = ERL_NIF_DIRTY_JOB_IO_BOUND;
+
+// NOLINTNEXTLINE(*-avoid-c-arrays): ERL_NIF_INIT takes its size
+ErlNifFunc functions[] = {
+    {"encode_key", 1, enter<nif::encode_key>, 0},
+    {"fetch", 3, enter<nif::fetch>, 0},
+    {"read", 3, enter<nif::read>, 0},
+    {"scan", 2, enter<nif::scan>, kDirtyCpu},
+    {"await_key", 4, enter<nif::await_key>, 0},
+    {"fence", 2, enter<nif::fence>, 0},
+    {"table_size", 3, enter<nif::table_size>, 0},
+    {"commit", 3, enter<nif::commit>, 0},
+    {"new_owner", 1, enter<nif::new_owner>, kDirtyIo},
+    {"drop_owner", 0, enter<nif::drop_owner>, kDirtyIo},
+    {"watch", 2, enter<nif::watch>, kDirtyIo},
+    {"start", 1, enter<nif::start>, kDirtyIo},
+    {"stop", 0, enter<nif::stop>, kDirtyIo},
+    {"available_memory", 0, enter<nif::available_memory>, kDirtyIo},
+    {"set_join", 1, enter<nif::set_join>, kDirtyIo},
+    {"status", 1, enter<nif::status>, 0},
+    {"members", 1, enter<nif::members>, 0},
+    {"evict", 3, enter<nif::evict>, 0},
+    {"recover", 2, enter<nif::recover>, 0},
+};
+
+}  // namespace
+}  // namespace ram::beam
+
+#pragma GCC visibility push(default)
+ERL_NIF_INIT(ram_nif, ram::beam::functions, ram::beam::load, nullptr, ram::beam::upgrade, nullptr)
+#pragma GCC visibility pop

@@ -1,0 +1,36 @@
+// The functions of the Erlang module ram_nif, which documents their arguments and results.
+#pragma once
+
+#include "beam/c_src/terms.h"
+
+namespace ram::beam::nif {
+
+// reads.cc
+Term encode_key(ErlNifEnv* env, const Term* arguments);
+Term fetch(ErlNifEnv* env, const Term* arguments);
+Term read(ErlNifEnv* env, const Term* arguments);
+Term scan(ErlNifEnv* env, const Term* arguments);
+Term await_key(ErlNifEnv* env, const Term* arguments);
+Term fence(ErlNifEnv* env, const Term* arguments);
+Term table_size(ErlNifEnv* env, const Term* arguments);
+
+// writes.cc
+Term commit(ErlNifEnv* env, const Term* arguments);
+Term new_owner(ErlNifEnv* env, const Term* arguments);
+Term drop_owner(ErlNifEnv* env, const Term* arguments);
+
+// watches.cc
+bool open_watch_type(ErlNifEnv* env);
+Term watch(ErlNifEnv* env, const Term* arguments);
+
+// cluster.cc
+Term start(ErlNifEnv* env, const Term* arguments);
+Term stop(ErlNifEnv* env, const Term* arguments);
+Term available_memory(ErlNifEnv* env, const Term* arguments);
+Term set_join(ErlNifEnv* env, const Term* arguments);
+Term status(ErlNifEnv* env, const Term* arguments);
+Term members(ErlNifEnv* env, const Term* arguments);
+Term evict(ErlNifEnv* env, const Term* arguments);
+Term recover(ErlNifEnv* env, const Term* arguments);
+
+}  // namespace ram::beam::nif

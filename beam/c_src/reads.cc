@@ -1,0 +1,158 @@
+// Reads. Under a read lease they are answered on the caller's scheduler. A Moment is bound to its
+// thread, and processes migrate, so none outlives a call.
+
+#include <charconv>
+#include <optional>
+#include <unordered_set>
+
+#include "beam/c_src/instance.h"
+#include "beam/c_src/key.h"
+#include "beam/c_src/nifs.h"
+
+namespace ram::beam::nif {
+namespace {
+
+constexpr uint8_t kObjectMark = 130;
+constexpr uint8_t kExternalMark = 131;
+constexpr uint8_t kCompressedTag = 80;
+
+// Larger values are decoded by binary_to_term/1, which yields.
+constexpr size_t kInlineDecodeBytesMax = 4096;
+// What one percent of a time slice encodes or decodes.
+constexpr size_t kCodecBytesPerPercent = 64;
+
+// A chunk of a scan ends after about this much.
+constexpr size_t kScanRows = 512;
+constexpr size_t kScanBytes = size_t{1} << 20;
+constexpr size_t kScanStep = 16;
+
+// Only the canonical decimal text of a 64-bit integer is one, as for Redis' INCR.
+std::optional<int64_t> parse_integer(std::string_view text) {
+  const std::string_view digits = text.starts_with('-') ? text.substr(1) : text;
+  if (digits.empty() || text.size() > 20 || (digits.front() == '0' && text != "0")) return {};
+  int64_t number = 0;
+  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
+  if (error != std::errc() || end != text.data() + text.size()) return {};
+  return number;
+}
+
+// The quick cases of ram_value:decode/1. The others are returned as {stored, Bytes}.
+Term decode_value(ErlNifEnv* env, std::string_view value) {
+  const auto* const bytes = reinterpret_cast<const uint8_t*>(value.data());
+  if (value.empty() || (bytes[0] != kExternalMark && bytes[0] != kObjectMark)) {
+    const std::optional<int64_t> number = parse_integer(value);
+    return make_tuple(env, atoms.ok,
+                      number ? enif_make_int64(env, *number) : make_binary(env, value));
+  }
+  if (bytes[0] == kExternalMark && value.size() > 1 && value.size() <= kInlineDecodeBytesMax &&
+      bytes[1] != kCompressedTag) {
+    charge(env, value.size() / kCodecBytesPerPercent);
+    Term term = 0;
+    if (enif_binary_to_term(env, bytes, value.size(), &term, 0) == value.size()) {
+      return make_tuple(env, atoms.ok, term);
+    }
+  }
+  return make_tuple(env, atoms.stored, make_binary(env, value));
+}
+
+bool is_too_large_here(const std::optional<Found>& found) {
+  return found && found->value.size() > kInlineCopyBytesMax && on_normal_scheduler();
+}
+
+}  // namespace
+
+Term encode_key(ErlNifEnv* env, const Term* arguments) {
+  KeyEncoder encoder(env);
+  const KeyEncoder::Outcome outcome = encoder.encode(arguments[0]);
+  if (outcome == KeyEncoder::Outcome::kInvalid) return atoms.bad_key;
+  if (outcome == KeyEncoder::Outcome::kSlow) {
+    return restart_dirty<encode_key>(env, "encode_key", 1, arguments);
+  }
+  charge(env, encoder.key().size() / kCodecBytesPerPercent);
+  return make_binary(env, encoder.key());
+}
+
+Term fetch(ErlNifEnv* env, const Term* arguments) {
+  const std::string_view table = get_bytes(env, arguments[0]);
+  KeyEncoder encoder(env);
+  if (encoder.encode(arguments[1]) != KeyEncoder::Outcome::kEncoded) return atoms.wait;
+  charge(env, encoder.key().size() / kCodecBytesPerPercent);
+  const PinnedNode node;
+  if (!node) return atoms.wait;
+  if (arguments[2] == atoms.lease && !node->may_read(table, encoder.key())) return atoms.wait;
+  const Moment moment = node->moment();
+  const std::optional<Found> found = moment.get(table, encoder.key());
+  if (!found) return atoms.error;
+  if (is_too_large_here(found)) return atoms.wait;
+  charge(env, found->value.size() / kCopyBytesPerPercent);
+  return decode_value(env, found->value);
+}
+
+Term read(ErlNifEnv* env, const Term* arguments) {
+  const std::string_view table = get_bytes(env, arguments[0]);
+  const std::string_view key = get_bytes(env, arguments[1]);
+  const PinnedNode node;
+  if (!node) return atoms.stopped;
+  if (arguments[2] == atoms.lease && !node->may_read(table, key)) return atoms.wait;
+  const Moment moment = node->moment();
+  const std::optional<Found> found = moment.get(table, key);
+  if (is_too_large_here(found)) return restart_dirty<read>(env, "read", 3, arguments);
+  charge(env, (key.size() + (found ? found->value.size() : 0)) / kCopyBytesPerPercent);
+  return make_tuple(env, found ? make_binary(env, found->value) : atoms.none,
+                    enif_make_uint64(env, moment.last_change(table, key)));
+}
+
+Term scan(ErlNifEnv* env, const Term* arguments) {
+  const std::string_view table = get_bytes(env, arguments[0]);
+  uint64_t cursor = get_unsigned(env, arguments[1]);
+  const PinnedNode node;
+  if (!node) return atoms.stopped;
+  const Moment moment = node->moment();
+  std::vector<Term> rows;
+  size_t bytes = 0;
+  // One step of a scan repeats keys if their bucket moves while it is read.
+  std::unordered_set<std::string_view> seen;
+  const auto add_row = [&](std::string_view key, Found found) {
+    if (!seen.insert(key).second) return;
+    rows.push_back(make_tuple(env, make_binary(env, key), make_binary(env, found.value)));
+    bytes += key.size() + found.value.size();
+  };
+  for (bool more = true; more;) {
+    cursor = moment.scan(table, cursor, kScanStep, add_row);
+    more = cursor != 0 && rows.size() < kScanRows && bytes < kScanBytes;
+  }
+  return make_tuple(env, make_list(env, rows), enif_make_uint64(env, cursor),
+                    enif_make_uint64(env, moment.last_change(table)));
+}
+
+Term await_key(ErlNifEnv* env, const Term* arguments) {
+  const ReadOptions options{.timeout = get_timeout(env, arguments[1])};
+  const std::string_view table = get_bytes(env, arguments[2]);
+  const std::string_view key = get_bytes(env, arguments[3]);
+  return ask_node(env, arguments[0], [&](Node& node, const Reply& reply) {
+    node.table(table).contains(key, options, reply.with([](ErlNifEnv*, bool) { return atoms.ok; }));
+  });
+}
+
+Term fence(ErlNifEnv* env, const Term* arguments) {
+  const ReadOptions options{.timeout = get_timeout(env, arguments[1])};
+  return ask_node(env, arguments[0], [&](Node& node, const Reply& reply) {
+    // The node outlives its callbacks.
+    node.fence(options, [&node, reply](const Status& fenced) {
+      fenced.ok() ? reply.send(enif_make_uint64(reply.env(), node.moment().revision()))
+                  : reply.send(fenced);
+    });
+  });
+}
+
+Term table_size(ErlNifEnv* env, const Term* arguments) {
+  const ReadOptions options{.timeout = get_timeout(env, arguments[1])};
+  const std::string_view table = get_bytes(env, arguments[2]);
+  return ask_node(env, arguments[0], [&](Node& node, const Reply& reply) {
+    node.table(table).size(options, reply.with([](ErlNifEnv* to, uint64_t size) {
+      return enif_make_uint64(to, size);
+    }));
+  });
+}
+
+}  // namespace ram::beam::nif

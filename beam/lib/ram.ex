@@ -1,0 +1,205 @@
+defmodule Ram do
+  @moduledoc """
+  A consistent, replicated in-memory key-value store.
+
+  Every node holds all the data. Reads and writes are linearizable: a call sees every write that
+  returned before it began, on whichever node. Nothing is on disk.
+
+      :ok = Ram.put({:user, 42}, %{name: "Ada"}, ttl: 60_000)
+      %{name: "Ada"} = Ram.get({:user, 42})
+
+  This is a thin layer over the Erlang module `:ram`. It is also a process registry:
+  `{:via, Ram, name}`. `Ram.Table` has tables with the interface of ETS.
+
+  ## Options
+
+    * `:table` - an atom or a binary; default `"0"`. With `{:raw, table}`, keys and values are
+      binaries and are not converted.
+    * `:timeout` - in milliseconds, or `:infinity`; default 5000.
+    * `:ttl` - the lifetime of a written key, in milliseconds.
+    * `:reads` - `:stale` reads what this node has, without waiting.
+    * `:max_queue` - see `watch/2`.
+
+  ## Errors
+
+  A bad argument raises `ArgumentError`. Other failures raise `ErlangError`, whose `:original` is a
+  `t::ram.error/0`. Only after `{:timeout, _}` may a write have been applied.
+  """
+
+  @type key :: :ram.key()
+  @type value :: :ram.value()
+  @type options :: [
+          table: :ram.table(),
+          timeout: timeout(),
+          ttl: pos_integer(),
+          reads: :linearizable | :stale,
+          max_queue: pos_integer()
+        ]
+
+  @doc """
+  A child that holds up its supervisor until this node serves, for at most `:await` milliseconds
+  (default 60,000). Put it after what connects the nodes, and before the processes that use ram.
+
+      children = [{Cluster.Supervisor, [topologies]}, {Ram, await: 30_000}, MyApp.Worker]
+  """
+  @spec child_spec(await: timeout()) :: Supervisor.child_spec()
+  def child_spec(options) do
+    timeout = Keyword.validate!(options, await: 60_000)[:await]
+    %{id: __MODULE__, start: {__MODULE__, :start_link, [timeout]}, restart: :transient}
+  end
+
+  @doc false
+  @spec start_link(timeout()) :: :ignore | {:error, {:timeout, String.t()}}
+  def start_link(timeout) do
+    case await(timeout) do
+      :ok -> :ignore
+      {:error, :timeout} -> {:error, {:timeout, "ram waits for " <> status().waiting_for}}
+    end
+  end
+
+  ## Keys
+
+  @doc "Returns the value of `key`, or `default` if there is none."
+  @spec get(key(), default, options()) :: value() | default when default: var
+  def get(key, default \\ nil, options \\ [])
+  def get(key, default, []), do: :ram.get(key, default)
+  def get(key, default, options), do: :ram.get(key, default, Map.new(options))
+
+  @doc "Returns the value of `key`, or `:error` if there is none."
+  @spec fetch(key(), options()) :: {:ok, value()} | :error
+  def fetch(key, options \\ []), do: :ram.fetch(key, Map.new(options))
+
+  @doc "Returns the value of `key`, or raises `KeyError`."
+  @spec fetch!(key(), options()) :: value()
+  def fetch!(key, options \\ []) do
+    case fetch(key, options) do
+      {:ok, value} -> value
+      :error -> raise KeyError, key: key
+    end
+  end
+
+  @doc "Sets `key` to `value`. Without `:ttl`, the key loses any TTL that it had."
+  @spec put(key(), value(), options()) :: :ok
+  def put(key, value, options \\ []), do: :ram.put(key, value, Map.new(options))
+
+  @doc "Sets `key` to `value` if it has no value, and returns whether it did."
+  @spec put_new(key(), value(), options()) :: boolean()
+  def put_new(key, value, options \\ []), do: :ram.put_new(key, value, Map.new(options))
+
+  @doc "Deletes `key`, whether or not it exists."
+  @spec delete(key(), options()) :: :ok
+  def delete(key, options \\ []), do: :ram.delete(key, Map.new(options))
+
+  @doc "Deletes `key` and returns the value that it had."
+  @spec take(key(), options()) :: {:ok, value()} | :error
+  def take(key, options \\ []), do: :ram.take(key, Map.new(options))
+
+  @doc """
+  Adds `by` to a 64-bit integer and returns the sum. An absent key counts as 0. `:ttl` applies only
+  if the key has no TTL yet.
+  """
+  @spec incr(key(), integer(), options()) :: integer()
+  def incr(key, by \\ 1, options \\ []), do: :ram.incr(key, by, Map.new(options))
+
+  @doc """
+  Atomically replaces the value of `key` with `fun.(value)`. An absent key gets `default`, as in
+  `Map.update/4`. `fun` may run more than once, and in another process.
+  """
+  @spec update(key(), value(), (value() -> value()), options()) :: :ok
+  def update(key, default, fun, options \\ []) do
+    :ram.update(key, default, fun, Map.new(options))
+  end
+
+  @doc """
+  Runs `fun` as one strictly serializable transaction, and returns its result. An exception aborts
+  it and passes through. After a conflict `fun` runs again, so it should have no other side effects.
+  """
+  @spec transaction((() -> result), options()) :: result when result: var
+  def transaction(fun, options \\ []), do: :ram.transaction(fun, Map.new(options))
+
+  ## Watches
+
+  @doc """
+  Sends the caller `{:ram, ref, event}` for each later change of `key`; see `t::ram.event/0`. The
+  watch ends with `{:ended, :overloaded}` when the mailbox holds `:max_queue` messages (10,000).
+  """
+  @spec watch(key(), options()) :: {:ok, reference()}
+  def watch(key, options \\ []), do: :ram.watch(key, Map.new(options))
+
+  @doc "As `watch/2`, for all keys of `table`."
+  @spec watch_table(:ram.table(), options()) :: {:ok, reference()}
+  def watch_table(table, options \\ []), do: :ram.watch_table(table, Map.new(options))
+
+  @doc "Ends a watch, and removes its events from the caller's mailbox."
+  @spec unwatch(reference()) :: :ok
+  defdelegate unwatch(ref), to: :ram
+
+  ## Names and locks
+
+  @doc """
+  Takes the cluster-wide lock `name`, calls `fun` with a fencing token, and releases the lock. It
+  waits for the lock until `:timeout`. A holder that is cut off gets the exit signal
+  `{:ram, {:name_lost, name}}`.
+  """
+  @spec with_lock(key(), (:ram.fencing_token() -> result), options()) :: result when result: var
+  def with_lock(name, fun, options \\ []), do: :ram.with_lock(name, fun, Map.new(options))
+
+  @doc "Returns the process that is registered as `{:via, Ram, name}`, or `nil`."
+  @spec whereis(key()) :: pid() | nil
+  def whereis(name), do: with(:undefined <- :ram.whereis_name(name), do: nil)
+
+  @doc "Registers `pid` under `name` in the whole cluster, unless the name is taken."
+  @spec register_name(key(), pid()) :: :yes | :no
+  defdelegate register_name(name, pid), to: :ram
+
+  @doc "Frees `name`, whichever process has it."
+  @spec unregister_name(key()) :: :ok
+  defdelegate unregister_name(name), to: :ram
+
+  @doc "As `whereis/1`, but returns `:undefined`, as `:via` requires."
+  @spec whereis_name(key()) :: pid() | :undefined
+  defdelegate whereis_name(name), to: :ram
+
+  @doc "Sends `message` to the process that is registered under `name`, or exits."
+  @spec send(key(), term()) :: pid()
+  defdelegate send(name, message), to: :ram
+
+  ## The cluster
+
+  @doc "Waits until this node serves reads and writes."
+  @spec await(timeout()) :: :ok | {:error, :timeout}
+  defdelegate await(timeout), to: :ram
+
+  @doc "Returns `t::ram.status/0`, with `nil` if there is no leader."
+  @spec status() :: map()
+  def status do
+    with %{leader: :undefined} = status <- :ram.status(), do: %{status | leader: nil}
+  end
+
+  @doc "Returns all members of the cluster."
+  @spec nodes() :: [node()]
+  defdelegate nodes(), to: :ram
+
+  @doc "Returns when all `nodes` serve one cluster. Not needed with the setting `:expect`."
+  @spec start_cluster([node()]) :: :ok | {:error, term()}
+  defdelegate start_cluster(nodes), to: :ram
+
+  @doc "Takes `nodes` out of their cluster and discards their data."
+  @spec stop_cluster([node()]) :: :ok | {:error, term()}
+  defdelegate stop_cluster(nodes), to: :ram
+
+  @doc "Returns when `node` serves this node's cluster."
+  @spec add_node(node()) :: :ok | {:error, term()}
+  defdelegate add_node(node), to: :ram
+
+  @doc "Takes `node` out of its cluster, or evicts it if it is down."
+  @spec remove_node(node()) :: :ok | {:error, term()}
+  defdelegate remove_node(node), to: :ram
+
+  @doc """
+  Continues from this node's data after a majority is lost for good. Without
+  `others_are_dead: true` it changes nothing, and the error says what could be lost.
+  """
+  @spec recover(others_are_dead: boolean()) :: {:ok, String.t()} | {:error, term()}
+  def recover(options \\ []), do: :ram.recover(Enum.into(options, %{others_are_dead: false}))
+end

@@ -1,0 +1,109 @@
+defmodule Ram.Table do
+  @moduledoc """
+  Replicated tables of tuples, with the interface of ETS: a thin layer over `:ram_ets`, which has
+  the remaining functions and lists the differences from `:ets`.
+
+      users = Ram.Table.new(:users)
+      Ram.Table.insert(users, [{1, "Ada"}, {2, "Joe"}])
+      {1, "Ada"} = Ram.Table.get(users, 1)
+      users |> Ram.Table.stream() |> Enum.count()
+
+  All functions take part in a `Ram.transaction/2`.
+  """
+
+  @type t :: atom()
+
+  @stream_chunk 500
+
+  @doc "Creates the table on all nodes, unless it exists. `:keypos` counts from 1, as in ETS."
+  @spec new(t(), keypos: pos_integer()) :: t()
+  def new(name, options \\ []), do: :ram_ets.new(name, Keyword.validate!(options, keypos: 1))
+
+  @doc "Deletes the table and its objects."
+  @spec drop(t()) :: true
+  defdelegate drop(table), to: :ram_ets, as: :delete
+
+  @doc "Deletes all objects."
+  @spec clear(t()) :: true
+  defdelegate clear(table), to: :ram_ets, as: :delete_all_objects
+
+  @doc "Returns the number of objects, or `nil` if there is no such table."
+  @spec size(t()) :: non_neg_integer() | nil
+  def size(table), do: with(:undefined <- :ram_ets.info(table, :size), do: nil)
+
+  @doc "Inserts one object, or a list of them atomically."
+  @spec insert(t(), tuple() | [tuple()]) :: true
+  defdelegate insert(table, objects), to: :ram_ets
+
+  @doc "As `insert/2`, but inserts nothing and returns `false` if any of the keys exists."
+  @spec insert_new(t(), tuple() | [tuple()]) :: boolean()
+  defdelegate insert_new(table, objects), to: :ram_ets
+
+  @doc "Returns the object with `key`, or `nil`."
+  @spec get(t(), Ram.key()) :: tuple() | nil
+  def get(table, key), do: List.first(:ram_ets.lookup(table, key))
+
+  @doc "Returns the object with `key` in a list, or `[]`."
+  @spec lookup(t(), Ram.key()) :: [tuple()]
+  defdelegate lookup(table, key), to: :ram_ets
+
+  @doc "Returns whether there is an object with `key`."
+  @spec member?(t(), Ram.key()) :: boolean()
+  defdelegate member?(table, key), to: :ram_ets, as: :member
+
+  @doc "Deletes the object with `key`, if there is one."
+  @spec delete(t(), Ram.key()) :: true
+  defdelegate delete(table, key), to: :ram_ets
+
+  @doc "Deletes the object with `key`, and returns it or `nil`."
+  @spec take(t(), Ram.key()) :: tuple() | nil
+  def take(table, key), do: List.first(:ram_ets.take(table, key))
+
+  @doc "As `:ets.update_counter/3`. With `:default`, an absent key starts from that object."
+  @spec update_counter(t(), Ram.key(), operation | [operation], default: tuple()) ::
+          integer() | [integer()]
+        when operation: integer() | :ram_ets.counter_operation()
+  def update_counter(table, key, operation, options \\ []) do
+    case Keyword.validate!(options, [:default]) do
+      [] -> :ram_ets.update_counter(table, key, operation)
+      [default: default] -> :ram_ets.update_counter(table, key, operation, default)
+    end
+  end
+
+  @doc "As `:ets.update_element/3`."
+  @spec update_element(t(), Ram.key(), update | [update]) :: boolean()
+        when update: {pos_integer(), term()}
+  defdelegate update_element(table, key, updates), to: :ram_ets
+
+  @doc "Returns the results of a match specification."
+  @spec select(t(), :ets.match_spec()) :: [term()]
+  defdelegate select(table, spec), to: :ram_ets
+
+  @doc "Returns the number of objects for which the match specification returns `true`."
+  @spec select_count(t(), :ets.match_spec()) :: non_neg_integer()
+  defdelegate select_count(table, spec), to: :ram_ets
+
+  @doc "Deletes the objects for which the match specification returns `true`, and counts them."
+  @spec select_delete(t(), :ets.match_spec()) :: non_neg_integer()
+  defdelegate select_delete(table, spec), to: :ram_ets
+
+  @doc "Returns all objects."
+  @spec to_list(t()) :: [tuple()]
+  defdelegate to_list(table), to: :ram_ets, as: :tab2list
+
+  @doc """
+  Returns a lazy stream of all objects, or of the results of a match specification. It is no
+  snapshot, unless it runs inside a transaction.
+  """
+  @spec stream(t(), :ets.match_spec()) :: Enumerable.t()
+  def stream(table, spec \\ [{:_, [], [:"$_"]}]) do
+    fn -> :ram_ets.select(table, spec, @stream_chunk) end
+    |> Stream.unfold(fn next_page ->
+      case next_page.() do
+        {page, continuation} -> {page, fn -> :ram_ets.select(continuation) end}
+        :"$end_of_table" -> nil
+      end
+    end)
+    |> Stream.concat()
+  end
+end

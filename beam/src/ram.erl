@@ -1,0 +1,436 @@
+%% @doc A consistent, replicated in-memory key-value store.
+%%
+%% Every node holds all the data. Reads and writes are linearizable: a call sees every write that
+%% returned before it began, on whichever node. A read normally comes from local memory, and a
+%% write waits for a majority. Nothing is on disk. docs/beam.md is the guide.
+%%
+%% ```
+%% ok = ram:start_cluster([node() | nodes()]),
+%% ok = ram:put({user, 42}, #{name => <<"Ada">>}),
+%% #{name := <<"Ada">>} = ram:get({user, 42}).
+%% '''
+%%
+%% Calls on keys take {@link options()} as a last argument, and raise an {@link error()}.
+%% The module is also a process registry: `{via, ram, Name}'.
+-module(ram).
+
+-export([start/0, stop/0, start_cluster/1, stop_cluster/1, add_node/1, remove_node/1,
+         restart_server/0, nodes/0, subcluster_nodes/0, await/1, status/0, recover/0, recover/1]).
+-export([get/1, get/2, get/3, fetch/1, fetch/2, put/2, put/3, put_new/2, put_new/3, delete/1,
+         delete/2, take/1, take/2, incr/2, incr/3, update/3, update/4]).
+-export([transaction/1, transaction/2]).
+-export([watch/1, watch/2, watch_table/1, watch_table/2, unwatch/1]).
+-export([register_name/2, unregister_name/1, whereis_name/1, send/2, with_lock/2, with_lock/3]).
+-export_type([key/0, value/0, table/0, options/0, error/0, event/0, status/0, fencing_token/0]).
+
+-compile({no_auto_import, [get/1, put/2, nodes/0]}).
+
+-include("ram.hrl").
+
+-type key() :: term().
+%% Any term without a local fun, nested at most 100 deep, of at most 65,535 bytes when encoded.
+%% Keys are compared with `=:=', but `-0.0' is `0.0'.
+
+-type value() :: term().
+%% Any term of at most 16 MiB when encoded.
+
+-type table() :: atom() | binary() | {raw, atom() | binary()}.
+%% A table exists as soon as it is written to. `users' and `<<"users">>' are the same table. With
+%% `raw', keys and values are binaries and are not converted.
+
+-type options() :: #{table => table(),
+                     timeout => timeout(),
+                     ttl => pos_integer(),
+                     reads => linearizable | stale,
+                     max_queue => pos_integer()}.
+%% `table' defaults to `<<"0">>', and `timeout' to 5000 ms. `ttl' is the lifetime of a written key
+%% in milliseconds. `reads => stale' reads what this node has, without waiting. `max_queue' is for
+%% {@link watch/2}. A call ignores the options that do not concern it.
+
+-type error() :: noproc
+               | {timeout, {ram, node()}}
+               | {not_applied, unavailable | overloaded | out_of_memory | conflict}
+               | badarg.
+%% The reasons of the errors that calls raise. `noproc': this node is in no cluster. After
+%% `timeout' a write may have been applied, or may still be. After all others it was not.
+
+-type event() :: {put, key(), value()}
+               | {delete, key(), erased | expired | evicted | owner_gone | cleared}
+               | cleared
+               | {ended, overloaded | unavailable}.
+%% What a watch sends, as `{ram, Ref, Event}'. A table's watch gets `cleared' when all keys are
+%% deleted at once. Nothing follows `ended'.
+
+-type status() :: #{state := ok | joining | no_quorum | leaving | stopped,
+                    leader := node() | undefined,
+                    members := [node()],
+                    voters := [node()],
+                    other_clusters := [node()],
+                    waiting_for := binary(),
+                    address => binary(),
+                    cluster => binary(),
+                    version => binary(),
+                    lease => boolean(),
+                    revision | memory | max_memory | reads_local | reads_waited | reads_asked
+                        | reads_refused | writes | expired_keys | evicted_keys
+                        => non_neg_integer()}.
+%% The optional fields are missing while the state is `stopped'.
+
+-type fencing_token() :: pos_integer().
+%% Each later holder of a lock has a higher one.
+
+-define(NAMES, <<"ram.names">>).
+-define(LOCKS, <<"ram.locks">>).
+
+%% The cluster
+
+%% @doc Starts the application. The node joins the cluster of any connected node that has one.
+-spec start() -> ok.
+start() ->
+    {ok, _} = application:ensure_all_started(ram),
+    ok.
+
+%% @doc Leaves the cluster and stops the application.
+-spec stop() -> ok | {error, term()}.
+stop() ->
+    application:stop(ram).
+
+%% @doc Starts the application on `Nodes', and returns when they all serve one cluster. If they or
+%% other connected nodes already have a cluster, they join it. Any node may call this.
+-spec start_cluster([node()]) -> ok | {error, term()}.
+start_cluster(Nodes) ->
+    ram_admin:start_cluster(Nodes).
+
+%% @doc Takes `Nodes' out of their cluster and discards their data. They stay out until
+%% {@link start_cluster/1}, {@link add_node/1} or {@link restart_server/0}.
+-spec stop_cluster([node()]) -> ok | {error, term()}.
+stop_cluster(Nodes) ->
+    ram_admin:stop_cluster(Nodes).
+
+%% @doc Starts the application on `Node', and returns when it serves this node's cluster. A node
+%% that is in another cluster is refused; remove it first.
+-spec add_node(node()) -> ok | {error, term()}.
+add_node(Node) ->
+    ram_admin:add_node(Node).
+
+%% @doc Takes `Node' out of its cluster, as {@link stop_cluster/1} does, or evicts it if it is down.
+-spec remove_node(node()) -> ok | {error, term()}.
+remove_node(Node) ->
+    ram_admin:remove_node(Node).
+
+%% @doc Starts the application here, and returns when this node has joined a cluster again.
+-spec restart_server() -> ok | {error, term()}.
+restart_server() ->
+    ram_admin:restart_server().
+
+%% @doc Returns all members, sorted, including those that are down but not yet evicted.
+-spec nodes() -> [node()].
+nodes() ->
+    ram_admin:nodes().
+
+%% @doc Returns the other members that this node knows, without waiting.
+-spec subcluster_nodes() -> [node()] | not_running.
+subcluster_nodes() ->
+    case status() of
+        #{state := stopped} -> not_running;
+        #{members := Members} -> Members -- [node()]
+    end.
+
+%% @doc Waits until this node serves reads and writes. Fails at once if the application is not
+%% running or the node was taken out.
+-spec await(timeout()) -> ok | {error, timeout}.
+await(Timeout) ->
+    case ram_cluster:await(ram_deadline:in(ram_options:timeout(Timeout))) of
+        ok -> ok;
+        _ -> {error, timeout}
+    end.
+
+%% @doc Returns this node's view of the cluster, and its counters. It works in every state.
+-spec status() -> status().
+status() ->
+    ram_admin:status().
+
+%% @equiv recover(#{others_are_dead => false})
+-spec recover() -> {ok, Report :: binary()} | {error, term()}.
+recover() ->
+    recover(#{others_are_dead => false}).
+
+%% @doc Continues from this node's data after a majority of the voters is lost for good. Writes
+%% that only the lost nodes had are gone. Without `others_are_dead => true' it changes nothing, and
+%% the error says who is missing and what could be lost.
+-spec recover(#{others_are_dead := boolean()}) -> {ok, Report :: binary()} | {error, term()}.
+recover(#{others_are_dead := OthersAreDead}) when is_boolean(OthersAreDead) ->
+    ram_admin:recover(OthersAreDead);
+recover(Other) ->
+    ram_error:badarg("expected #{others_are_dead => boolean()}", Other).
+
+%% Keys
+
+%% @equiv get(Key, undefined)
+-spec get(key()) -> value() | undefined.
+get(Key) ->
+    get(Key, undefined).
+
+%% @equiv get(Key, Default, #{})
+-spec get(key(), Default) -> value() | Default.
+get(Key, Default) ->
+    or_default(lookup(Key, #options{}), Default).
+
+%% @doc Returns the value of `Key', or `Default' if there is none.
+-spec get(key(), Default, options()) -> value() | Default.
+get(Key, Default, Options) ->
+    or_default(fetch(Key, Options), Default).
+
+or_default({ok, Value}, _) -> Value;
+or_default(error, Default) -> Default.
+
+%% @equiv fetch(Key, #{})
+-spec fetch(key()) -> {ok, value()} | error.
+fetch(Key) ->
+    lookup(Key, #options{}).
+
+%% @doc Returns the value of `Key', or `error' if there is none.
+-spec fetch(key(), options()) -> {ok, value()} | error.
+fetch(Key, Options) ->
+    lookup(Key, ram_options:parse(Options)).
+
+lookup(Key, Options) ->
+    case ram_data:fetch(Key, Options) of
+        {stored, Bytes} -> {ok, ram_options:decode_value(Bytes, Options)};
+        Found -> Found
+    end.
+
+%% @equiv put(Key, Value, #{})
+-spec put(key(), value()) -> ok.
+put(Key, Value) ->
+    put(Key, Value, #{}).
+
+%% @doc Sets `Key' to `Value'. Without the option `ttl', the key loses any TTL that it had.
+-spec put(key(), value(), options()) -> ok.
+put(Key, Value, Options) ->
+    {Table, Bytes, Parsed} = locate(Key, Options),
+    {ok, _, _} = ram_data:commit([put_operation(Table, Bytes, Value, Parsed)], Parsed),
+    ok.
+
+%% @equiv put_new(Key, Value, #{})
+-spec put_new(key(), value()) -> boolean().
+put_new(Key, Value) ->
+    put_new(Key, Value, #{}).
+
+%% @doc Sets `Key' to `Value' if it has no value, and returns whether it did.
+-spec put_new(key(), value(), options()) -> boolean().
+put_new(Key, Value, Options) ->
+    {Table, Bytes, Parsed} = locate(Key, Options),
+    Operations = [{if_absent, Table, Bytes}, put_operation(Table, Bytes, Value, Parsed)],
+    ram_data:commit(Operations, Parsed) =/= conflict.
+
+put_operation(Table, Key, Value, #options{ttl = none} = Options) ->
+    {put, Table, Key, ram_options:encode_value(Value, Options)};
+put_operation(Table, Key, Value, #options{ttl = Ttl} = Options) ->
+    {put, Table, Key, ram_options:encode_value(Value, Options), Ttl}.
+
+%% @equiv delete(Key, #{})
+-spec delete(key()) -> ok.
+delete(Key) ->
+    delete(Key, #{}).
+
+%% @doc Deletes `Key', whether or not it exists.
+-spec delete(key(), options()) -> ok.
+delete(Key, Options) ->
+    {Table, Bytes, Parsed} = locate(Key, Options),
+    {ok, _, _} = ram_data:commit([{erase, Table, Bytes}], Parsed),
+    ok.
+
+%% @equiv take(Key, #{})
+-spec take(key()) -> {ok, value()} | error.
+take(Key) ->
+    take(Key, #{}).
+
+%% @doc Deletes `Key' and returns the value that it had. Of concurrent callers, one gets the value.
+-spec take(key(), options()) -> {ok, value()} | error.
+take(Key, Options) ->
+    {Table, Bytes, Parsed} = locate(Key, Options),
+    case ram_data:commit([{take, Table, Bytes}], Parsed) of
+        {ok, Value, _} when is_binary(Value) -> {ok, ram_options:decode_value(Value, Parsed)};
+        {ok, _, _} -> error
+    end.
+
+%% @equiv incr(Key, By, #{})
+-spec incr(key(), integer()) -> integer().
+incr(Key, By) ->
+    incr(Key, By, #{}).
+
+%% @doc Adds `By' to the value of `Key' and returns the sum. An absent key counts as 0. It never
+%% conflicts. The value and the sum must be signed 64-bit integers. The option `ttl' applies only
+%% if the key has no TTL yet, which suits a rate limit.
+-spec incr(key(), integer(), options()) -> integer().
+incr(Key, By, Options) when ?IS_INT64(By) ->
+    {Table, Bytes, #options{ttl = Ttl} = Parsed} = locate(Key, Options),
+    Expire = [{set_ttl_if_none, Table, Bytes, Ttl} || Ttl =/= none],
+    case ram_data:commit([{add, Table, Bytes, By} | Expire], Parsed) of
+        {ok, Sum, _} when is_integer(Sum) -> Sum;
+        bad_number -> ram_error:badarg("the value or the sum is no 64-bit integer; key", Key)
+    end;
+incr(_, By, _) ->
+    ram_error:badarg("the increment is no 64-bit integer", By).
+
+%% @equiv update(Key, Default, Fun, #{})
+-spec update(key(), value(), fun((value()) -> value())) -> ok.
+update(Key, Default, Fun) ->
+    update(Key, Default, Fun, #{}).
+
+%% @doc Atomically replaces the value of `Key' with `Fun(Value)'. An absent key gets `Default', not
+%% `Fun(Default)'. Without the option `ttl', the key keeps its TTL.
+%%
+%% `Fun' runs on this node, perhaps more than once and in another process, so it should be quick and
+%% have no side effects. If it raises an exception, so does this call, and nothing is written.
+-spec update(key(), value(), fun((value()) -> value()), options()) -> ok.
+update(Key, Default, Fun, Options) when is_function(Fun, 1) ->
+    {_, Bytes, Parsed} = locate(Key, Options),
+    Step =
+        fun(none) ->
+               {ok, ram_options:encode_value(Default, Parsed)};
+           (Old) ->
+               {ok, ram_options:encode_value(Fun(ram_options:decode_value(Old, Parsed)), Parsed)}
+        end,
+    ok = ram_data:modify(Bytes, Step, Parsed);
+update(_, _, Fun, _) ->
+    ram_error:badarg("not a fun of one argument", Fun).
+
+locate(Key, Options) ->
+    #options{table = Table} = Parsed = ram_options:parse(Options),
+    {Table, ram_options:encode_key(Key, Parsed), Parsed}.
+
+%% Transactions
+
+%% @equiv transaction(Fun, #{})
+-spec transaction(fun(() -> Result)) -> Result.
+transaction(Fun) ->
+    transaction(Fun, #{}).
+
+%% @doc Runs `Fun' as one strictly serializable transaction, and returns its result.
+%%
+%% The transaction covers this process's calls on keys, in any tables, and those of
+%% {@link ram_ets}. Names, locks and watches are not part of it. An exception aborts it and passes
+%% through. After a conflict `Fun' runs again, until the option `timeout', so it should have no
+%% other side effects. No run sees an inconsistent state. Transactions may be nested.
+-spec transaction(fun(() -> Result), options()) -> Result.
+transaction(Fun, Options) when is_function(Fun, 0) ->
+    ram_transaction:run(Fun, deadline(ram_options:parse(Options)));
+transaction(Fun, _) ->
+    ram_error:badarg("not a fun without arguments", Fun).
+
+%% Watches
+
+%% @equiv watch(Key, #{})
+-spec watch(key()) -> {ok, reference()}.
+watch(Key) ->
+    watch(Key, #{}).
+
+%% @doc Sends the caller `{ram, Ref, Event}' for each later change of `Key', once and in order.
+%%
+%% The watch lasts until {@link unwatch/1}, the caller's exit, or the {@link event()} `ended'. It
+%% ends with `overloaded' when the caller's mailbox holds `max_queue' messages (default 10,000), and
+%% with `unavailable' when this node stops or has missed changes. Then watch and read again.
+-spec watch(key(), options()) -> {ok, reference()}.
+watch(Key, Options) ->
+    {_, Bytes, Parsed} = locate(Key, Options),
+    ram_watch:start(Bytes, Parsed).
+
+%% @equiv watch_table(Table, #{})
+-spec watch_table(table()) -> {ok, reference()}.
+watch_table(Table) ->
+    watch_table(Table, #{}).
+
+%% @doc As {@link watch/2}, for all keys of `Table'.
+-spec watch_table(table(), options()) -> {ok, reference()}.
+watch_table(Table, Options) when is_map(Options) ->
+    ram_watch:start(all, ram_options:parse(Options#{table => Table}));
+watch_table(_, Options) ->
+    ram_error:badarg("the options must be a map", Options).
+
+%% @doc Ends a watch, and removes its events from the caller's mailbox.
+-spec unwatch(reference()) -> ok.
+unwatch(Ref) ->
+    ram_watch:stop(Ref).
+
+%% Names and locks
+
+%% @doc Registers `Pid' under `Name' in the whole cluster, unless the name is taken.
+%%
+%% The name goes when the process exits, or when its node dies or is cut off. A process that is cut
+%% off gets the exit signal `{ram, {name_lost, Name}}' before another can take the name.
+-spec register_name(key(), pid()) -> yes | no.
+register_name(Name, Pid) when is_pid(Pid), node(Pid) =:= node() ->
+    case ram_claim:acquire(?NAMES, Name, Pid, no_wait, deadline(#options{})) of
+        {ok, _, _} -> yes;
+        taken -> no
+    end;
+register_name(Name, Pid) when is_pid(Pid) ->
+    on_node(node(Pid), register_name, [Name, Pid]);
+register_name(_, Other) ->
+    ram_error:badarg("not a pid", Other).
+
+%% @doc Frees `Name', whichever process has it. That process's node must be reachable.
+-spec unregister_name(key()) -> ok.
+unregister_name(Name) ->
+    case ram_claim:revoke(?NAMES, Name, deadline(#options{})) of
+        ok -> ok;
+        {elsewhere, Node} -> on_node(Node, unregister_name, [Name])
+    end.
+
+%% Only the node of a process writes its names.
+on_node(Node, Function, Arguments) ->
+    try
+        erpc:call(Node, ?MODULE, Function, Arguments, (#options{})#options.timeout)
+    catch
+        error:{exception, Reason, Stack} -> erlang:raise(error, Reason, Stack);
+        error:{erpc, _} -> ram_error:timeout(["no answer from ", atom_to_binary(Node)])
+    end.
+
+%% @doc Returns the process that is registered under `Name'.
+-spec whereis_name(key()) -> pid() | undefined.
+whereis_name(Name) ->
+    {Stored, _} = ram_node:read(?NAMES, ram_key:encode(Name), deadline(#options{})),
+    ram_claim:holder(Stored).
+
+%% @doc Sends `Message' to the process that is registered under `Name'. If there is none, it exits
+%% with `{badarg, {Name, Message}}', as `global:send/2' does.
+-spec send(key(), term()) -> pid().
+send(Name, Message) ->
+    case whereis_name(Name) of
+        undefined ->
+            exit({badarg, {Name, Message}});
+        Pid ->
+            Pid ! Message,
+            Pid
+    end.
+
+%% @equiv with_lock(Name, Fun, #{})
+-spec with_lock(key(), fun((fencing_token()) -> Result)) -> Result.
+with_lock(Name, Fun) ->
+    with_lock(Name, Fun, #{}).
+
+%% @doc Takes the cluster-wide lock `Name', runs `Fun' in the caller, and releases the lock.
+%%
+%% It waits for the lock until the option `timeout', and then raises `{not_applied, conflict}'. The
+%% lock is neither reentrant nor fair. A holder that is cut off gets the exit signal
+%% `{ram, {name_lost, Name}}'. A VM that is paused cannot be told, so the protected resource should
+%% refuse a token lower than the highest that it has seen.
+-spec with_lock(key(), fun((fencing_token()) -> Result), options()) -> Result.
+with_lock(Name, Fun, Options) when is_function(Fun, 1) ->
+    case ram_claim:acquire(?LOCKS, Name, self(), wait, deadline(ram_options:parse(Options))) of
+        {ok, Keeper, Token} ->
+            try
+                Fun(Token)
+            after
+                ram_claim:release(Keeper)
+            end;
+        taken ->
+            ram_error:raise({not_applied, conflict}, "the lock was held until the timeout")
+    end;
+with_lock(_, Fun, _) ->
+    ram_error:badarg("not a fun of one argument", Fun).
+
+deadline(#options{timeout = Timeout}) ->
+    ram_deadline:in(Timeout).

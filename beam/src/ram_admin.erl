@@ -1,0 +1,191 @@
+%% @private
+%% @doc The operator's calls: they run in the caller, and direct the `ram_cluster' of each node.
+-module(ram_admin).
+
+-export([start_cluster/1, stop_cluster/1, add_node/1, remove_node/1, restart_server/0]).
+-export([nodes/0, status/0, recover/1]).
+%% Called by other nodes.
+-export([enter/0, await/1]).
+
+-compile({no_auto_import, [nodes/0]}).
+
+-define(JOIN_TIMEOUT_MS, 60000).
+-define(CALL_TIMEOUT_MS, 5000).
+
+-type result() :: ok | {error, term()}.
+
+-spec start_cluster([node()]) -> result().
+start_cluster([_ | _] = Nodes) ->
+    Sorted = lists:usort(Nodes),
+    case on_all(Sorted, ?MODULE, enter, []) of
+        ok -> bootstrap_or_join(Sorted, ram_discovery:survey(lists:usort(Sorted ++ known())));
+        Error -> Error
+    end;
+start_cluster(Other) ->
+    ram_error:badarg("not a list of nodes", Other).
+
+known() ->
+    [node() | erlang:nodes()].
+
+bootstrap_or_join(Nodes, Survey) ->
+    Clusters = lists:usort([Cluster || {member, _, Cluster, true} <- maps:values(Survey)]),
+    Fresh = [Address || Node <- Nodes, {fresh, Address, _} <- [map_get(Node, Survey)]],
+    case ram_discovery:member_addresses(Survey) of
+        _ when length(Clusters) > 1 -> {error, several_clusters};
+        [] when length(Fresh) =:= length(Nodes) -> direct(Nodes, Fresh);
+        [] -> {error, {no_answer, [Node || Node <- Nodes, is_atom(map_get(Node, Survey))]}};
+        Members -> direct(Nodes, Members)
+    end.
+
+direct(Nodes, List) ->
+    case on_all(Nodes, ram_cluster, direct, [List, ?JOIN_TIMEOUT_MS]) of
+        ok -> on_all(Nodes, ?MODULE, await, [?JOIN_TIMEOUT_MS]);
+        Error -> Error
+    end.
+
+-spec stop_cluster([node()]) -> result().
+stop_cluster(Nodes) when is_list(Nodes) ->
+    on_all(lists:usort(Nodes), ram_cluster, leave, []);
+stop_cluster(Other) ->
+    ram_error:badarg("not a list of nodes", Other).
+
+-spec add_node(node()) -> result().
+add_node(Node) ->
+    case {ram_discovery:describe(), ram_node:members()} of
+        {{member, _, Cluster, _}, [_ | _] = Members} ->
+            case on_all([Node], ?MODULE, enter, []) of
+                ok -> admit(Node, Cluster, [Address || #{address := Address} <- Members]);
+                Error -> Error
+            end;
+        _ ->
+            {error, no_cluster}
+    end.
+
+admit(Node, Cluster, Addresses) ->
+    case ram_discovery:survey([Node]) of
+        #{Node := {member, _, Other, _}} when Other =/= Cluster -> {error, other_cluster};
+        %% Without its own address, which a restarted member may have again: it must not bootstrap.
+        #{Node := {fresh, Address, _}} -> direct([Node], Addresses -- [Address]);
+        _ -> on_all([Node], ?MODULE, await, [?JOIN_TIMEOUT_MS])
+    end.
+
+%% A node that does not leave by itself, because it is down or has restarted, is evicted.
+-spec remove_node(node()) -> result().
+remove_node(Node) ->
+    Left = on_all([Node], ram_cluster, leave, []),
+    Name = atom_to_binary(Node),
+    try ram_node:members() =/= stopped andalso lists:member(Node, nodes()) of
+        true -> result(ram_node:ask(fun(Ref) -> ram_nif:evict(Ref, ?CALL_TIMEOUT_MS, Name) end));
+        false -> Left
+    catch
+        error:_ when Left =:= ok -> ok;
+        error:Reason -> {error, Reason}
+    end.
+
+-spec restart_server() -> result().
+restart_server() ->
+    case enter() of
+        ok -> await(?JOIN_TIMEOUT_MS);
+        Error -> Error
+    end.
+
+-spec enter() -> result().
+enter() ->
+    case application:ensure_all_started(ram) of
+        {ok, _} -> ram_cluster:enter();
+        {error, {ram, {{cannot_start, _} = Reason, _}}} -> {error, Reason};
+        Error -> Error
+    end.
+
+-spec await(non_neg_integer()) -> result().
+await(Timeout) ->
+    case ram_cluster:await(ram_deadline:in(Timeout)) of
+        ok -> ok;
+        _ -> {error, {timeout, map_get(waiting_for, status())}}
+    end.
+
+on_all(Nodes, Module, Function, Arguments) ->
+    lists:all(fun is_atom/1, Nodes) orelse ram_error:badarg("not a node name", Nodes),
+    Results = lists:zip(Nodes, erpc:multicall(Nodes, Module, Function, Arguments)),
+    case [{Node, Result} || {Node, Result} <- Results, Result =/= {ok, ok}] of
+        [] -> ok;
+        [{Node, {ok, {error, Reason}}} | _] -> {error, {Node, Reason}};
+        [{Node, {error, {erpc, Reason}}} | _] -> {error, {Node, Reason}};
+        [{Node, Exception} | _] -> {error, {Node, Exception}}
+    end.
+
+-spec recover(boolean()) -> {ok, binary()} | {error, term()}.
+recover(OthersAreDead) ->
+    case ram_node:ask(fun(Ref) -> ram_nif:recover(Ref, OthersAreDead) end) of
+        {ok, Report} -> {ok, ram_wording:translate(Report)};
+        Failure -> failure(Failure)
+    end.
+
+result(ok) -> ok;
+result(Failure) -> failure(Failure).
+
+failure(stopped) -> {error, no_cluster};
+failure({error, invalid, Text}) -> {error, {refused, ram_wording:translate(Text)}};
+failure({error, Code, Text}) -> {error, {Code, ram_wording:translate(Text)}}.
+
+-spec nodes() -> [node()].
+nodes() ->
+    _ = ram_node:fence(ram_deadline:in(?CALL_TIMEOUT_MS)),
+    case ram_node:members() of
+        Members when is_list(Members) -> names(Members);
+        _ -> ram_node:no_cluster()
+    end.
+
+-spec status() -> ram:status().
+status() ->
+    case {ram_node:status(), ram_node:members()} of
+        {#{leader := Leader} = Status, Members} when is_list(Members) ->
+            Status#{leader := case Leader of <<>> -> undefined; _ -> name(Leader) end,
+                    waiting_for := waiting_for(Status),
+                    members => names(Members),
+                    voters => names([Member || #{voter := true} = Member <- Members]),
+                    other_clusters => ram_cluster:other_clusters()};
+        {{error, overloaded, Text}, _} ->
+            ram_error:raise({not_applied, overloaded}, Text);
+        _ ->
+            #{state => stopped, leader => undefined, members => [], voters => [],
+              other_clusters => [], waiting_for => why_stopped()}
+    end.
+
+waiting_for(#{waiting_for := <<"a join list", _/binary>>}) ->
+    case ram_config:expect() of
+        undefined ->
+            <<"a connected node that is in a cluster, or ram:start_cluster/1">>;
+        Expect ->
+            <<"a connected node that is in a cluster, or ", (integer_to_binary(Expect))/binary,
+              " connected nodes with the same setting expect">>
+    end;
+waiting_for(#{waiting_for := Text}) ->
+    ram_wording:translate(Text).
+
+why_stopped() ->
+    case {whereis(ram_sup), ram_cluster:is_out(), ram_config:expect()} of
+        {undefined, _, _} -> <<"ram:start()">>;
+        {_, true, _} -> <<"ram:add_node/1, ram:start_cluster/1 or ram:restart_server()">>;
+        {_, _, Expect} when is_integer(Expect), Expect > 1 -> <<"Erlang distribution">>;
+        _ -> <<"Erlang distribution, or the first call">>
+    end.
+
+names(Members) ->
+    lists:sort([name(Name) || #{name := Name} <- Members]).
+
+name(Name) when node() =:= nonode@nohost ->
+    case ram_node:status() of
+        #{address := Name} -> node();  % without distribution, the node is named by its address
+        _ -> to_atom(Name)
+    end;
+name(Name) ->
+    to_atom(Name).
+
+%% A `ram serve' may have any bytes as its name.
+to_atom(Name) ->
+    try
+        binary_to_atom(Name)
+    catch
+        error:badarg -> binary_to_atom(Name, latin1)
+    end.

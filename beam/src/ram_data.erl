@@ -1,0 +1,87 @@
+%% @private
+%% @doc Reads and writes for `ram' and `ram_ets'. Each goes to the caller's transaction if there is
+%% one, and to the node otherwise.
+-module(ram_data).
+
+-export([fetch/2, read/2, commit/2, modify/3, scan/2, size/1]).
+-export_type([cursor/0]).
+
+-compile({no_auto_import, [size/1]}).
+
+-include("ram.hrl").
+
+-type cursor() :: start | pos_integer().
+
+%% @doc Looks up a term. The value may still be encoded.
+-spec fetch(term(), ram_options:t()) -> {ok, term()} | {stored, binary()} | error.
+fetch(Key, #options{table = Table, raw = Raw, reads = Mode} = Options) ->
+    case Raw orelse get(?TRANSACTION) =/= undefined orelse ram_nif:fetch(Table, Key, Mode) of
+        Slow when Slow =:= true; Slow =:= wait ->
+            case read(ram_options:encode_key(Key, Options), Options) of
+                none -> error;
+                Bytes -> {stored, Bytes}
+            end;
+        Found ->
+            Found
+    end.
+
+-spec read(binary(), ram_options:t()) -> ram_node:stored().
+read(Key, #options{table = Table, reads = Mode} = Options) ->
+    case {ram_transaction:is_running(), Mode} of
+        {true, _} -> ram_transaction:read(Table, Key);
+        {false, now} -> element(1, ram_node:read_now(Table, Key));
+        {false, lease} -> element(1, ram_node:read(Table, Key, deadline(Options)))
+    end.
+
+%% @doc Conditions must come first. Only the first edit's answer is returned, and only it may fail.
+-spec commit([ram_nif:operation()], ram_options:t()) -> ram_nif:outcome().
+commit(Operations, Options) ->
+    case ram_transaction:is_running() of
+        true -> ram_transaction:write(Operations);
+        false -> ram_node:commit(Operations, deadline(Options))
+    end.
+
+%% @doc An atomic read-modify-write of one key. Returns the step's result.
+-spec modify(binary(), ram_update:step(), ram_options:t()) -> term().
+modify(Key, Step, #options{table = Table, ttl = Ttl} = Options) ->
+    case ram_transaction:is_running() of
+        true ->
+            {Result, New} = Step(ram_transaction:read(Table, Key)),
+            _ = ram_transaction:write([ram_update:edit(Table, Key, New, Ttl) || New =/= keep]),
+            Result;
+        false ->
+            ram_update:modify(Table, Key, Step, Ttl, deadline(Options))
+    end.
+
+%% @doc Returns the next rows of a table, perhaps none.
+-spec scan(cursor(), ram_options:t()) -> {[{binary(), binary()}], cursor() | done}.
+scan(Cursor, #options{table = Table} = Options) ->
+    Position = case Cursor of start -> 0; _ -> Cursor end,
+    Scanned =
+        case ram_transaction:is_running() of
+            true ->
+                ram_transaction:scan(Table, Position);
+            false ->
+                _ = ram_node:fence(deadline(Options)),
+                erlang:delete_element(3, ram_node:scan(Table, Position))
+        end,
+    case Scanned of
+        {Rows, 0} -> {Rows, done};
+        {_, _} -> Scanned
+    end.
+
+-spec size(ram_options:t()) -> non_neg_integer().
+size(#options{table = Table} = Options) ->
+    case ram_transaction:is_running() of
+        true -> count(start, Options, 0);
+        false -> ram_node:table_size(Table, deadline(Options))
+    end.
+
+count(done, _, Count) ->
+    Count;
+count(Cursor, Options, Count) ->
+    {Rows, Next} = scan(Cursor, Options),
+    count(Next, Options, Count + length(Rows)).
+
+deadline(#options{timeout = Timeout}) ->
+    ram_deadline:in(Timeout).

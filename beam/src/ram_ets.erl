@@ -1,0 +1,386 @@
+%% @doc Replicated tables with the interface of `ets'.
+%%
+%% Each function behaves like its namesake in `ets' on a named, public `set'. The differences:
+%% <ul>
+%% <li>A table has no owner. It exists on all nodes until {@link delete/1}.</li>
+%% <li>Each call on one key, and each insert of a list, is atomic and linearizable. A traversal goes
+%% in chunks: it sees every object once that exists throughout, but is no snapshot. Use
+%% {@link ram:transaction/1} for that.</li>
+%% <li>Keys and objects have the limits of {@link ram:key()} and {@link ram:value()}, and calls can
+%% raise a {@link ram:error()}.</li>
+%% </ul>
+%% The object `{Key, Value}' is what `ram:put(Key, Value, #{table => Table})' writes.
+-module(ram_ets).
+
+-export([new/2, delete/1, delete_all_objects/1, info/1, info/2]).
+-export([insert/2, insert_new/2, lookup/2, lookup_element/3, lookup_element/4, member/2, delete/2,
+         take/2, update_counter/3, update_counter/4, update_element/3]).
+-export([first/1, next/2, last/1, prev/2, foldl/3, foldr/3, tab2list/1]).
+-export([select/1, select/2, select/3, select_count/2, select_delete/2, match/2, match_object/2,
+         match_delete/2]).
+-export_type([table/0, option/0, counter_operation/0, continuation/0]).
+
+-include("ram.hrl").
+
+-type table() :: atom().
+
+-type option() :: set | {keypos, pos_integer()} | named_table | public
+                | {read_concurrency, boolean()} | {write_concurrency, boolean() | auto}.
+%% Only `keypos' has an effect.
+
+-type counter_operation() ::
+    {Position :: pos_integer(), Increment :: integer()}
+    | {Position :: pos_integer(), Increment :: integer(), Threshold :: integer(),
+       SetValue :: integer()}.
+
+-type continuation() :: ram_ets_select:continuation() | '$end_of_table'.
+%% For {@link select/1}, on the same node.
+
+%% Maps the name of each table to its key position.
+-define(CATALOG, #options{table = <<"ram.tables">>}).
+
+%% Tables
+
+%% @doc Creates the table on all nodes, unless it exists. So every node may call it at its start.
+%% It raises `badarg' if the table exists with another `keypos'.
+-spec new(table(), [option()]) -> table().
+new(Table, Options) when is_atom(Table), length(Options) >= 0 ->
+    KeyPosition = lists:foldl(fun key_position/2, 1, Options),
+    Define =
+        fun(none) -> {KeyPosition, ram_value:encode(KeyPosition)};
+           (Stored) -> {ram_value:decode(Stored), keep}
+        end,
+    case ram_data:modify(catalog_key(Table), Define, ?CATALOG) of
+        KeyPosition -> Table;
+        Other -> ram_error:badarg("the table exists with another keypos", Other)
+    end;
+new(Table, Options) ->
+    ram_error:badarg("expected an atom and a list of options", {Table, Options}).
+
+key_position({keypos, Position}, _) when is_integer(Position), Position > 0 -> Position;
+key_position(Option, Position) when Option =:= set; Option =:= named_table; Option =:= public ->
+    Position;
+key_position({Hint, _}, Position) when Hint =:= read_concurrency; Hint =:= write_concurrency ->
+    Position;
+key_position(Option, _) ->
+    ram_error:badarg("unsupported option; ram_ets has only public tables of type set", Option).
+
+%% @doc Deletes the table and its objects.
+-spec delete(table()) -> true.
+delete(Table) ->
+    {#options{table = Name} = Options, _} = open(Table),
+    write([{clear, Name}, {erase, ?CATALOG#options.table, catalog_key(Table)}], Options).
+
+%% @doc Deletes all objects at once, at a cost that does not depend on their number.
+-spec delete_all_objects(table()) -> true.
+delete_all_objects(Table) ->
+    {#options{table = Name} = Options, _} = open(Table),
+    write([{clear, Name}], Options).
+
+%% @doc Returns `name', `type', `keypos', `size', `named_table' and `protection', or `undefined' if
+%% there is no such table.
+-spec info(table()) -> [{atom(), term()}] | undefined.
+info(Table) ->
+    case find(Table) of
+        undefined -> undefined;
+        Found -> [{Item, item(Item, Table, Found)}
+                  || Item <- [name, type, keypos, size, named_table, protection]]
+    end.
+
+%% @doc Returns one item of {@link info/1}.
+-spec info(table(), atom()) -> term().
+info(Table, Item) ->
+    case find(Table) of
+        undefined -> undefined;
+        Found -> item(Item, Table, Found)
+    end.
+
+item(name, Table, _) -> Table;
+item(type, _, _) -> set;
+item(keypos, _, {_, KeyPosition}) -> KeyPosition;
+item(size, _, {Options, _}) -> ram_data:size(Options);
+item(named_table, _, _) -> true;
+item(protection, _, _) -> public;
+item(Other, _, _) -> ram_error:badarg("unsupported item", Other).
+
+find(Table) when is_atom(Table) ->
+    Name = ram_options:table_name(Table),
+    case ram_data:fetch(Name, ?CATALOG) of
+        {ok, KeyPosition} -> {#options{table = Name}, KeyPosition};
+        {stored, Bytes} -> {#options{table = Name}, ram_value:decode(Bytes)};
+        error -> undefined
+    end;
+find(Other) ->
+    ram_error:badarg("a table is named by an atom", Other).
+
+open(Table) ->
+    case find(Table) of
+        undefined -> ram_error:badarg("no such table; create it with ram_ets:new/2", Table);
+        Found -> Found
+    end.
+
+catalog_key(Table) ->
+    ram_key:encode(ram_options:table_name(Table)).
+
+write(Operations, Options) ->
+    Operations =:= [] orelse ram_data:commit(Operations, Options) =/= conflict.
+
+%% Single objects
+
+%% @doc Inserts one object, or a list of them atomically, replacing those with the same keys.
+-spec insert(table(), tuple() | [tuple()]) -> true.
+insert(Table, Objects) ->
+    {Options, KeyPosition} = open(Table),
+    write(puts(Objects, KeyPosition, Options), Options).
+
+%% @doc As {@link insert/2}, but inserts nothing and returns `false' if any of the keys exists.
+-spec insert_new(table(), tuple() | [tuple()]) -> boolean().
+insert_new(Table, Objects) ->
+    {Options, KeyPosition} = open(Table),
+    Puts = puts(Objects, KeyPosition, Options),
+    write([{if_absent, Name, Key} || {put, Name, Key, _} <- Puts] ++ Puts, Options).
+
+puts(Objects, KeyPosition, Options) when length(Objects) >= 0 ->
+    ram_value:check_size(Objects),
+    [put_operation(Object, KeyPosition, Options) || Object <- Objects];
+puts(Object, KeyPosition, Options) ->
+    [put_operation(Object, KeyPosition, Options)].
+
+put_operation(Object, KeyPosition, #options{table = Name}) when tuple_size(Object) >= KeyPosition ->
+    {put, Name, ram_key:encode(element(KeyPosition, Object)),
+     ram_value:encode_object(Object, KeyPosition)};
+put_operation(Other, _, _) ->
+    ram_error:badarg("an object is a tuple that has the key position", Other).
+
+%% @doc Returns the object with `Key' in a list, or `[]'.
+-spec lookup(table(), ram:key()) -> [tuple()].
+lookup(Table, Key) ->
+    {Options, _} = open(Table),
+    case ram_data:fetch(Key, Options) of
+        {ok, Value} -> [{Key, Value}];
+        {stored, Bytes} -> [ram_value:decode_object(Key, Bytes)];
+        error -> []
+    end.
+
+%% @doc Returns one element of the object with `Key'. Raises `badarg' if there is none.
+-spec lookup_element(table(), ram:key(), pos_integer()) -> term().
+lookup_element(Table, Key, Position) ->
+    case lookup(Table, Key) of
+        [Object] -> element_of(Object, Position);
+        [] -> ram_error:badarg("no such key", Key)
+    end.
+
+%% @doc As {@link lookup_element/3}, but returns `Default' if there is no such key.
+-spec lookup_element(table(), ram:key(), pos_integer(), term()) -> term().
+lookup_element(Table, Key, Position, Default) ->
+    case lookup(Table, Key) of
+        [Object] -> element_of(Object, Position);
+        [] -> Default
+    end.
+
+element_of(Object, Position) when is_integer(Position), Position > 0,
+                                  Position =< tuple_size(Object) ->
+    element(Position, Object);
+element_of(_, Position) ->
+    ram_error:badarg("the object has no such position", Position).
+
+%% @doc Returns whether there is an object with `Key'.
+-spec member(table(), ram:key()) -> boolean().
+member(Table, Key) ->
+    {Options, _} = open(Table),
+    ram_data:fetch(Key, Options) =/= error.
+
+%% @doc Deletes the object with `Key', if there is one.
+-spec delete(table(), ram:key()) -> true.
+delete(Table, Key) ->
+    {#options{table = Name} = Options, _} = open(Table),
+    write([{erase, Name, ram_key:encode(Key)}], Options).
+
+%% @doc Deletes the object with `Key', and returns it as {@link lookup/2} would.
+-spec take(table(), ram:key()) -> [tuple()].
+take(Table, Key) ->
+    {#options{table = Name} = Options, _} = open(Table),
+    {ok, Taken, _} = ram_data:commit([{take, Name, ram_key:encode(Key)}], Options),
+    [ram_value:decode_object(Key, Taken) || is_binary(Taken)].
+
+%% @doc Atomically adds to one or more integers of the object with `Key', and returns the sums. A
+%% bare increment is for the element after the key.
+-spec update_counter(table(), ram:key(), integer() | counter_operation()) -> integer();
+                    (table(), ram:key(), [counter_operation()]) -> [integer()].
+update_counter(Table, Key, Operations) ->
+    Absent = fun(_) -> no_such_key end,
+    case modify(Table, Key, Absent, counter(Operations)) of
+        no_such_key -> ram_error:badarg("no such key", Key);
+        Sums -> Sums
+    end.
+
+%% @doc As {@link update_counter/3}, but starts from the object `Default' if the key is absent.
+-spec update_counter(table(), ram:key(), integer() | counter_operation(), tuple()) -> integer();
+                    (table(), ram:key(), [counter_operation()], tuple()) -> [integer()].
+update_counter(Table, Key, Operations, Default) when is_tuple(Default) ->
+    Absent =
+        fun(KeyPosition) ->
+            _ = element_of(Default, KeyPosition),
+            setelement(KeyPosition, Default, Key)
+        end,
+    modify(Table, Key, Absent, counter(Operations));
+update_counter(_, _, _, Default) ->
+    ram_error:badarg("the default object is no tuple", Default).
+
+%% @doc Atomically sets one or more elements of the object with `Key'. Returns `false' if there is
+%% no such object. The key cannot be changed.
+-spec update_element(table(), ram:key(), {pos_integer(), term()} | [{pos_integer(), term()}]) ->
+    boolean().
+update_element(Table, Key, Updates) when length(Updates) >= 0 ->
+    Set =
+        fun(Object, KeyPosition) ->
+            {true, lists:foldl(fun(Each, In) -> set(Each, In, KeyPosition) end, Object, Updates)}
+        end,
+    modify(Table, Key, fun(_) -> false end, Set);
+update_element(Table, Key, {_, _} = Update) ->
+    update_element(Table, Key, [Update]);
+update_element(_, _, Other) ->
+    ram_error:badarg("expected {Position, Value}, or a list of them", Other).
+
+%% `Absent' returns the object to start from, or else the call's result.
+modify(Table, Key, Absent, Change) ->
+    {Options, KeyPosition} = open(Table),
+    Step =
+        fun(Stored) ->
+            case Stored =:= none andalso {absent, Absent(KeyPosition)} of
+                false -> change(ram_value:decode_object(Key, Stored), KeyPosition, Change);
+                {absent, Default} when is_tuple(Default) -> change(Default, KeyPosition, Change);
+                {absent, Result} -> {Result, keep}
+            end
+        end,
+    ram_data:modify(ram_key:encode(Key), Step, Options).
+
+change(Object, KeyPosition, Change) ->
+    {Result, Changed} = Change(Object, KeyPosition),
+    {Result, ram_value:encode_object(Changed, KeyPosition)}.
+
+set({Position, Value}, Object, KeyPosition) when Position =/= KeyPosition ->
+    _ = element_of(Object, Position),
+    setelement(Position, Object, Value);
+set(Update, _, _) ->
+    ram_error:badarg("expected {Position, Value}, and not the position of the key", Update).
+
+counter(Increment) when is_integer(Increment) ->
+    fun(Object, KeyPosition) -> count({KeyPosition + 1, Increment}, Object, KeyPosition) end;
+counter(Operations) when length(Operations) >= 0 ->
+    fun(Object, KeyPosition) ->
+        lists:mapfoldl(fun(Each, In) -> count(Each, In, KeyPosition) end, Object, Operations)
+    end;
+counter(Operation) ->
+    fun(Object, KeyPosition) -> count(Operation, Object, KeyPosition) end.
+
+count(Operation, Object, KeyPosition) when tuple_size(Operation) >= 2 ->
+    Position = element(1, Operation),
+    Sum = sum(Operation, element_of(Object, Position)),
+    {Sum, set({Position, Sum}, Object, KeyPosition)};
+count(Other, _, _) ->
+    ram_error:badarg("not a counter operation", Other).
+
+sum({_, Increment}, Old) when is_integer(Increment), is_integer(Old) ->
+    Old + Increment;
+sum({Position, Increment, Threshold, SetValue}, Old)
+  when is_integer(Threshold), is_integer(SetValue) ->
+    case sum({Position, Increment}, Old) of
+        Sum when Increment >= 0, Sum > Threshold; Increment < 0, Sum < Threshold -> SetValue;
+        Sum -> Sum
+    end;
+sum(Operation, Old) ->
+    ram_error:badarg("a counter and its operation consist of integers", {Operation, Old}).
+
+%% Traversals
+
+%% @doc Returns the first key, in an order that means nothing, or `'$end_of_table''.
+-spec first(table()) -> ram:key() | '$end_of_table'.
+first(Table) ->
+    ram_ets_walk:first(element(1, open(Table))).
+
+%% @doc Returns the key after `Key'. The caller's process dictionary remembers its position in each
+%% table, so a walk is cheap, and may delete the current key. From any other key the table is
+%% searched for it, and `badarg' is raised if it does not exist.
+-spec next(table(), ram:key()) -> ram:key() | '$end_of_table'.
+next(Table, Key) ->
+    ram_ets_walk:next(ram_key:encode(Key), element(1, open(Table))).
+
+%% @doc The same as {@link first/1}, as for a `set' of `ets'.
+-spec last(table()) -> ram:key() | '$end_of_table'.
+last(Table) ->
+    first(Table).
+
+%% @doc The same as {@link next/2}, as for a `set' of `ets'.
+-spec prev(table(), ram:key()) -> ram:key() | '$end_of_table'.
+prev(Table, Key) ->
+    next(Table, Key).
+
+%% @doc Folds `Fun' over all objects.
+-spec foldl(fun((tuple(), Acc) -> Acc), Acc, table()) -> Acc.
+foldl(Fun, Acc, Table) ->
+    ram_ets_select:fold(Fun, Acc, query(Table, [{'_', [], ['$_']}])).
+
+%% @doc The same as {@link foldl/3}, as for a `set' of `ets'.
+-spec foldr(fun((tuple(), Acc) -> Acc), Acc, table()) -> Acc.
+foldr(Fun, Acc, Table) ->
+    foldl(Fun, Acc, Table).
+
+%% @doc Returns all objects.
+-spec tab2list(table()) -> [tuple()].
+tab2list(Table) ->
+    match_object(Table, '_').
+
+%% @doc Returns the results of a match specification. If every clause binds the key, only those
+%% keys are read; otherwise the whole table is.
+-spec select(table(), ets:match_spec()) -> [term()].
+select(Table, Spec) ->
+    Collect = fun(Match, Matches) -> [Match | Matches] end,
+    lists:reverse(ram_ets_select:fold(Collect, [], query(Table, Spec))).
+
+%% @doc As {@link select/2}, but returns at most `Limit' results, and a continuation.
+-spec select(table(), ets:match_spec(), pos_integer()) ->
+    {[term()], continuation()} | '$end_of_table'.
+select(Table, Spec, Limit) when is_integer(Limit), Limit > 0 ->
+    ram_ets_select:page(query(Table, Spec), Limit);
+select(_, _, Limit) ->
+    ram_error:badarg("the limit is no positive integer", Limit).
+
+%% @doc Continues a {@link select/3}.
+-spec select(continuation()) -> {[term()], continuation()} | '$end_of_table'.
+select('$end_of_table') ->
+    '$end_of_table';
+select(Continuation) ->
+    ram_ets_select:next_page(Continuation).
+
+%% @doc Returns the number of objects for which the match specification returns `true'.
+-spec select_count(table(), ets:match_spec()) -> non_neg_integer().
+select_count(Table, Spec) ->
+    ram_ets_select:fold(fun(true, Count) -> Count + 1; (_, Count) -> Count end, 0,
+                        query(Table, Spec)).
+
+%% @doc Deletes the objects for which the match specification returns `true', and returns their
+%% number. An object is deleted only if it still matches at that moment.
+-spec select_delete(table(), ets:match_spec()) -> non_neg_integer().
+select_delete(Table, Spec) ->
+    ram_ets_select:delete(query(Table, Spec)).
+
+%% @doc Returns the bindings of the pattern's variables for each object that matches.
+-spec match(table(), ets:match_pattern()) -> [[term()]].
+match(Table, Pattern) ->
+    select(Table, [{Pattern, [], ['$$']}]).
+
+%% @doc Returns the objects that match the pattern.
+-spec match_object(table(), ets:match_pattern()) -> [tuple()].
+match_object(Table, Pattern) ->
+    select(Table, [{Pattern, [], ['$_']}]).
+
+%% @doc Deletes the objects that match the pattern.
+-spec match_delete(table(), ets:match_pattern()) -> true.
+match_delete(Table, Pattern) ->
+    _ = select_delete(Table, [{Pattern, [], [true]}]),
+    true.
+
+query(Table, Spec) ->
+    {Options, KeyPosition} = open(Table),
+    ram_ets_select:new(Spec, KeyPosition, Options).

@@ -1,0 +1,99 @@
+%% @private
+%% @doc Runs a match specification over a table, one chunk of rows at a time.
+-module(ram_ets_select).
+
+-export([new/3, fold/3, page/2, next_page/1, delete/1]).
+-export_type([query/0, continuation/0]).
+
+-include("ram.hrl").
+
+-record(query, {
+    spec :: ets:comp_match_spec(),
+    options :: ram_options:t(),
+    %% What is left to read: the keys that the specification binds, or the table from a cursor on.
+    source :: {keys, [binary()]} | ram_data:cursor() | done
+}).
+
+-opaque query() :: #query{}.
+-opaque continuation() :: {#query{}, Pending :: [term()], Limit :: pos_integer()}.
+
+-spec new(ets:match_spec(), pos_integer(), ram_options:t()) -> query().
+new([], _, Options) ->
+    #query{spec = ets:match_spec_compile([{'_', [], [false]}]), options = Options, source = done};
+new(Spec, KeyPosition, Options) ->
+    try ets:match_spec_compile(Spec) of
+        Compiled -> #query{spec = Compiled, options = Options, source = source(Spec, KeyPosition)}
+    catch
+        error:badarg -> ram_error:badarg("not a match specification", Spec)
+    end.
+
+source(Spec, KeyPosition) ->
+    Keys = [element(KeyPosition, Head) || {Head, _, _} <- Spec, is_tuple(Head),
+                                          tuple_size(Head) >= KeyPosition],
+    case length(Keys) =:= length(Spec) andalso lists:all(fun is_bound/1, Keys) of
+        true -> {keys, lists:usort([ram_nif:encode_key(Key) || Key <- Keys]) -- [bad_key]};
+        false -> start
+    end.
+
+is_bound('_') -> false;
+is_bound(Atom) when is_atom(Atom) -> string:prefix(atom_to_binary(Atom), "$") =:= nomatch;
+is_bound([Head | Tail]) -> is_bound(Head) andalso is_bound(Tail);
+is_bound(Tuple) when is_tuple(Tuple) -> is_bound(tuple_to_list(Tuple));
+is_bound(Term) -> not is_map(Term).  % a map pattern also matches larger maps
+
+-spec fold(fun((term(), Acc) -> Acc), Acc, query()) -> Acc.
+fold(_, Acc, #query{source = done}) ->
+    Acc;
+fold(Fun, Acc, Query) ->
+    {Rows, Rest} = next_rows(Query),
+    fold(Fun, lists:foldl(Fun, Acc, matches(Rows, Query)), Rest).
+
+-spec page(query(), pos_integer()) -> {[term()], continuation()} | '$end_of_table'.
+page(Query, Limit) ->
+    next_page({Query, [], Limit}).
+
+-spec next_page(continuation()) -> {[term()], continuation()} | '$end_of_table'.
+next_page({#query{source = done}, [], _}) ->
+    '$end_of_table';
+next_page({#query{source = Source} = Query, Pending, Limit})
+  when Source =:= done; length(Pending) >= Limit ->
+    {Page, Rest} = lists:split(min(Limit, length(Pending)), Pending),
+    {Page, {Query, Rest, Limit}};
+next_page({#query{} = Query, Pending, Limit}) ->
+    {Rows, Rest} = next_rows(Query),
+    next_page({Rest, Pending ++ matches(Rows, Query), Limit});
+next_page(Other) ->
+    ram_error:badarg("not a continuation", Other).
+
+%% @doc Each chunk's matches are read again and deleted in a transaction of their own.
+-spec delete(query()) -> non_neg_integer().
+delete(Query) ->
+    delete(Query, 0).
+
+delete(#query{source = done}, Count) ->
+    Count;
+delete(Query, Count) ->
+    {Rows, Rest} = next_rows(Query),
+    Keys = selected_keys(Rows, Query),
+    delete(Rest, Count + ram:transaction(fun() -> delete_if_selected(Keys, Query) end)).
+
+delete_if_selected(Candidates, #query{options = #options{table = Table} = Options} = Query) ->
+    Keys = selected_keys(read_rows(Candidates, Options), Query),
+    {ok, _, _} = ram_data:commit([{erase, Table, Key} || Key <- Keys], Options),
+    length(Keys).
+
+selected_keys(Rows, Query) ->
+    [Key || {Key, _} = Row <- Rows, matches([Row], Query) =:= [true]].
+
+next_rows(#query{source = {keys, Keys}, options = Options} = Query) ->
+    {read_rows(Keys, Options), Query#query{source = done}};
+next_rows(#query{source = Cursor, options = Options} = Query) ->
+    {Rows, Next} = ram_data:scan(Cursor, Options),
+    {Rows, Query#query{source = Next}}.
+
+read_rows(Keys, Options) ->
+    [{Key, Value} || Key <- Keys, Value <- [ram_data:read(Key, Options)], Value =/= none].
+
+matches(Rows, #query{spec = Spec}) ->
+    Objects = [ram_value:decode_object(ram_key:decode(Key), Value) || {Key, Value} <- Rows],
+    ets:match_spec_run(Objects, Spec).

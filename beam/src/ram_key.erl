@@ -1,0 +1,174 @@
+%% @private
+%% @doc Terms as keys: docs/formats/beam-key.md. The encoder is beam/c_src/key.cc.
+-module(ram_key).
+
+-export([encode/1, raw/1, decode/1]).
+
+-define(KEY_BYTES_MAX, 65535).
+
+-define(ESCAPE, 0).
+-define(VERSION, 1).
+-define(ESCAPED_BINARY, 255).
+
+-define(NEGATIVE, 16#02).
+-define(ZERO, 16#03).
+-define(FRACTION, 16#04).
+-define(HUGE, 16#45).
+-define(FLOAT_IN_MAP_KEY, 16#46).
+-define(ATOM, 16#50).
+-define(REFERENCE, 16#51).
+-define(FUN, 16#52).
+-define(PORT, 16#53).
+-define(PID, 16#54).
+-define(TUPLE, 16#55).
+-define(MAP, 16#56).
+-define(NIL, 16#57).
+-define(CONS, 16#58).
+-define(BITS, 16#59).
+
+%% Tags of the external term format.
+-define(NEW_PID_EXT, 88).
+-define(NEWER_REFERENCE_EXT, 90).
+-define(SMALL_INTEGER_EXT, 97).
+-define(EXPORT_EXT, 113).
+-define(ATOM_UTF8_EXT, 118).
+-define(V4_PORT_EXT, 120).
+
+-spec encode(term()) -> binary().
+encode(Key) ->
+    case ram_nif:encode_key(Key) of
+        bad_key ->
+            ram_error:badarg("a key has at most 65,535 bytes when encoded, is nested at most 100 "
+                             "deep, and contains no local fun", Key);
+        Bytes ->
+            Bytes
+    end.
+
+-spec raw(binary()) -> binary().
+raw(Key) when is_binary(Key), byte_size(Key) =< ?KEY_BYTES_MAX -> Key;
+raw(Key) -> ram_error:badarg("a key of a raw table is a binary of at most 65,535 bytes", Key).
+
+%% @doc Never fails. Redis clients can write any bytes; what is no encoding stays a binary.
+-spec decode(binary()) -> term().
+decode(<<?ESCAPE, ?ESCAPED_BINARY, Binary/binary>>) ->
+    Binary;
+decode(<<?ESCAPE, ?VERSION, Body/binary>> = Key) ->
+    try term(Body, #{}) of
+        {Term, <<>>} -> Term;
+        {_, Trailer} -> with_floats(Key, Body, Trailer)
+    catch
+        error:_ -> Key
+    end;
+decode(Binary) ->
+    Binary.
+
+%% The trailer follows the body, so a key that has one is read twice.
+with_floats(Key, Body, Trailer) ->
+    Floats = maps:from_keys([byte_size(Key) - Offset || <<Offset:16>> <= Trailer], true),
+    try
+        element(1, term(Body, Floats))
+    catch
+        error:_ -> Key
+    end.
+
+%% `Floats' has the numbers of bytes that are left where a whole number is a float.
+term(<<?FLOAT_IN_MAP_KEY, In/binary>>, _) ->
+    number(In, true);
+term(<<Tag, _/binary>> = In, Floats) when Tag =< ?HUGE ->
+    number(In, is_map_key(byte_size(In), Floats));
+term(<<?ATOM, In/binary>>, _) ->
+    {Name, Rest} = text(In),
+    {binary_to_atom(Name), Rest};
+term(<<?REFERENCE, In/binary>>, _) ->
+    {Node, <<Creation:32, Count, Words:Count/binary-unit:32, Rest/binary>>} = external_atom(In),
+    LowFirst = lists:reverse([Word || <<Word:4/binary>> <= Words]),
+    {external([<<?NEWER_REFERENCE_EXT, Count:16>>, Node, <<Creation:32>>, LowFirst]), Rest};
+term(<<?FUN, In/binary>>, _) ->
+    {Module, AfterModule} = external_atom(In),
+    {Function, <<Arity, Rest/binary>>} = external_atom(AfterModule),
+    {external([?EXPORT_EXT, Module, Function, ?SMALL_INTEGER_EXT, Arity]), Rest};
+term(<<?PORT, In/binary>>, _) ->
+    {Node, <<Creation:32, Number:64, Rest/binary>>} = external_atom(In),
+    {external([?V4_PORT_EXT, Node, <<Number:64, Creation:32>>]), Rest};
+term(<<?PID, Serial:32, Number:32, In/binary>>, _) ->
+    {Node, <<Creation:32, Rest/binary>>} = external_atom(In),
+    {external([?NEW_PID_EXT, Node, <<Number:32, Serial:32, Creation:32>>]), Rest};
+term(<<?TUPLE, In/binary>>, Floats) ->
+    {Size, AfterSize} = count(In),
+    {Elements, Rest} = terms(Size, AfterSize, Floats, []),
+    {list_to_tuple(Elements), Rest};
+term(<<?MAP, In/binary>>, Floats) ->
+    {Size, AfterSize} = count(In),
+    {Keys, AfterKeys} = terms(Size, AfterSize, Floats, []),
+    {Values, Rest} = terms(Size, AfterKeys, Floats, []),
+    {maps:from_list(lists:zip(Keys, Values)), Rest};
+term(<<?NIL, Rest/binary>>, _) ->
+    {[], Rest};
+term(<<?CONS, In/binary>>, Floats) ->
+    {[Head, Tail], Rest} = terms(2, In, Floats, []),
+    {[Head | Tail], Rest};
+term(<<?BITS, In/binary>>, _) ->
+    {Bytes, <<LastBits, Rest/binary>>} = text(In),
+    {<<Bytes:(bit_size(Bytes) - 8 + LastBits)/bits>>, Rest}.
+
+terms(0, Rest, _, Terms) ->
+    {lists:reverse(Terms), Rest};
+terms(Count, In, Floats, Terms) ->
+    {Term, Rest} = term(In, Floats),
+    terms(Count - 1, Rest, Floats, [Term | Terms]).
+
+count(<<255, Count:32, Rest/binary>>) -> {Count, Rest};
+count(<<Count, Rest/binary>>) -> {Count, Rest}.
+
+text(In) ->
+    [Escaped, Rest] = binary:split(In, <<0>>),
+    case binary:match(Escaped, <<1>>) of
+        nomatch -> {Escaped, Rest};
+        _ -> {unescape(Escaped, <<>>), Rest}
+    end.
+
+unescape(<<1, Byte, In/binary>>, Out) -> unescape(In, <<Out/binary, (Byte - 1)>>);
+unescape(<<Byte, In/binary>>, Out) -> unescape(In, <<Out/binary, Byte>>);
+unescape(<<>>, Out) -> Out.
+
+external_atom(In) ->
+    {Name, Rest} = text(In),
+    {<<?ATOM_UTF8_EXT, (byte_size(Name)):16, Name/binary>>, Rest}.
+
+external(Parts) ->
+    binary_to_term(iolist_to_binary([131 | Parts])).
+
+number(<<?ZERO, Rest/binary>>, true) ->
+    {0.0, Rest};
+number(<<?ZERO, Rest/binary>>, false) ->
+    {0, Rest};
+number(<<?NEGATIVE, In/binary>>, IsFloat) ->
+    {Magnitude, Rest} = magnitude(In, 16#FF, IsFloat),
+    {-Magnitude, Rest};
+number(In, IsFloat) ->
+    magnitude(In, 0, IsFloat).
+
+%% The bytes of a negative number are inverted: `Mask' undoes that.
+magnitude(In, Mask, IsFloat) ->
+    {Exponent, AfterExponent} = exponent(In, Mask),
+    {Mantissa, Scale, Rest} = digits(AfterExponent, Mask, 1, Exponent - 1),
+    Whole = Mantissa bsl Scale,
+    case not IsFloat andalso (Scale >= 0 orelse Whole bsl -Scale =:= Mantissa) of
+        true -> {Whole, Rest};
+        %% In two steps: 2^Scale alone may be too small for a float.
+        false -> {Mantissa * math:pow(2, Scale div 2) * math:pow(2, Scale - Scale div 2), Rest}
+    end.
+
+exponent(<<Tag, High, Low, Rest/binary>>, Mask)
+  when Tag bxor Mask =:= ?FRACTION; Tag bxor Mask =:= ?HUGE ->
+    {((High bxor Mask) bsl 8) + (Low bxor Mask) - 16#8000, Rest};
+exponent(<<Tag, Rest/binary>>, Mask) when Tag bxor Mask > ?FRACTION, Tag bxor Mask < ?HUGE ->
+    {(Tag bxor Mask) - ?FRACTION, Rest}.
+
+digits(<<Stored, Rest/binary>>, Mask, Mantissa, Scale) ->
+    Byte = Stored bxor Mask,
+    Longer = (Mantissa bsl 7) bor (Byte bsr 1),
+    case Byte band 1 of
+        1 -> digits(Rest, Mask, Longer, Scale - 7);
+        0 -> {Longer, Scale - 7, Rest}
+    end.

@@ -1,0 +1,115 @@
+%% @private
+%% @doc The node, in C++ (beam/c_src).
+%%
+%% A function that takes a reference is asynchronous. The caller gets exactly one message
+%% `{Ref, Result | stopped | failure()}', by the timeout if the function has one. So callers wait
+%% without `after', and no reply can come late.
+-module(ram_nif).
+
+-export([encode_key/1, fetch/3, read/3, scan/2, await_key/4, fence/2, table_size/3]).
+-export([commit/3, new_owner/1, drop_owner/0, watch/2]).
+-export([start/1, stop/0, available_memory/0, set_join/1, status/1, members/1, evict/3, recover/2]).
+-export_type([read_mode/0, revision/0, operation/0, outcome/0, failure/0]).
+
+-on_load(load/0).
+
+-type read_mode() :: lease | now.
+-type revision() :: non_neg_integer().
+-type milliseconds() :: non_neg_integer().
+
+%% The conditions and edits of ram::Batch. The second element is the table, the third the key.
+-type operation() ::
+    {put | put_keeping_ttl, binary(), binary(), Value :: binary()}
+    | {put, binary(), binary(), Value :: binary(), Ttl :: milliseconds()}
+    | {set_ttl_if_none, binary(), binary(), Ttl :: milliseconds()}
+    | {erase | take | if_absent, binary(), binary()}
+    | {add, binary(), binary(), integer()}
+    | {clear, binary()}
+    | {if_unchanged, binary(), binary(), revision()}
+    | {if_unchanged, binary(), revision()}
+    | {own, binary(), binary(), Owner :: pos_integer()}.
+
+%% The answer is that of the first edit: a value, or else a number.
+-type outcome() :: {ok, Answer :: binary() | integer(), revision()} | conflict | bad_number.
+
+-type failure() ::
+    {error, invalid | unavailable | joining | overloaded | out_of_memory | unknown_outcome,
+     Text :: binary()}.
+
+-define(NIF, erlang:nif_error(not_loaded)).
+
+%% `crypto' goes first: both use the libcrypto that is loaded first, and OTP may need a newer one
+%% than the system has.
+load() ->
+    _ = code:ensure_loaded(crypto),
+    erlang:load_nif(filename:join(code:priv_dir(ram), "ram_nif"), 0).
+
+-spec encode_key(term()) -> binary() | bad_key.
+encode_key(_Key) -> ?NIF.
+
+%% @doc The fast path of a read: encodes the key, and decodes a small value. It answers `wait' to
+%% everything that it cannot finish at once; then use {@link read/3}.
+-spec fetch(binary(), term(), read_mode()) -> {ok, term()} | {stored, binary()} | error | wait.
+fetch(_Table, _Key, _Mode) -> ?NIF.
+
+%% @doc Returns the value, and the revision that last changed the key. After `wait', call
+%% {@link await_key/4} and read with `now'.
+-spec read(binary(), binary(), read_mode()) -> {binary() | none, revision()} | wait | stopped.
+read(_Table, _Key, _Mode) -> ?NIF.
+
+%% @doc Returns some rows, the next cursor (0 at the end), and the table's last change.
+-spec scan(binary(), non_neg_integer()) ->
+    {[{binary(), binary()}], non_neg_integer(), revision()} | stopped.
+scan(_Table, _Cursor) -> ?NIF.
+
+%% @doc Answers `ok' when this node has every acknowledged write of the key.
+-spec await_key(reference(), milliseconds(), binary(), binary()) -> ok.
+await_key(_Ref, _Timeout, _Table, _Key) -> ?NIF.
+
+%% @doc A read barrier for all keys. Answers with this node's revision after it.
+-spec fence(reference(), milliseconds()) -> ok.
+fence(_Ref, _Timeout) -> ?NIF.
+
+-spec table_size(reference(), milliseconds(), binary()) -> ok.
+table_size(_Ref, _Timeout, _Table) -> ?NIF.
+
+%% @doc Answers with an {@link outcome()}.
+-spec commit(reference(), milliseconds(), [operation()]) -> ok.
+commit(_Ref, _Timeout, _Operations) -> ?NIF.
+
+%% @doc Replaces this VM's owner. `Pid' is sent `owner_lost' when the new one loses its keys.
+-spec new_owner(pid()) -> {ok, pos_integer()} | stopped | failure().
+new_owner(_Pid) -> ?NIF.
+
+-spec drop_owner() -> ok.
+drop_owner() -> ?NIF.
+
+%% @doc Sends the caller `{change, Cause, Key, Value}' for each change, and perhaps a last
+%% {@link failure()}, until the result is garbage collected.
+-spec watch(binary(), binary() | all) -> {ok, reference()} | stopped | failure().
+watch(_Table, _Key) -> ?NIF.
+
+-spec start(#{atom() => term()}) -> ok | failure().
+start(_Options) -> ?NIF.
+
+-spec stop() -> ok | failure().
+stop() -> ?NIF.
+
+%% @doc The memory of the machine or of the container, in bytes.
+-spec available_memory() -> non_neg_integer().
+available_memory() -> ?NIF.
+
+-spec set_join([binary()]) -> ok | stopped | failure().
+set_join(_Addresses) -> ?NIF.
+
+-spec status(reference()) -> ok.
+status(_Ref) -> ?NIF.
+
+-spec members(reference()) -> ok.
+members(_Ref) -> ?NIF.
+
+-spec evict(reference(), milliseconds(), binary()) -> ok.
+evict(_Ref, _Timeout, _Name) -> ?NIF.
+
+-spec recover(reference(), boolean()) -> ok.
+recover(_Ref, _OthersAreDead) -> ?NIF.

@@ -1,0 +1,109 @@
+%% @private
+%% @doc Blocking calls to this VM's node, on encoded keys and values. They wait for a node that is
+%% still joining, and raise its failures as errors. They know nothing of transactions.
+-module(ram_node).
+
+-export([read/3, read_now/2, scan/2, fence/1, table_size/2, commit/2, watch/3]).
+-export([status/0, members/0, ask/1, no_cluster/0]).
+-export_type([stored/0]).
+
+-type stored() :: binary() | none.
+
+%% @doc A linearizable read. Also returns the revision that last changed the key.
+-spec read(binary(), binary(), ram_deadline:t()) -> {stored(), ram_nif:revision()}.
+read(Table, Key, Deadline) ->
+    case ram_nif:read(Table, Key, lease) of
+        {_, _} = Found ->
+            Found;
+        _ ->
+            Await = fun(Ref, Timeout) -> ram_nif:await_key(Ref, Timeout, Table, Key) end,
+            ok = call(read, Await, Deadline),
+            read_now(Table, Key)
+    end.
+
+%% @doc Reads what this node has applied.
+-spec read_now(binary(), binary()) -> {stored(), ram_nif:revision()}.
+read_now(Table, Key) ->
+    running(ram_nif:read(Table, Key, now)).
+
+-spec scan(binary(), non_neg_integer()) ->
+    {[{binary(), binary()}], non_neg_integer(), ram_nif:revision()}.
+scan(Table, Cursor) ->
+    running(ram_nif:scan(Table, Cursor)).
+
+%% @doc Waits until this node has every acknowledged write, and returns its revision.
+-spec fence(ram_deadline:t()) -> ram_nif:revision().
+fence(Deadline) ->
+    call(read, fun ram_nif:fence/2, Deadline).
+
+-spec table_size(binary(), ram_deadline:t()) -> non_neg_integer().
+table_size(Table, Deadline) ->
+    call(read, fun(Ref, Timeout) -> ram_nif:table_size(Ref, Timeout, Table) end, Deadline).
+
+-spec commit([ram_nif:operation()], ram_deadline:t()) -> ram_nif:outcome().
+commit(Operations, Deadline) ->
+    call(write, fun(Ref, Timeout) -> ram_nif:commit(Ref, Timeout, Operations) end, Deadline).
+
+%% @doc See {@link ram_nif:watch/2}. Changes that were acknowledged earlier are not sent.
+-spec watch(binary(), binary() | all, ram_deadline:t()) -> reference().
+watch(Table, Key, Deadline) ->
+    _ = fence(Deadline),
+    case running(ram_nif:watch(Table, Key)) of
+        {ok, Watch} -> Watch;
+        {error, joining, _} -> no_cluster();
+        {error, Code, Text} -> fail(write, Code, Text)
+    end.
+
+%% @doc A newcomer that waits for its vote calls itself `joining', for as long as a voter is down.
+%% With a read lease it is current and serves, so here it is `ok'.
+-spec status() -> #{atom() => term()} | stopped | ram_nif:failure().
+status() ->
+    case ask(fun ram_nif:status/1) of
+        #{state := joining, lease := true} = Status -> Status#{state := ok};
+        Status -> Status
+    end.
+
+-spec members() ->
+    [#{name := binary(), address := binary(), voter := boolean()}] | stopped | ram_nif:failure().
+members() ->
+    ask(fun ram_nif:members/1).
+
+%% @doc Starts an asynchronous NIF and returns its reply. The reference is made in the function
+%% that receives, so the VM skips all older messages.
+-spec ask(fun((reference()) -> ok)) -> term().
+ask(Start) ->
+    Ref = make_ref(),
+    ok = Start(Ref),
+    receive
+        {Ref, Reply} -> Reply
+    end.
+
+-spec no_cluster() -> no_return().
+no_cluster() ->
+    ram_error:raise(noproc, "this node is in no ram cluster; ram:status() says what it waits for").
+
+running(stopped) -> no_cluster();
+running(Result) -> Result.
+
+call(Kind, Start, Deadline) ->
+    case ask(fun(Ref) -> Start(Ref, ram_deadline:left(Deadline)) end) of
+        stopped -> call_after_joining(Kind, Start, Deadline);
+        {error, joining, _} -> call_after_joining(Kind, Start, Deadline);
+        {error, Code, Text} -> fail(Kind, Code, Text);
+        Result -> Result
+    end.
+
+call_after_joining(Kind, Start, Deadline) ->
+    case ram_cluster:await(Deadline) =:= ok andalso not ram_deadline:passed(Deadline) of
+        true -> call(Kind, Start, Deadline);
+        false -> no_cluster()
+    end.
+
+-spec fail(read | write, atom(), binary()) -> no_return().
+fail(Kind, Code, Text) ->
+    ram_error:raise(reason(Kind, Code), ram_wording:translate(Text)).
+
+reason(_, invalid) -> badarg;
+reason(_, unknown_outcome) -> {timeout, {ram, node()}};
+reason(read, unavailable) -> {timeout, {ram, node()}};
+reason(_, Code) -> {not_applied, Code}.

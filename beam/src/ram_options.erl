@@ -1,0 +1,59 @@
+%% @private
+%% @doc Checks the options of a call, and converts its key and value as the table demands.
+-module(ram_options).
+
+-export([parse/1, table_name/1, timeout/1]).
+-export([encode_key/2, decode_key/2, encode_value/2, decode_value/2]).
+-export_type([t/0]).
+
+-include("ram.hrl").
+
+-type t() :: #options{}.
+
+-define(TABLE_BYTES_MAX, 255).
+-define(TIMEOUT_MAX, 16#FFFFFFFF).  % that of `receive ... after'
+-define(TTL_MAX, (1 bsl 48)).
+
+-spec parse(ram:options()) -> t().
+parse(Options) when Options =:= #{} -> #options{};
+parse(#{table := _} = Options) when map_size(Options) =:= 1 ->
+    option(table, map_get(table, Options), #options{});
+parse(Options) when is_map(Options) -> maps:fold(fun option/3, #options{}, Options);
+parse(Other) -> ram_error:badarg("the options must be a map", Other).
+
+option(table, {raw, Name}, Parsed) -> Parsed#options{table = table_name(Name), raw = true};
+option(table, Name, Parsed) -> Parsed#options{table = table_name(Name)};
+option(timeout, Timeout, Parsed) -> Parsed#options{timeout = timeout(Timeout)};
+option(ttl, Ttl, Parsed) when is_integer(Ttl), Ttl > 0, Ttl =< ?TTL_MAX ->
+    Parsed#options{ttl = Ttl};
+option(reads, stale, Parsed) -> Parsed#options{reads = now};
+option(reads, linearizable, Parsed) -> Parsed;
+option(max_queue, Max, Parsed) when is_integer(Max), Max > 0 -> Parsed#options{max_queue = Max};
+option(Name, Value, _) -> ram_error:badarg("unknown option, or a bad value", {Name, Value}).
+
+-spec table_name(atom() | binary()) -> binary().
+table_name(Name) when is_atom(Name) -> table_name(atom_to_binary(Name));
+table_name(Name) when is_binary(Name), byte_size(Name) =< ?TABLE_BYTES_MAX -> Name;
+table_name(Other) ->
+    ram_error:badarg("a table name is an atom or a binary of at most 255 bytes", Other).
+
+-spec timeout(timeout()) -> non_neg_integer().
+timeout(infinity) -> ?TIMEOUT_MAX;
+timeout(Timeout) when is_integer(Timeout), Timeout >= 0 -> min(Timeout, ?TIMEOUT_MAX);
+timeout(Other) -> ram_error:badarg("a timeout is in milliseconds, or infinity", Other).
+
+-spec encode_key(term(), t()) -> binary().
+encode_key(Key, #options{raw = false}) -> ram_key:encode(Key);
+encode_key(Key, #options{raw = true}) -> ram_key:raw(Key).
+
+-spec decode_key(binary(), t()) -> term().
+decode_key(Bytes, #options{raw = false}) -> ram_key:decode(Bytes);
+decode_key(Bytes, #options{raw = true}) -> Bytes.
+
+-spec encode_value(term(), t()) -> binary().
+encode_value(Value, #options{raw = false}) -> ram_value:encode(Value);
+encode_value(Value, #options{raw = true}) -> ram_value:raw(Value).
+
+-spec decode_value(binary(), t()) -> term().
+decode_value(Bytes, #options{raw = false}) -> ram_value:decode(Bytes);
+decode_value(Bytes, #options{raw = true}) -> Bytes.

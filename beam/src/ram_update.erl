@@ -1,0 +1,155 @@
+%% @private
+%% @doc Read-modify-write of one key, as a compare-and-set. Funs never enter the log.
+%%
+%% A caller first tries by itself. After a conflict it queues at the key's combiner: a process that
+%% runs all waiting steps of this VM in turn, and commits once for all of them. The combiner exits
+%% when it is idle.
+-module(ram_update).
+
+-export([create_table/0, modify/5, edit/4, give_up/0]).
+-export_type([step/0]).
+
+%% Gets the stored value, and returns the caller's result and the new value.
+-type step() :: fun((ram_node:stored()) -> {term(), binary() | keep}).
+-type ttl() :: none | pos_integer().
+
+-record(request, {
+    step :: step(),
+    ttl :: ttl(),
+    deadline :: ram_deadline:t(),
+    reply_to :: reference() | undefined
+}).
+
+-define(COMBINERS, ram_combiners).
+-define(IDLE_MS, 10).
+-define(BATCH_MAX, 1000).
+
+-spec create_table() -> ok.
+create_table() ->
+    ?COMBINERS = ets:new(?COMBINERS, [named_table, public, {read_concurrency, true}]),
+    ok.
+
+-spec modify(binary(), binary(), step(), ttl(), ram_deadline:t()) -> term().
+modify(Table, Key, Step, Ttl, Deadline) ->
+    Id = {Table, Key},
+    Request = #request{step = Step, ttl = Ttl, deadline = Deadline},
+    case combiner(Id) =:= none andalso attempt(Id, [Request]) of
+        [Ending] -> finish(Ending);
+        _ -> queue(Id, Request)
+    end.
+
+%% @doc The operation that stores a step's value. Without a TTL the key keeps the one it has.
+-spec edit(binary(), binary(), binary(), ttl()) -> ram_nif:operation().
+edit(Table, Key, Value, none) -> {put_keeping_ttl, Table, Key, Value};
+edit(Table, Key, Value, Ttl) -> {put, Table, Key, Value, Ttl}.
+
+-spec give_up() -> no_return().
+give_up() ->
+    ram_error:raise({not_applied, conflict}, "other writes kept conflicting until the timeout").
+
+finish({returned, Result}) -> Result;
+finish({raised, Class, Reason, Stack}) -> erlang:raise(Class, Reason, Stack).
+
+%% The read is linearizable, so endings that write nothing need no commit.
+attempt({Table, Key}, Requests) ->
+    Deadline = lists:max([Request#request.deadline || Request <- Requests]),
+    {Stored, Change} = ram_node:read(Table, Key, Deadline),
+    case lists:mapfoldl(fun run_step/2, {Stored, unchanged}, Requests) of
+        {Endings, {_, unchanged}} ->
+            Endings;
+        {Endings, {Value, Ttl}} ->
+            Operations = [{if_unchanged, Table, Key, Change}, edit(Table, Key, Value, Ttl)],
+            case ram_node:commit(Operations, Deadline) of
+                {ok, _, _} -> Endings;
+                conflict -> conflict
+            end
+    end.
+
+run_step(#request{step = Step, ttl = Ttl}, {Stored, TtlSoFar} = State) ->
+    try Step(Stored) of
+        {Result, keep} -> {{returned, Result}, State};
+        {Result, Value} when Ttl =:= none, TtlSoFar =/= unchanged ->
+            {{returned, Result}, {Value, TtlSoFar}};
+        {Result, Value} -> {{returned, Result}, {Value, Ttl}}
+    catch
+        Class:Reason:Stack -> {{raised, Class, Reason, Stack}, State}
+    end.
+
+%% The caller's side of the queue
+
+combiner(Id) ->
+    try ets:lookup(?COMBINERS, Id) of
+        [{_, Pid}] -> Pid;
+        [] -> none
+    catch
+        error:badarg -> ram_node:no_cluster()
+    end.
+
+queue(Id, #request{deadline = Deadline} = Request) ->
+    ram_deadline:passed(Deadline) andalso give_up(),
+    Pid =
+        case combiner(Id) of
+            none -> ram_app:spawn_worker(fun() -> start_combiner(Id) end);
+            Running -> Running
+        end,
+    Ref = monitor(process, Pid, [{alias, reply_demonitor}]),
+    Pid ! Request#request{reply_to = Ref},
+    receive
+        {Ref, Ending} ->
+            finish(Ending);
+        {'DOWN', Ref, _, _, Reason} ->
+            true = ets:delete_object(?COMBINERS, {Id, Pid}),
+            Reason =:= normal orelse Reason =:= noproc orelse in_doubt(),
+            queue(Id, Request)
+    after ram_deadline:left(Deadline) ->
+        demonitor(Ref, [flush]),
+        receive
+            {Ref, Ending} -> finish(Ending)
+        after 0 -> in_doubt()
+        end
+    end.
+
+-spec in_doubt() -> no_return().
+in_doubt() ->
+    ram_error:timeout("the update was queued, and its outcome is unknown; it may be applied").
+
+%% The combiner. It answers every request that it takes, so after a normal exit a request is
+%% certain not to have been applied.
+
+start_combiner(Id) ->
+    ets:insert_new(?COMBINERS, {Id, self()}) andalso combine(Id, []).
+
+combine(Id, []) ->
+    receive
+        #request{} = Request -> combine(Id, [Request]);
+        _LeftByAStep -> combine(Id, [])
+    after ?IDLE_MS -> ets:delete(?COMBINERS, Id)
+    end;
+combine(Id, Waiting) ->
+    All = Waiting ++ take_requests(?BATCH_MAX - length(Waiting)),
+    Requests = [Request || Request <- All, not ram_deadline:passed(Request#request.deadline)],
+    case attempt_for_all(Id, Requests) of
+        conflict ->
+            combine(Id, Requests);
+        Endings ->
+            Reply = fun({#request{reply_to = Ref}, Ending}) -> Ref ! {Ref, Ending} end,
+            lists:foreach(Reply, lists:zip(Requests, Endings)),
+            combine(Id, [])
+    end.
+
+take_requests(0) ->
+    [];
+take_requests(Room) ->
+    receive
+        #request{} = Request -> [Request | take_requests(Room - 1)]
+    after 0 -> []
+    end.
+
+attempt_for_all(_, []) ->
+    [];
+attempt_for_all(Id, Requests) ->
+    try
+        attempt(Id, Requests)
+    catch
+        error:Reason:Stack -> [{raised, error, Reason, Stack} || _ <- Requests]
+    end.

@@ -1,0 +1,89 @@
+%% @private
+%% @doc Terms as values: docs/formats/beam-key.md. Binaries and integers are stored as a Redis
+%% client would store them. beam/c_src/reads.cc repeats the quick cases of {@link decode/1}.
+-module(ram_value).
+
+-export([encode/1, raw/1, decode/1, encode_object/2, decode_object/2, check_size/1]).
+
+-include("ram.hrl").
+
+-define(VALUE_BYTES_MAX, (16 bsl 20)).
+-define(SERIALIZED_BYTES_MAX, (64 bsl 20)).
+-define(OBJECT, 130).
+-define(EXTERNAL, 131).
+
+-spec encode(term()) -> binary().
+encode(Integer) when ?IS_INT64(Integer) ->
+    integer_to_binary(Integer);
+encode(<<Mark, _/binary>> = Binary) when Mark =:= ?OBJECT; Mark =:= ?EXTERNAL ->
+    raw(serialize(Binary));
+encode(Binary) when is_binary(Binary) ->
+    case is_integer(integer_or_binary(Binary)) of
+        true -> term_to_binary(Binary);
+        false -> raw(Binary)
+    end;
+encode(Term) ->
+    raw(serialize(Term)).
+
+serialize(Term) ->
+    check_size(Term),
+    term_to_binary(Term).
+
+%% @doc Refuses a term that is far too large, before it is copied. A small term can refer to one
+%% large binary many times.
+-spec check_size(term()) -> ok.
+check_size(Term) ->
+    case erlang:external_size(Term) =< ?SERIALIZED_BYTES_MAX of
+        true -> ok;
+        false -> ram_error:badarg("a value has at most 16 MiB, and a transaction at most 32 MiB")
+    end.
+
+-spec raw(binary()) -> binary().
+raw(Bytes) when is_binary(Bytes), byte_size(Bytes) =< ?VALUE_BYTES_MAX -> Bytes;
+raw(Bytes) when is_binary(Bytes) -> ram_error:badarg("a value has at most 16 MiB when encoded");
+raw(Other) -> ram_error:badarg("a value of a raw table is a binary", Other).
+
+%% @doc Never fails. Redis clients can write any bytes; what is no encoding stays a binary.
+-spec decode(binary()) -> term().
+decode(<<?OBJECT, External/binary>> = Bytes) -> external(External, Bytes);
+decode(<<?EXTERNAL, _/binary>> = Bytes) -> external(Bytes, Bytes);
+decode(Bytes) -> integer_or_binary(Bytes).
+
+%% @doc Encodes an object of `ram_ets'. `{Key, Value}' is stored as `ram:put/3' stores `Value'.
+-spec encode_object(tuple(), KeyPosition :: pos_integer()) -> binary().
+encode_object({_Key, Value}, 1) -> encode(Value);
+encode_object(Object, _) -> raw(<<?OBJECT, (serialize(Object))/binary>>).
+
+-spec decode_object(Key :: term(), binary()) -> tuple().
+decode_object(Key, <<?OBJECT, _/binary>> = Bytes) ->
+    case decode(Bytes) of
+        Object when is_tuple(Object) -> Object;
+        _ -> {Key, Bytes}
+    end;
+decode_object(Key, Bytes) ->
+    {Key, decode(Bytes)}.
+
+external(External, Otherwise) ->
+    try binary_to_term(External, [used]) of
+        {Term, Used} when Used =:= byte_size(External) -> Term;
+        _ -> Otherwise
+    catch
+        error:badarg -> Otherwise
+    end.
+
+%% Only the canonical decimal text of a 64-bit integer is one, as for Redis' INCR.
+integer_or_binary(<<First, _/binary>> = Bytes)
+  when byte_size(Bytes) =< 20, (First =:= $- orelse (First >= $0 andalso First =< $9)) ->
+    try binary_to_integer(Bytes) of
+        Integer when ?IS_INT64(Integer) ->
+            case integer_to_binary(Integer) of
+                Bytes -> Integer;
+                _ -> Bytes
+            end;
+        _ ->
+            Bytes
+    catch
+        error:badarg -> Bytes
+    end;
+integer_or_binary(Bytes) ->
+    Bytes.

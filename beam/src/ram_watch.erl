@@ -1,0 +1,121 @@
+%% @private
+%% @doc Watches. Each has a relay process, which holds the node's watch, decodes its changes, and
+%% ends it when the subscriber exits or falls too far behind.
+-module(ram_watch).
+
+-export([create_table/0, start/2, stop/1]).
+
+-include("ram.hrl").
+
+-record(relay, {
+    subscriber :: pid(),
+    ref :: reference(),
+    key :: binary() | all,
+    options :: ram_options:t(),
+    %% The node's watch lasts as long as this term.
+    watch :: reference()
+}).
+
+-define(RELAYS, ram_watches).
+
+-spec create_table() -> ok.
+create_table() ->
+    ?RELAYS = ets:new(?RELAYS, [named_table, public]),
+    ok.
+
+-spec start(binary() | all, ram_options:t()) -> {ok, reference()}.
+start(Key, Options) ->
+    Subscriber = self(),
+    Ref = make_ref(),
+    {_, Monitor} = spawn_monitor(fun() -> init(Subscriber, Ref, Key, Options) end),
+    receive
+        {Ref, started} ->
+            demonitor(Monitor, [flush]),
+            {ok, Ref};
+        {'DOWN', Monitor, _, _, {failed, Reason, Stack}} ->
+            erlang:raise(error, Reason, Stack);
+        {'DOWN', Monitor, _, _, Reason} ->
+            exit(Reason)
+    end.
+
+%% @doc The relay is killed, because it may have a long queue.
+-spec stop(reference()) -> ok.
+stop(Ref) when is_reference(Ref) ->
+    lists:foreach(fun({_, Relay}) -> kill(Relay) end, forget(Ref)),
+    flush(Ref);
+stop(Other) ->
+    ram_error:badarg("not the reference of a watch", Other).
+
+kill(Relay) ->
+    Monitor = monitor(process, Relay),
+    exit(Relay, kill),
+    receive
+        {'DOWN', Monitor, _, _, _} -> ok
+    end.
+
+flush(Ref) ->
+    receive
+        {ram, Ref, _} -> flush(Ref)
+    after 0 -> ok
+    end.
+
+%% The table goes with the application, and relays outlive that by a moment.
+forget(Ref) ->
+    try
+        ets:take(?RELAYS, Ref)
+    catch
+        error:badarg -> []
+    end.
+
+init(Subscriber, Ref, Key, #options{table = Table, timeout = Timeout} = Options) ->
+    _ = monitor(process, Subscriber),
+    try ram_node:watch(Table, Key, ram_deadline:in(Timeout)) of
+        Watch ->
+            true = ets:insert(?RELAYS, {Ref, self()}),
+            Subscriber ! {Ref, started},
+            relay(#relay{subscriber = Subscriber, ref = Ref, key = Key, options = Options,
+                         watch = Watch}),
+            forget(Ref)
+    catch
+        error:Reason:Stack -> exit({failed, Reason, Stack})
+    end.
+
+relay(Relay) ->
+    receive
+        {change, Cause, Key, Value} ->
+            case is_overloaded(Relay) of
+                true ->
+                    send({ended, overloaded}, Relay);
+                false ->
+                    send(event(Cause, Key, Value, Relay), Relay),
+                    relay(Relay)
+            end;
+        {error, overloaded, _} ->
+            send({ended, overloaded}, Relay);
+        {error, _, _} ->
+            send({ended, unavailable}, Relay);
+        {'DOWN', _, _, _, _} ->
+            ok
+    end.
+
+is_overloaded(#relay{subscriber = Subscriber, options = #options{max_queue = Max}}) ->
+    queue_length(Subscriber) + queue_length(self()) >= Max.
+
+queue_length(Pid) ->
+    case process_info(Pid, message_queue_len) of
+        {_, Length} -> Length;
+        undefined -> 0
+    end.
+
+event(cleared, _, _, #relay{key = all}) ->
+    cleared;
+event(cleared, _, _, #relay{key = Key, options = Options}) ->
+    {delete, ram_options:decode_key(Key, Options), cleared};
+event(put, Key, Value, #relay{options = Options}) ->
+    {put, ram_options:decode_key(Key, Options), ram_options:decode_value(Value, Options)};
+event(Cause, Key, _, #relay{options = Options}) ->
+    {delete, ram_options:decode_key(Key, Options), Cause}.
+
+send(Event, #relay{subscriber = Subscriber, ref = Ref}) ->
+    Subscriber ! {ram, Ref, Event},
+    ok.

@@ -1,0 +1,466 @@
+%% The module ram, on a cluster of one in this VM.
+-module(ram_SUITE).
+
+-compile([export_all, nowarn_export_all]).
+
+-include_lib("stdlib/include/assert.hrl").
+
+-import(ram_test, [eventually/1, parallel/1, next_message/0, messages/0, idle_process/0]).
+
+all() ->
+    [the_first_call_bootstraps_a_cluster_of_one, calls_on_keys, values_come_back_unchanged,
+     tables_are_separate, raw_tables_convert_nothing, keys_expire, ttls_are_kept_or_replaced,
+     concurrent_updates_add_up, an_exception_in_update_is_the_callers,
+     a_queued_update_times_out_without_a_late_reply, no_reply_comes_late,
+     a_transaction_sees_its_own_writes, an_exception_aborts_a_transaction,
+     a_transaction_never_sees_two_revisions, a_transaction_that_always_conflicts_gives_up,
+     concurrent_transfers_keep_the_total, watches_send_changes_in_order,
+     a_watch_ends_when_the_mailbox_is_full, a_watch_ends_with_its_subscriber,
+     names_work_with_gen_server, a_name_is_free_as_soon_as_its_process_exits,
+     a_name_does_not_leak_when_its_process_is_killed_early, a_lock_excludes_and_is_released,
+     stopping_tells_holders_and_watchers, bad_arguments_are_badarg, the_nif_survives_any_term,
+     errors_are_explained, a_full_node_refuses_writes, the_data_survives_crashes_and_reloads,
+     stopping_under_load_is_safe, the_log_goes_to_logger, bad_settings_stop_the_start,
+     a_weak_cookie_is_no_secret_beyond_loopback, the_manuals_examples_run].
+
+init_per_testcase(_, Config) ->
+    ram_test:seed(),
+    ok = ram:start(),
+    Config.
+
+end_per_testcase(_, _) ->
+    logger:set_primary_config(level, warning),
+    _ = ram:stop(),
+    application:unload(ram).
+
+restart_with(Settings) ->
+    _ = ram:stop(),
+    _ = application:unload(ram),
+    ok = application:load(ram),
+    ok = application:set_env([{ram, Settings}]),
+    application:start(ram).
+
+%% Keys
+
+the_first_call_bootstraps_a_cluster_of_one(_) ->
+    ?assertMatch(#{state := stopped}, ram:status()),
+    ?assertEqual(not_running, ram:subcluster_nodes()),
+    ?assertEqual(undefined, ram:get(key)),
+    {ok, Version} = application:get_key(ram, vsn),
+    ?assertEqual(list_to_binary(Version), map_get(version, ram:status())),
+    ?assertMatch(#{state := ok, voters := [_]}, ram:status()),
+    ?assertEqual([node()], ram:nodes()),
+    ?assertEqual([], ram:subcluster_nodes()),
+    ok = ram:stop(),
+    ?assertError(noproc, ram:get(key)),
+    ?assertError(noproc, ram:update(key, 0, fun(N) -> N end)),
+    ?assertEqual({error, timeout}, ram:await(infinity)).
+
+calls_on_keys(_) ->
+    ?assertEqual({error, default}, {ram:fetch(key), ram:get(key, default)}),
+    ?assertEqual({true, false}, {ram:put_new(key, 1), ram:put_new(key, 2)}),
+    ?assertEqual(6, ram:incr(key, 5)),
+    ok = ram:update(key, 0, fun(N) -> N * 2 end),
+    ?assertEqual({ok, 12}, ram:fetch(key, #{reads => stale})),
+    ?assertEqual({ok, 12}, ram:take(key)),
+    ?assertEqual(error, ram:take(key)),
+    ok = ram:update(key, default, fun(_) -> error(not_called) end),
+    ?assertEqual(default, ram:get(key)),
+    ?assertError(badarg, ram:incr(key, 1)),
+    ok = ram:put(key, (1 bsl 63) - 1),
+    ?assertError(badarg, ram:incr(key, 1)),
+    ok = ram:delete(key),
+    ok = ram:delete(key),
+    ?assertEqual(-1, ram:incr(key, -1)).
+
+%% The NIF and ram_value each decode some values, and large ones take a dirty scheduler.
+values_come_back_unchanged(Config) ->
+    Edges = [<<>>, <<"0">>, <<"-0">>, <<"+1">>, <<"01">>, <<"-">>, <<"1 ">>, <<130>>, <<131>>, 0,
+             <<"9223372036854775807">>, <<"9223372036854775808">>, -(1 bsl 63), 1 bsl 63,
+             term_to_binary(inner), fun() -> Config end, lists:seq(1, 5000),
+             binary:copy(<<"x">>, 16 bsl 20)],
+    lists:foreach(
+      fun(Value) ->
+          Key = ram_test:pick([ram_test:term(2), lists:seq(1, 1000)]),
+          ok = ram:put(Key, Value),
+          ?assert(ram:fetch(Key) =:= {ok, Value}, Key),
+          ?assert(ram:take(Key) =:= {ok, Value}, Key)
+      end, Edges ++ [ram_test:term(2) || _ <- lists:seq(1, 500)]).
+
+tables_are_separate(_) ->
+    ok = ram:put(key, 0),
+    ok = ram:put(key, 1, #{table => one}),
+    ?assertEqual([0, 1, none],
+                 [ram:get(key, none, #{table => Table}) || Table <- [<<"0">>, <<"one">>, two]]).
+
+raw_tables_convert_nothing(_) ->
+    Raw = #{table => {raw, <<"0">>}},
+    ok = ram:put(<<"n">>, <<"12">>, Raw),
+    ?assertEqual({<<"12">>, 12}, {ram:get(<<"n">>, none, Raw), ram:get(<<"n">>)}),
+    ?assertError(badarg, ram:put(atom, <<>>, Raw)),
+    ?assertError(badarg, ram:put(<<"n">>, 12, Raw)).
+
+keys_expire(_) ->
+    {ok, Ref} = ram:watch(key),
+    ok = ram:put(key, value, #{ttl => 20}),
+    ?assertEqual({ram, Ref, {put, key, value}}, next_message()),
+    ?assertEqual({ram, Ref, {delete, key, expired}}, next_message()),
+    ?assertEqual(error, ram:fetch(key)).
+
+ttls_are_kept_or_replaced(_) ->
+    Short = #{ttl => 500},
+    ram:transaction(fun() ->
+        [ok = ram:put(Key, 1, Short) || Key <- [updated, incremented, overwritten]],
+        ok = ram:update(updated, 0, fun(N) -> N + 1 end),
+        2 = ram:incr(incremented, 1, #{ttl => 600000}),
+        ok = ram:put(overwritten, 2)
+    end),
+    1 = ram:incr(limit, 1, Short),
+    true = ram:put_new(new, 1, Short),
+    ok = ram:update(defaulted, 1, fun(N) -> N end, Short),
+    ok = ram:update(defaulted, 1, fun(N) -> N + 1 end),
+    [eventually(fun() -> ram:fetch(Key) =:= error end)
+     || Key <- [updated, incremented, limit, new, defaulted]],
+    ?assertEqual(2, ram:get(overwritten)).
+
+%% Updates
+
+concurrent_updates_add_up(_) ->
+    Update = fun(Fun) -> fun() -> [catch ram:update(sum, 1, Fun) || _ <- lists:seq(1, 50)] end end,
+    ok = ram:put(sum, 0),
+    Results = parallel(lists:append(lists:duplicate(20, [Update(fun(N) -> N + 1 end),
+                                                         Update(fun(_) -> throw(mine) end)]))),
+    ?assertEqual(1000, ram:get(sum)),
+    ?assertEqual(lists:append(lists:duplicate(20, [[ok], [mine]])),
+                 lists:map(fun lists:usort/1, Results)).
+
+an_exception_in_update_is_the_callers(_) ->
+    ok = ram:put(key, 1),
+    ?assertExit(mine, ram:update(key, 0, fun(_) -> exit(mine) end)),
+    ?assertEqual(1, ram:get(key)).
+
+a_queued_update_times_out_without_a_late_reply(_) ->
+    ok = ram:put(key, 0),
+    Test = self(),
+    Fun = fun(N) when self() =:= Test -> ram:incr(key, 1), N;  % conflicts, so it is queued
+             (_) -> Test ! {combiner, self()}, receive go -> late end
+          end,
+    ?assertError({timeout, {ram, _}}, ram:update(key, 0, Fun, #{timeout => 1000})),
+    {combiner, Combiner} = next_message(),
+    Monitor = monitor(process, Combiner),
+    Combiner ! go,
+    ?assertMatch({'DOWN', Monitor, _, _, normal}, next_message()),
+    ?assertEqual([], messages()).
+
+no_reply_comes_late(_) ->
+    ok = ram:await(infinity),
+    [catch ram:put(N, N, #{timeout => 0}) || N <- lists:seq(1, 500)],
+    ok = ram:put(last, write),
+    ?assertEqual([], messages()).
+
+%% Transactions
+
+a_transaction_sees_its_own_writes(_) ->
+    ok = ram:put(old, 1),
+    Outside = fun() -> hd(parallel([fun() -> ram:get(new) end])) end,
+    Result = ram:transaction(fun() ->
+        [ram:put_new(new, 1), ram:put_new(new, 2), ram:incr(new, 2), ram:take(old), ram:fetch(old),
+         Outside()]
+    end),
+    ?assertEqual([true, false, 3, {ok, 1}, error, undefined], Result),
+    ?assertEqual({3, undefined}, {ram:get(new), ram:get(old)}).
+
+an_exception_aborts_a_transaction(_) ->
+    Aborted = fun() -> ram:transaction(fun() -> ram:put(inner, 1), throw(mine) end) end,
+    ?assertThrow(mine, Aborted()),
+    ram:transaction(fun() -> ram:put(outer, 1), mine = (catch Aborted()) end),
+    ?assertEqual({1, undefined}, {ram:get(outer), ram:get(inner)}).
+
+a_transaction_never_sees_two_revisions(_) ->
+    SetBoth = fun(N) -> fun() -> ram:transaction(fun() -> ram:put(a, N), ram:put(b, N) end) end end,
+    (SetBoth(1))(),
+    Result = ram:transaction(fun() ->
+        A = ram:get(a),
+        A =:= 1 andalso parallel([SetBoth(2)]),
+        {A, catch ram:get(b)}  % catching does not hide the conflict
+    end),
+    ?assertEqual({2, 2}, Result).
+
+a_transaction_that_always_conflicts_gives_up(_) ->
+    ok = ram:await(infinity),
+    Fun = fun() ->
+        _ = ram:get(first),
+        parallel([fun() -> ram:incr(second, 1) end]),
+        ram:put(result, ram:get(second))
+    end,
+    ?assertError({not_applied, conflict}, ram:transaction(Fun, #{timeout => 200})),
+    ?assertEqual(error, ram:fetch(result)).
+
+concurrent_transfers_keep_the_total(_) ->
+    Accounts = [a, b, c],
+    [ram:put(Account, 100) || Account <- Accounts],
+    Transfer = fun() ->
+        ?assertEqual(300, lists:sum([ram:get(Account) || Account <- Accounts])),
+        [ram:put(Account, ram:get(Account) + By) || By <- [-7, 7],
+                                                    Account <- [ram_test:pick(Accounts)]]
+    end,
+    Worker = fun() -> [ram:transaction(Transfer, #{timeout => 30000}) || _ <- lists:seq(1, 30)] end,
+    parallel(lists:duplicate(8, Worker)),
+    ?assertEqual(300, lists:sum([ram:get(Account) || Account <- Accounts])).
+
+%% Watches
+
+watches_send_changes_in_order(_) ->
+    table = ram_ets:new(table, []),
+    In = #{table => table},
+    ok = ram:put({k, 1}, earlier, In),
+    {ok, OfKey} = ram:watch({k, 1}, In),
+    {ok, OfTable} = ram:watch_table(table),
+    ok = ram:put({k, 1}, #{v => 1}, In),
+    ok = ram:put({k, 1}, in_another_table),
+    ok = ram:put({k, 1.0}, 2, In),
+    ok = ram:delete({k, 1}, In),
+    true = ram_ets:delete_all_objects(table),
+    Events = fun(Ref, Count) -> [receive {ram, Ref, E} -> E end || _ <- lists:seq(1, Count)] end,
+    ?assertEqual([{put, {k, 1}, #{v => 1}}, {delete, {k, 1}, erased}, {delete, {k, 1}, cleared}],
+                 Events(OfKey, 3)),
+    ?assertEqual([{put, {k, 1}, #{v => 1}}, {put, {k, 1.0}, 2}, {delete, {k, 1}, erased}, cleared],
+                 Events(OfTable, 4)),
+    ok = ram:put({k, 1}, unread, In),
+    eventually(fun() -> length(messages()) =:= 2 end),
+    ok = ram:unwatch(OfKey),
+    ok = ram:put({k, 1}, last, In),
+    ?assertMatch([{put, _, unread}, {put, _, last}], Events(OfTable, 2)),
+    ?assertEqual([], messages()).
+
+a_watch_ends_when_the_mailbox_is_full(_) ->
+    {ok, Ref} = ram:watch(key, #{max_queue => 10}),
+    [ram:put(key, N) || N <- lists:seq(1, 50)],
+    eventually(fun() -> lists:last(messages()) =:= {ram, Ref, {ended, overloaded}} end),
+    ?assert(length(messages()) =< 11).
+
+a_watch_ends_with_its_subscriber(_) ->
+    parallel([fun() -> {ok, _} = ram:watch(key), 1 = ets:info(ram_watches, size) end]),
+    eventually(fun() -> ets:info(ram_watches, size) =:= 0 end).
+
+%% Names and locks
+
+init(State) -> {ok, State}.
+handle_call(ping, _, State) -> {reply, pong, State}.
+
+names_work_with_gen_server(_) ->
+    Name = {via, ram, {server, 1}},
+    {ok, Pid} = gen_server:start(Name, ?MODULE, [], []),
+    ?assertEqual({error, {already_started, Pid}}, gen_server:start(Name, ?MODULE, [], [])),
+    ?assertEqual(pong, gen_server:call(Name, ping)),
+    ok = ram:unregister_name({server, 1}),
+    ?assertExit({badarg, {{server, 1}, hello}}, ram:send({server, 1}, hello)),
+    yes = ram:register_name({server, 1}, self()),
+    ok = gen_server:stop(Pid),
+    ?assertEqual(self(), ram:send({server, 1}, hello)),
+    ?assertEqual(hello, next_message()).
+
+a_name_is_free_as_soon_as_its_process_exits(_) ->
+    lists:foreach(
+      fun(_) ->
+          Pid = idle_process(),
+          ?assertEqual(yes, ram:register_name(name, Pid)),
+          ?assertEqual(Pid, ram:whereis_name(name)),
+          exit(Pid, kill)
+      end, lists:seq(1, 100)),
+    eventually(fun() -> claims(<<"ram.names">>) =:= 0 end).
+
+a_name_does_not_leak_when_its_process_is_killed_early(_) ->
+    Test = self(),
+    ok = ram:await(infinity),
+    Pids = [spawn(fun() -> Test ! ready, ram:register_name(N, self()), timer:sleep(infinity) end)
+            || N <- lists:seq(1, 200)],
+    [ready = next_message() || _ <- Pids],
+    [exit(Pid, kill) || Pid <- Pids],
+    IsKeeper = fun(Pid) ->
+        {_, Stack} = process_info(Pid, current_stacktrace),
+        lists:keymember(ram_claim, 1, Stack)
+    end,
+    eventually(fun() -> not lists:any(IsKeeper, processes()) end),
+    ?assertEqual(0, claims(<<"ram.names">>)).
+
+claims(Table) ->
+    ram_node:table_size(Table, ram_deadline:in(5000)).
+
+a_lock_excludes_and_is_released(_) ->
+    Critical = fun(Token) ->
+        {Count, Last} = ram:get(state, {0, 0}),
+        ?assert(Token > Last),
+        ram:put(state, {Count + 1, Token})
+    end,
+    Worker = fun() ->
+        [ram:with_lock(lock, Critical, #{timeout => infinity}) || _ <- lists:seq(1, 10)]
+    end,
+    parallel(lists:duplicate(8, Worker)),
+    ?assertMatch({80, _}, ram:get(state)),
+    ?assertThrow(mine, ram:with_lock(lock, fun(_) -> throw(mine) end)),
+    Again = fun(_) -> ram:with_lock(lock, fun(_) -> ok end, #{timeout => 500}) end,
+    ?assertError({not_applied, conflict}, ram:with_lock(lock, Again)),
+    ?assertExit(_, parallel([fun() -> ram:with_lock(lock, fun(_) -> exit(self(), kill) end) end])),
+    ?assertEqual(free, ram:with_lock(lock, fun(_) -> free end)),
+    ?assertEqual([], messages()).
+
+stopping_tells_holders_and_watchers(_) ->
+    lists:foreach(
+      fun(Stop) ->
+          ok = ram:restart_server(),
+          Pid = idle_process(),
+          Monitor = monitor(process, Pid),
+          yes = ram:register_name(name, Pid),
+          {ok, Ref} = ram:watch(key),
+          ok = Stop(),
+          ?assertNot(is_process_alive(Pid)),
+          receive {'DOWN', Monitor, _, _, Why} -> ?assertEqual({ram, {name_lost, name}}, Why) end,
+          ?assertEqual({ram, Ref, {ended, unavailable}}, next_message())
+      end, [fun() -> ram:stop_cluster([node()]) end, fun ram:stop/0]).
+
+%% A good guest
+
+bad_arguments_are_badarg(_) ->
+    Terabyte = lists:duplicate(100000, binary:copy(<<"x">>, 10 bsl 20)),
+    Calls = [{get, [key, none, [{table, t}]]}, {get, [key, none, #{tabel => t}]},
+             {get, [fun() -> ok end]}, {put, [key, 1, #{ttl => 0}]},
+             {put, [key, 1, #{timeout => -1}]}, {put, [key, 1, #{table => "string"}]},
+             {put, [key, 1, #{table => binary:copy(<<"t">>, 256)}]},
+             {put, [key, binary:copy(<<"x">>, (16 bsl 20) + 1)]}, {incr, [key, 1.5]},
+             {incr, [key, 1 bsl 63]}, {update, [key, 0, no_fun]}, {transaction, [no_fun]},
+             {watch_table, [1]}, {unwatch, [1]}, {register_name, [name, no_pid]},
+             {register_name, [binary:copy(<<"n">>, 65535), self()]}, {with_lock, [name, no_fun]},
+             {await, [soon]}, {start_cluster, [[]]}, {start_cluster, [[1]]}, {recover, [yes]},
+             {put, [key, Terabyte]}, {put, [Terabyte, 1]},
+             {transaction, [fun() -> [ram:put(key, Value) || Value <- Terabyte] end]}],
+    ?assertError(badarg, ram_ets:insert(ram_ets:new(t, []), [{1, 2, Big} || Big <- Terabyte])),
+    [?assertError(badarg, apply(ram, Function, Arguments)) || {Function, Arguments} <- Calls].
+
+the_nif_survives_any_term(_) ->
+    ok = ram:put(key, value),
+    Operation = fun() ->
+        Kind = ram_test:pick([put, add, own, take, clear, if_unchanged, set_ttl_if_none]),
+        list_to_tuple([Kind, <<"fuzz">> | [argument() || _ <- lists:seq(1, rand:uniform(4) - 1)]])
+    end,
+    Nifs = [{fetch, 3}, {read, 3}, {scan, 2}, {await_key, 4}, {fence, 2}, {table_size, 3},
+            {commit, 3}, {watch, 2}, {new_owner, 1}, {evict, 3}, {start, 1}],
+    lists:foreach(
+      fun(_) ->
+          {Nif, Arity} = ram_test:pick(Nifs),
+          _ = (catch apply(ram_nif, Nif, [argument() || _ <- lists:seq(1, Arity)])),
+          _ = (catch ram_nif:commit(make_ref(), 1000, [Operation()]))
+      end, lists:seq(1, 3000)),
+    ok = ram:put(other, value),
+    ?assertEqual(value, ram:get(key)).
+
+argument() ->
+    ram_test:pick([ram_test:term(1), <<"bytes">>, 1, (1 bsl 63) - 1, -(1 bsl 63), 1 bsl 32]).
+
+errors_are_explained(_) ->
+    Text = try ram:get(key, none, #{tabel => t})
+           catch Class:Reason:Stack -> erl_error:format_exception(Class, Reason, Stack)
+           end,
+    ?assertNotEqual(nomatch, string:find(Text, "unknown option, or a bad value: {tabel,t}")).
+
+a_full_node_refuses_writes(_) ->
+    ok = restart_with([{max_memory, 1 bsl 20}]),
+    try [ram:put(N, <<0:800000>>) || N <- lists:seq(1, 100)] of
+        _ -> error(no_limit)
+    catch
+        error:{not_applied, out_of_memory}:Stack ->
+            #{general := Text} = ram_error:format_error(ignored, Stack),
+            ?assertMatch({_, _}, binary:match(Text, <<"max_memory">>))
+    end,
+    ?assertMatch(#{max_memory := 1 bsl 20, memory := Bytes} when Bytes > 500000, ram:status()),
+    ok = ram:delete(1).
+
+the_data_survives_crashes_and_reloads(_) ->
+    logger:set_primary_config(level, none),
+    ok = ram:put(key, value),
+    Holder = idle_process(),
+    yes = ram:register_name(name, Holder),
+    lists:foreach(
+      fun(Server) ->
+          Old = whereis(Server),
+          exit(Old, kill),
+          eventually(fun() -> not lists:member(whereis(Server), [Old, undefined]) end)
+      end, [ram_cluster, ram_owner, ram_log]),
+    eventually(fun() -> not is_process_alive(Holder) andalso claims(<<"ram.names">>) =:= 0 end),
+    {module, _} = code:load_file(ram_nif),
+    code:purge(ram_nif),
+    true = code:delete(ram_nif),
+    code:purge(ram_nif),
+    ?assertEqual(value, ram:get(key)),
+    ?assertEqual(yes, ram:register_name(name, self())),
+    ok = ram:unregister_name(name).
+
+stopping_under_load_is_safe(_) ->
+    Loop = fun Loop(Call) -> _ = (catch Call()), Loop(Call) end,
+    Workers = [spawn_link(fun() -> Loop(Call) end)
+               || Call <- [fun() -> ram:get(key) end, fun() -> ram:incr(key, 1) end]],
+    lists:foreach(
+      fun(_) ->
+          ok = ram:start_cluster([node()]),
+          eventually(fun() -> ram:get(key, 0) > 0 end),
+          ok = ram:stop_cluster([node()]),
+          ?assertError(noproc, ram:get(key))
+      end, lists:seq(1, 10)),
+    [begin unlink(Worker), exit(Worker, kill) end || Worker <- Workers].
+
+the_log_goes_to_logger(_) ->
+    Test = self(),
+    Filter = fun(#{meta := #{application := ram}, msg := {Format, Arguments}}, _) ->
+                     Test ! iolist_to_binary(io_lib:format(Format, Arguments)), stop;
+                (_, _) -> ignore
+             end,
+    logger:set_primary_config(level, info),
+    ok = logger:add_primary_filter(test, {Filter, []}),
+    ok = ram:put(key, value),
+    eventually(fun() -> [] =/= [M || <<"ram: ", _/binary>> = M <- messages()] end),
+    ok = logger:remove_primary_filter(test),
+    ?assertEqual(<<"see `ram:status()`; raise max_memory, or ram:recover()">>,
+                 ram_wording:translate(<<"see `ram status`; raise --max-memory, or ram recover">>)).
+
+bad_settings_stop_the_start(_) ->
+    logger:set_primary_config(level, none),
+    %% With a join list, the node starts at once.
+    {ok, Socket} = gen_tcp:listen(0, [{ip, loopback}]),
+    {ok, Port} = inet:port(Socket),
+    Join = {join, [lists:concat(["127.0.0.1:", Port])]},
+    lists:foreach(
+      fun({Settings, Words}) ->
+          {error, {{cannot_start, Text}, _}} = restart_with(Settings),
+          ?assertNotEqual(nomatch, string:find(Text, Words), Text)
+      end,
+      [{[{expect, three}], "expect must be an integer"},
+       {[Join, {secret, "short"}], "characters"},
+       {[Join, {secret, ""}], "empty"},
+       {[Join, {failover_after, 1}], "failover"},
+       {[{join, ["no port"]}], "join"}]),
+    ok = restart_with([Join]),
+    ?assertError(badarg, ram:register_name(needs_distribution, self())).
+
+a_weak_cookie_is_no_secret_beyond_loopback(_) ->
+    Long = 'ABCDEFGHIJKLMNOPQRST',
+    Outside = {192, 0, 2, 1},
+    {ok, Secret} = ram_config:default_secret(Long, Outside, []),
+    ?assertEqual({ok, Secret}, ram_config:default_secret(Long, {127, 0, 0, 1}, ["inet_tls"])),
+    ?assertMatch({ok, Other} when Other =/= Secret,
+                 ram_config:default_secret(short, {127, 0, 0, 1}, [])),
+    ?assertMatch({error, _}, ram_config:default_secret(short, Outside, [])),
+    ?assertMatch({error, _}, ram_config:default_secret(Long, Outside, ["inet6_tls"])).
+
+the_manuals_examples_run(_) ->
+    Examples = [Code || Page <- ["README.md", "docs/beam.md"],
+                        {ok, Text} <- [file:read_file(os:getenv("RAM_SOURCE_DIR") ++ "/" ++ Page)],
+                        {match, Blocks} <- [re:run(Text, "```erlang\n(.*?)```",
+                                                   [global, dotall, {capture, [1], list}])],
+                        [Code] <- Blocks, re:run(Code, "ram(_ets)?:") =/= nomatch],
+    ?assert(length(Examples) >= 5),
+    lists:foreach(
+      fun(Code) ->
+          {ok, Tokens, _} = erl_scan:string(Code),
+          {ok, Expressions} = erl_parse:parse_exprs(Tokens),
+          {value, _, _} = erl_eval:exprs(Expressions, #{})
+      end, Examples).

@@ -1,0 +1,194 @@
+%% How real VMs form, change and leave a cluster.
+-module(ram_cluster_SUITE).
+
+-compile([export_all, nowarn_export_all]).
+
+-include_lib("stdlib/include/assert.hrl").
+
+-import(ram_test, [eventually/1]).
+-import(ram_test_vm, [start/2, start_all/2, name/1, call/2, call/4, on_all/2, connect/1,
+                      await_members/1, kill/1]).
+
+all() ->
+    [the_calls_of_ram_0_5_manage_a_cluster, nodes_that_connect_late_form_one_cluster,
+     a_rolling_deploy_under_new_names_keeps_the_data, two_clusters_are_reported_and_never_merged,
+     a_survivor_recovers, distribution_may_start_after_the_application,
+     redis_clients_share_the_data, a_vm_halts_under_load, join_lists_are_chosen_safely].
+
+end_per_testcase(_, _) ->
+    [catch peer:stop(Pid) || Pid <- processes(), is_peer(Pid)],
+    ok.
+
+is_peer(Pid) ->
+    proc_lib:translate_initial_call(Pid) =:= {peer, init, 1}.
+
+status(Vm) ->
+    call(Vm, fun ram:status/0).
+
+the_calls_of_ram_0_5_manage_a_cluster(_) ->
+    [A, B, C] = Vms = start_all([a, b, c], #{release_cursor_count => 1000}),
+    ?assertError(noproc, call(A, ram, get, ["key"])),
+    ?assertMatch({error, {'down@127.0.0.1', _}}, call(A, ram, start_cluster, [['down@127.0.0.1']])),
+    ok = call(C, ram, start_cluster, [name([A, B])]),
+    ok = call(A, ram, put, ["key", "value"]),
+    ok = call(A, ram, add_node, [name(C)]),
+    ?assertEqual("value", call(C, ram, get, ["key"])),
+    ?assertEqual(name(Vms), call(C, fun ram:nodes/0)),
+    ?assertEqual(name([A, B]), call(C, fun ram:subcluster_nodes/0)),
+    Key = {key, call(A, fun erlang:self/0)},
+    [ok = call(Vm, ram, update, [Key, 10, fun(N) -> N * 2 end]) || Vm <- Vms],
+    ?assertEqual([{ok, 40}], lists:usort(on_all(Vms, fun() -> ram:fetch(Key) end))),
+
+    ok = call(B, ram, remove_node, [name(A)]),
+    ?assertError(noproc, call(A, ram, get, ["key"])),
+    ?assertEqual(name([B, C]), call(B, fun ram:nodes/0)),
+    ?assertMatch(#{state := stopped}, status(A)),
+    ok = call(A, fun ram:restart_server/0),
+    ok = call(A, ram, start_cluster, [name(Vms)]),  % changes nothing
+    await_members(Vms),
+
+    kill(C),
+    Again = start(c, #{}),
+    ok = call(B, ram, add_node, [name(Again)]),
+    ?assertEqual("value", call(Again, ram, get, ["key"])),
+    await_members([A, B, Again]),
+    kill(Again),
+    eventually(fun() -> call(A, ram, remove_node, [name(C)]) =:= ok end),
+    await_members([A, B]),
+
+    ok = call(A, ram, stop_cluster, [name([A, B])]),
+    ?assertError(noproc, call(B, ram, get, ["key"])),
+    ok = call(A, ram, start_cluster, [name([A, B])]),
+    ?assertEqual(undefined, call(B, ram, get, ["key"])).
+
+nodes_that_connect_late_form_one_cluster(_) ->
+    [A, B | _] = Vms = start_all([a, b, c, d], #{expect => 3}),
+    on_all(Vms, fun ram:start/0),
+    connect([A, B]),
+    ?assertError(noproc, call(A, ram, put, [key, lost, #{timeout => 500}])),
+    ?assertMatch(#{state := joining, waiting_for := <<"a connected node", _/binary>>}, status(A)),
+    Early = erpc:send_request(node(), ram_test_vm, call,
+                              [A, ram, put, [key, 1, #{timeout => 30000}]]),
+    connect(Vms),
+    ok = erpc:receive_response(Early),
+    await_members(Vms),
+    ?assertEqual([1, 1, 1, 1], on_all(Vms, fun() -> ram:get(key) end)).
+
+a_rolling_deploy_under_new_names_keeps_the_data(_) ->
+    Settings = #{expect => 2},
+    {Old, New} = lists:split(3, start_all([a, b, c, d, e, f], Settings)),
+    connect(Old),
+    on_all(Old, fun ram:start/0),
+    await_members(Old),
+    Replace = fun(Newcomer, [Leaving | Staying] = Running) ->
+        connect([Newcomer | Running]),
+        ok = call(Newcomer, fun ram:start/0),
+        _ = call(Newcomer, ram, incr, [deploys, 1, #{timeout => 30000}]),
+        ok = call(Leaving, fun init:stop/0),  % as SIGTERM does
+        await_members(Staying ++ [Newcomer]),
+        Staying ++ [Newcomer]
+    end,
+    New = lists:foldl(Replace, Old, New),
+    ?assertEqual([3, 3, 3], on_all(New, fun() -> ram:get(deploys) end)).
+
+two_clusters_are_reported_and_never_merged(_) ->
+    [A, B, C] = start_all([a, b, c], #{}),
+    {ok, _} = call(A, application, ensure_all_started, [sasl]),
+    [ok = call(Vm, fun() -> ram:start_cluster([node()]), ram:put(key, node()) end) || Vm <- [A, B]],
+    connect([A, B, C]),
+    ok = call(C, fun ram:start/0),
+    Alarm = {ram_other_cluster, [name(B)]},
+    eventually(fun() -> lists:member(Alarm, call(A, fun alarm_handler:get_alarms/0)) end),
+    ?assertEqual([name(B)], map_get(other_clusters, status(A))),
+    eventually(fun() ->
+        <<"the connected nodes lead to two clusters", _/binary>> = map_get(waiting_for, status(C))
+    end),
+    ?assertEqual({error, other_cluster}, call(A, ram, add_node, [name(B)])),
+    ?assertEqual({error, several_clusters}, call(A, ram, start_cluster, [name([A, B])])),
+    ?assertEqual([name(A), name(B)], on_all([A, B], fun() -> ram:get(key) end)),
+
+    ok = call(A, ram, stop_cluster, [[name(B)]]),
+    ok = call(A, ram, add_node, [name(B)]),
+    await_members([A, B, C]),
+    ?assertEqual(name(A), call(B, ram, get, [key])),
+    eventually(fun() -> call(A, fun alarm_handler:get_alarms/0) =:= [] end).
+
+a_survivor_recovers(_) ->
+    [A, B] = start_all([a, b], #{expect => 2, failover_after => 200}),
+    ok = call(A, ram, start_cluster, [name([A, B])]),
+    ok = call(A, ram, put, [key, value]),
+    kill(B),
+    eventually(fun() -> map_get(state, status(A)) =:= no_quorum end),
+    ?assertError({timeout, {ram, _}}, call(A, ram, get, [key, none, #{timeout => 100}])),
+    ?assertError({not_applied, unavailable}, call(A, ram, put, [key, other])),
+    ?assertEqual(value, call(A, ram, get, [key, none, #{reads => stale}])),
+    {error, {refused, Advice}} = call(A, fun ram:recover/0),
+    ?assert(string:find(Advice, "ram:recover(#{others_are_dead => true})") =/= nomatch, Advice),
+    {ok, _} = call(A, ram, recover, [#{others_are_dead => true}]),
+    Again = start(b, #{expect => 2, failover_after => 200}),
+    connect([A, Again]),
+    ok = call(Again, fun ram:start/0),
+    ?assertEqual(value, call(Again, ram, get, [key, none, #{timeout => 30000}])).
+
+distribution_may_start_after_the_application(_) ->
+    A = start(a, #{expect => 2}),
+    Late = ram_test_vm:start_undistributed(#{expect => 2}),
+    on_all([A, Late], fun ram:start/0),
+    ?assertError(noproc, call(Late, ram, put, [key, lost, #{timeout => 100}])),
+    Name = list_to_atom("late_" ++ os:getpid() ++ "@127.0.0.1"),
+    {ok, _} = call(Late, net_kernel, start, [[Name, longnames]]),
+    eventually(fun() -> map_get(state, status(Late)) =:= joining end),
+    [true = call(Vm, erlang, set_cookie, [changed]) || Vm <- [A, Late]],
+    connect([Late, A]),
+    await_members([A, Late#{node := Name}]).
+
+redis_clients_share_the_data(Config) ->
+    SecretFile = filename:join(proplists:get_value(priv_dir, Config), "secret"),
+    Secret = binary:encode_hex(crypto:strong_rand_bytes(32)),
+    ok = file:write_file(SecretFile, Secret),
+    A = start(a, #{secret => Secret}),
+    ok = call(A, ram, start_cluster, [[name(A)]]),
+    ok = call(A, ram, put, [<<"color">>, <<"green">>]),
+    41 = call(A, ram, incr, [<<"count">>, 41]),
+    [Client, Peer] = [lists:concat([ram_test_proxy:free_port()]) || _ <- [1, 2]],
+    Server = open_port({spawn_executable, os:getenv("RAM_BINARY")},
+                       [stderr_to_stdout,
+                        {args, ["serve", "--name", "server", "--listen", "127.0.0.1:" ++ Client,
+                                "--cluster-listen", "127.0.0.1:" ++ Peer,
+                                "--cluster-secret-file", SecretFile,
+                                "--join", map_get(address, status(A))]}]),
+    {os_pid, Pid} = erlang:port_info(Server, os_pid),
+    Redis = fun(Command) -> os:cmd("redis-cli -h 127.0.0.1 -p " ++ Client ++ " " ++ Command) end,
+    try
+        eventually(fun() -> Redis("get color") =:= "green\n" end),
+        ?assertEqual("42\n", Redis("incr count")),
+        ?assertEqual(42, call(A, ram, get, [<<"count">>])),
+        eventually(fun() -> call(A, fun ram:nodes/0) =:= [name(A), server] end)
+    after
+        os:cmd(lists:concat(["kill -KILL ", Pid]))
+    end.
+
+%% The node's thread is in the middle of TLS traffic when the VM exits.
+a_vm_halts_under_load(_) ->
+    A = start(a, #{}),
+    ok = call(A, ram, start_cluster, [[name(A)]]),
+    Program = io_lib:format(
+        "pong = net_adm:ping(~w), ok = ram:restart_server(),"
+        "[spawn(fun L() -> ram:incr(n, 1), ram:get(n), L() end) || _ <- lists:seq(1, 20)],"
+        "(fun W() -> ram:get(n, 0) > 200 orelse W() end)(), halt(7).", [name(A)]),
+    Port = open_port({spawn_executable, os:find_executable("erl")},
+                     [exit_status, stderr_to_stdout,
+                      {args, ["-noshell", "-name", "halting_" ++ os:getpid() ++ "@127.0.0.1",
+                              "-setcookie", "test", "-pa", filename:dirname(code:which(ram)),
+                              "-eval", lists:flatten(Program)]}]),
+    receive {Port, {exit_status, Status}} -> ?assertEqual(7, Status, ram_test:messages()) end.
+
+join_lists_are_chosen_safely(_) ->
+    Fresh = maps:from_list([{Node, {fresh, atom_to_binary(Node), 2}} || Node <- [c, b, a]]),
+    ?assertEqual({bootstrap, [<<"a">>, <<"b">>]}, ram_discovery:choose(Fresh#{d => absent}, 2)),
+    ?assertEqual(wait, ram_discovery:choose(Fresh#{d => silent}, 2)),
+    ?assertEqual(wait, ram_discovery:choose(Fresh, undefined)),
+    ?assertEqual(wait, ram_discovery:choose(Fresh, 3)),
+    %% Also a cluster without a quorum: it has the data.
+    ?assertEqual({join, [<<"d">>]},
+                 ram_discovery:choose(Fresh#{d => {member, <<"d">>, <<"id">>, false}}, 2)).

@@ -1,0 +1,129 @@
+%% The encoding of keys and values: docs/formats/beam-key.md.
+-module(ram_codec_SUITE).
+
+-compile([export_all, nowarn_export_all]).
+
+-include_lib("stdlib/include/assert.hrl").
+
+all() ->
+    [keys_have_their_golden_bytes, identifiers_have_their_golden_bytes,
+     values_have_their_golden_bytes, random_keys_decode_and_sort_like_their_terms,
+     large_keys_decode, negative_zero_is_zero, impossible_keys_are_badarg, any_bytes_decode,
+     random_values_decode].
+
+init_per_testcase(_, Config) ->
+    ram_test:seed(),
+    Config.
+
+keys_have_their_golden_bytes(_) ->
+    check_golden(
+      [{<<"abc">>, "616263"},
+       {<<>>, "00FF"},
+       {<<0, 7>>, "00FF0007"},
+       {0, "000103"},
+       {1, "00010500"},
+       {1.0, "000105000002"},
+       {-1, "000102FAFF"},
+       {42, "00010A50"},
+       {1000, "00010EF4"},
+       {0.5, "000104800000"},
+       {1 bsl 64, "000145804100"},
+       {(1 bsl 64) + 1, "000145804101010101010101010180"},
+       {ok, "0001506F6B00"},
+       {'\x{E9}', "000150C3A900"},
+       {'\x{3B1}', "000150CEB100"},
+       {[], "000157"},
+       {[a | b], "000158506100506200"},
+       {"a", "0001580B8457"},
+       {{user, 42}, "000155025075736572000A50"},
+       {{<<0, 1, 2>>}, "000155015901010102020008"},
+       {<<5:3>>, "000159A00003"},
+       {#{b => 1, 1.0 => 2}, "0001560246050050620006000500"},
+       {fun lists:sort/1, "0001526C6973747300736F72740001"}]).
+
+identifiers_have_their_golden_bytes(_) ->
+    Node = <<119, 3, "a@b">>,
+    Term = fun(Parts) -> binary_to_term(iolist_to_binary([131 | Parts])) end,
+    check_golden(
+      [{Term([88, Node, <<1:32, 2:32, 9:32>>]), "00015400000002000000016140620000000009"},
+       {Term([89, Node, <<1:32, 9:32>>]), "00015361406200000000090000000000000001"},
+       {Term([<<90, 3:16>>, Node, <<9:32, 1:32, 2:32, 3:32>>]),
+        "000151614062000000000903000000030000000200000001"}]).
+
+check_golden(Pairs) ->
+    lists:foreach(
+      fun({Term, Hex}) ->
+          ?assertEqual(Hex, binary_to_list(binary:encode_hex(ram_key:encode(Term))), Term),
+          ?assertEqual(Term, ram_key:decode(binary:decode_hex(list_to_binary(Hex))))
+      end, Pairs).
+
+values_have_their_golden_bytes(_) ->
+    ?assertEqual(<<"text">>, ram_value:encode(<<"text">>)),
+    ?assertEqual(<<"-12">>, ram_value:encode(-12)),
+    ?assertEqual(<<"012">>, ram_value:encode(<<"012">>)),
+    ?assertEqual(<<131, 109, 2:32, "12">>, ram_value:encode(<<"12">>)),
+    ?assertEqual(<<131, 109, 1:32, 130>>, ram_value:encode(<<130>>)),
+    ?assertEqual(<<131, 110, 8, 0, 0:56, 128>>, ram_value:encode(1 bsl 63)),
+    ?assertEqual(<<"7">>, ram_value:encode_object({key, 7}, 1)),
+    ?assertEqual(<<130, 131, 104, 1, 97, 7>>, ram_value:encode_object({7}, 1)).
+
+random_keys_decode_and_sort_like_their_terms(_) ->
+    %% In a tuple, because a bare binary is stored as it is.
+    Terms = [{ram_test:term(3)} || _ <- lists:seq(1, 20000)],
+    Sorted = lists:sort([{ram_key:encode(Term), Term} || Term <- Terms]),
+    [?assertEqual(without_negative_zero(Term), ram_key:decode(Key)) || {Key, Term} <- Sorted],
+    [?assert(A =< B, {A, B}) || {{_, A}, {_, B}} <- lists:zip(lists:droplast(Sorted), tl(Sorted))].
+
+%% OTP 27 tells the two zeros apart.
+without_negative_zero(Zero) when is_float(Zero), Zero == 0 -> 0.0;
+without_negative_zero([Head | Tail]) -> [without_negative_zero(Head) | without_negative_zero(Tail)];
+without_negative_zero(T) when is_tuple(T) -> list_to_tuple(without_negative_zero(tuple_to_list(T)));
+without_negative_zero(M) when is_map(M) -> maps:from_list(without_negative_zero(maps:to_list(M)));
+without_negative_zero(Term) -> Term.
+
+large_keys_decode(_) ->
+    Numbers = lists:seq(1, 5000),
+    Keys = [Numbers, list_to_tuple(Numbers), [float(N) || N <- Numbers], maps:from_keys(Numbers, x),
+            (1 bsl 31000) - 1, 1.7976931348623157e308, 5.0e-324, -(1 bsl 63), nested(100),
+            binary:copy(<<"x">>, 65535), {binary:copy(<<0>>, 30000)}],
+    [?assertEqual(Key, ram_key:decode(ram_key:encode(Key))) || Key <- Keys].
+
+negative_zero_is_zero(_) ->
+    <<Negative/float>> = <<1:1, 0:63>>,
+    ?assertEqual(ram_key:encode(0.0), ram_key:encode(Negative)),
+    ?assertNotEqual(ram_key:encode(0), ram_key:encode(0.0)).
+
+impossible_keys_are_badarg(Config) ->
+    %% 2^60 leaves, in 60 tuples.
+    Shared = lists:foldl(fun(_, Half) -> {Half, Half} end, leaf, lists:seq(1, 60)),
+    Keys = [fun() -> Config end, #{key => [fun() -> ok end]}, nested(101), 1 bsl 40000, Shared,
+            binary:copy(<<"x">>, 65536), binary:copy(<<0>>, 65534), {binary:copy(<<0>>, 40000)},
+            lists:seq(1, 100000), maps:from_keys(lists:seq(1, 100000), x), <<0:1000001>>],
+    [?assertError(badarg, ram_key:encode(Key)) || Key <- Keys].
+
+nested(0) -> leaf;
+nested(Depth) -> {nested(Depth - 1)}.
+
+%% A Redis client can write any key and any value.
+any_bytes_decode(_) ->
+    lists:foreach(
+      fun(_) ->
+          Term = ram_test:term(3),
+          _ = ram_key:decode(damage(ram_key:encode(Term))),
+          _ = ram_key:decode(<<0, 1, (rand:bytes(rand:uniform(12)))/binary>>),
+          _ = ram_value:decode(damage(ram_value:encode(Term)))
+      end, lists:seq(1, 20000)),
+    ?assertEqual(<<0, 2, 3>>, ram_key:decode(<<0, 2, 3>>)),
+    ?assertEqual(<<131, 97, 1, 0>>, ram_value:decode(<<131, 97, 1, 0>>)).
+
+damage(<<>>) ->
+    <<>>;
+damage(Bytes) ->
+    At = rand:uniform(byte_size(Bytes)) - 1,
+    <<Before:At/binary, _, After/binary>> = Bytes,
+    ram_test:pick([Before, <<Before/binary, After/binary>>,
+                   <<Before/binary, (rand:bytes(1))/binary, After/binary>>]).
+
+random_values_decode(_) ->
+    [?assertEqual(Term, ram_value:decode(ram_value:encode(Term)))
+     || _ <- lists:seq(1, 20000), Term <- [ram_test:term(2)]].

@@ -1,0 +1,192 @@
+%% ram_ets, compared with ets on generated calls.
+-module(ram_ets_SUITE).
+
+-compile([export_all, nowarn_export_all]).
+
+-include_lib("stdlib/include/assert.hrl").
+
+-import(ram_test, [pick/1, parallel/1]).
+
+all() ->
+    [generated_calls_answer_as_ets_does, so_do_calls_inside_transactions,
+     large_tables_are_traversed_once, a_bound_key_reads_only_that_key,
+     a_traversal_in_a_transaction_is_a_snapshot, tables_are_created_once_and_dropped,
+     pairs_are_shared_with_ram, concurrent_counters_add_up].
+
+init_per_suite(Config) ->
+    ok = ram:start(),
+    Config.
+
+end_per_suite(_) ->
+    ram:stop().
+
+init_per_testcase(_, Config) ->
+    ram_test:seed(),
+    Config.
+
+generated_calls_answer_as_ets_does(_) ->
+    with_tables(fun(Table) -> [compare(Table, call()) || _ <- lists:seq(1, 2000)] end).
+
+so_do_calls_inside_transactions(_) ->
+    with_tables(fun(Table) ->
+        [begin
+             Calls = [call() || _ <- lists:seq(1, 20)] ++ [{tab2list, []}],
+             Expected = [run(ets, Table, Call) || Call <- Calls],
+             Got = ram:transaction(fun() -> [run(ram_ets, Table, Call) || Call <- Calls] end),
+             [?assertEqual({C, E}, {C, G}) || {C, E, G} <- lists:zip3(Calls, Expected, Got)],
+             compare(Table, {tab2list, []})
+         end || _ <- lists:seq(1, 60)]
+    end).
+
+with_tables(Test) ->
+    lists:foreach(
+      fun(KeyPosition) ->
+          [model = Module:new(model, [named_table, public, set, {keypos, KeyPosition}])
+           || Module <- [ets, ram_ets]],
+          Test(model),
+          [true = Module:delete(model) || Module <- [ets, ram_ets]]
+      end, [1, 2]).
+
+compare(Table, Call) ->
+    ?assertEqual({Call, run(ets, Table, Call)}, {Call, run(ram_ets, Table, Call)}).
+
+run(Module, Table, {Function, Arguments}) ->
+    try
+        case Function of
+            walk -> sorted(walk(Module, Table, Arguments));
+            pages -> sorted(pages(Module, apply(Module, select, [Table | Arguments])));
+            _ when Function =:= foldl; Function =:= foldr ->
+                sorted(Module:Function(fun(Object, Acc) -> [Object | Acc] end, [], Table));
+            _ when Function =:= select; Function =:= match; Function =:= match_object;
+                   Function =:= tab2list ->
+                sorted(apply(Module, Function, [Table | Arguments]));
+            _ -> apply(Module, Function, [Table | Arguments])
+        end
+    catch
+        error:badarg -> badarg
+    end.
+
+%% lists:sort/1 leaves 1 and 1.0 in the order in which they came.
+sorted(Terms) ->
+    [Term || {_, Term} <- lists:sort([{term_to_binary(Term), Term} || Term <- Terms])].
+
+walk(Module, Table, [First, Next]) ->
+    Step = fun Step('$end_of_table') -> [];
+               Step(Key) -> [Key | Step(Module:Next(Table, Key))]
+           end,
+    Step(Module:First(Table)).
+
+pages(_, '$end_of_table') -> [];
+pages(Module, {Page, Continuation}) -> Page ++ pages(Module, Module:select(Continuation)).
+
+call() ->
+    case rand:uniform(32) of
+        N when N =< 8 -> {insert, [objects()]};
+        N when N =< 10 -> {insert_new, [objects()]};
+        11 -> {lookup, [key()]};
+        12 -> {member, [key()]};
+        13 -> {lookup_element, [key(), position()]};
+        14 -> {delete, [key()]};
+        15 -> {take, [key()]};
+        N when N =< 18 -> {update_counter, [key(), counter()]};
+        19 -> {update_counter, [key(), counter(), {0, 0, 0}]};
+        20 -> {update_element, [key(), {position(), field()}]};
+        21 -> {update_element, [key(), [{position(), field()} || _ <- lists:seq(1, 2)]]};
+        22 -> {info, [pick([size, keypos, type, name, named_table, protection])]};
+        23 -> pick([{tab2list, []}, {foldl, []}, {foldr, []}]);
+        24 -> {walk, pick([[first, next], [last, prev]])};
+        N when N =< 26 -> {select, [spec()]};
+        27 -> {pages, [spec(), rand:uniform(3)]};
+        28 -> {select_count, [spec()]};
+        29 -> {select_delete, [[{pattern(), guards(), [pick([true, false])]}]]};
+        N when N =< 31 -> {pick([match, match_object]), [pattern()]};
+        32 -> pick([{delete_all_objects, []}, {match_delete, [pattern()]}, {insert, [no_tuple]},
+                    {insert, [[{1, 2} | 3]]}, {select, [[no_clause]]}, {select, [[]]},
+                    {next, [absent]}])
+    end.
+
+key() -> pick([1, 1.0, 2, a, '_', '$1', <<"1">>, <<>>, {a, 1}, {a, 1.0}, "s", #{a => 1, b => 2}]).
+field() -> pick([key(), rand:uniform(5), 1 bsl 64]).
+position() -> pick([1, 2, 2, 3, 3, 4, 0]).
+
+objects() -> pick([object(), object(), [object() || _ <- lists:seq(1, rand:uniform(4) - 1)]]).
+object() -> pick([{key(), field()}, {key(), key(), field()}, {key(), key(), 3}, {key()}]).
+
+counter() ->
+    One = fun() -> pick([{position(), pick([1, -2])}, {position(), pick([2, 0, -2]), 3, 0}]) end,
+    pick([1, -3, One(), One(), [One(), One()], [], {2, nan}]).
+
+pattern() ->
+    Part = fun() -> pick(['_', '$1', '$2', key(), {a, '$1'}]) end,
+    %% No partial map as the key: OTP 25 takes it for a bound key, and misses larger maps.
+    pick([{Part(), Part()}, {Part(), Part(), Part()}, {key(), '_', '$1'}, {'_', '_', #{a => 1}},
+          '_', '$1']).
+
+guards() -> pick([[], [], [{is_integer, '$1'}], [{'>', '$1', 1}]]).
+
+spec() ->
+    [{pattern(), guards(), [pick(['$_', '$$', true, {{'$1', x}}])]}
+     || _ <- lists:seq(1, rand:uniform(2))].
+
+large_tables_are_traversed_once(_) ->
+    large = ram_ets:new(large, []),
+    Objects = [{N, N rem 2} || N <- lists:seq(1, 5000)],
+    true = ram_ets:insert(large, Objects),
+    ?assertEqual(Objects, lists:sort(ram_ets:tab2list(large))),
+    Keys = walk(ram_ets, large, [first, next]),
+    ?assertEqual(lists:seq(1, 5000), lists:sort(Keys)),
+    ?assertEqual(lists:nth(3001, Keys), ram_ets:next(large, lists:nth(3000, Keys))),
+    %% The table grows and is rehashed during the fold.
+    Fold = fun({N, _}, Seen) ->
+        N > 0 andalso N rem 500 =:= 0 andalso
+            ram_ets:insert(large, [{-N * 10 - I, 0} || I <- lists:seq(1, 1000)]),
+        [N || N > 0] ++ Seen
+    end,
+    ?assertEqual(lists:seq(1, 5000), lists:sort(ram_ets:foldl(Fold, [], large))),
+    ?assertEqual(2500, ram_ets:select_delete(large, [{{'_', 1}, [], [true]}])),
+    ?assertEqual(12500, ram_ets:info(large, size)).
+
+a_bound_key_reads_only_that_key(_) ->
+    bound = ram_ets:new(bound, []),
+    true = ram_ets:insert(bound, {key, 1}),
+    %% A transaction that had read the whole table would conflict with each of these writes.
+    Result = ram:transaction(fun() ->
+        Found = ram_ets:match(bound, {key, '$1'}),
+        parallel([fun() -> ram_ets:insert(bound, {other, make_ref()}) end]),
+        ram_ets:insert(bound, {copy, Found})
+    end),
+    ?assertEqual({true, [[1]]}, {Result, ram_ets:lookup_element(bound, copy, 2)}).
+
+a_traversal_in_a_transaction_is_a_snapshot(_) ->
+    snapshot = ram_ets:new(snapshot, []),
+    ram:transaction(fun() ->
+        Size = length(ram_ets:tab2list(snapshot)),
+        Size =:= 0 andalso parallel([fun() -> ram_ets:insert(snapshot, {phantom}) end]),
+        ram:put(counted, Size)
+    end),
+    ?assertEqual(1, ram:get(counted)).
+
+tables_are_created_once_and_dropped(_) ->
+    ?assertEqual(undefined, ram_ets:info(once)),
+    ?assertError(badarg, ram_ets:lookup(once, key)),
+    ?assertEqual([once, once], parallel(lists:duplicate(2, fun() -> ram_ets:new(once, []) end))),
+    true = ram_ets:insert(once, {key, 1}),
+    once = ram_ets:new(once, [set, {read_concurrency, true}]),
+    ?assertMatch([{name, once}, {type, set}, {keypos, 1}, {size, 1} | _], ram_ets:info(once)),
+    ?assertEqual(default, ram_ets:lookup_element(once, absent, 2, default)),
+    [?assertError(badarg, ram_ets:new(once, [Option]))
+     || Option <- [{keypos, 2}, ordered_set, bag]],
+    true = ram_ets:delete(once),
+    ?assertEqual([], ram_ets:tab2list(ram_ets:new(once, [{keypos, 2}]))).
+
+pairs_are_shared_with_ram(_) ->
+    pairs = ram_ets:new(pairs, []),
+    true = ram_ets:insert(pairs, {key, 1}),
+    ?assertEqual(3, ram:incr(key, 2, #{table => pairs})),
+    ?assertEqual([{key, 3}], ram_ets:lookup(pairs, key)).
+
+concurrent_counters_add_up(_) ->
+    counters = ram_ets:new(counters, []),
+    Count = fun() -> [ram_ets:update_counter(counters, n, 1, {n, 0}) || _ <- lists:seq(1, 50)] end,
+    Sums = lists:append(parallel(lists:duplicate(20, Count))),
+    ?assertEqual(lists:seq(1, 1000), lists:sort(Sums)).

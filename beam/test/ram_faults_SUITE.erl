@@ -1,0 +1,245 @@
+%% What ram promises on three real VMs, while the leader or a follower is killed, paused or cut off.
+-module(ram_faults_SUITE).
+
+-compile([export_all, nowarn_export_all]).
+
+-include_lib("stdlib/include/assert.hrl").
+
+-import(ram_test, [eventually/1, parallel/1]).
+-import(ram_test_vm, [name/1, os_pid/1, call/2, call/4, on_all/2, await_members/1, leader_first/1]).
+
+-define(SETTINGS, #{expect => 3, failover_after => 300, owner_timeout => 1500}).
+-define(PATIENT, #{timeout => 30000}).
+
+all() ->
+    [concurrent_updates_give_the_exact_sum, hand_offs_are_never_stale, a_name_is_won_once,
+     updates_survive_a_kill, updates_survive_a_pause, updates_survive_a_partition,
+     a_node_that_is_cut_off_serves_nothing_stale, a_node_that_was_paused_serves_nothing_stale,
+     a_holder_is_told_before_its_name_is_taken, a_killed_nodes_names_and_locks_are_freed,
+     a_split_of_erlang_distribution_changes_nothing, a_node_comes_back_under_a_new_name].
+
+%% The cases share a cluster, and replace the VMs that they kill.
+init_per_suite(Config) ->
+    Proxy = ram_test_proxy:start(),
+    Vms = parallel([fun() -> start_vm(Name, Proxy) end || Name <- [a, b, c]]),
+    persistent_term:put(?MODULE, {Proxy, Vms}),
+    ram_test_vm:connect(Vms),
+    Config.
+
+end_per_suite(_) ->
+    {Proxy, Vms} = persistent_term:get(?MODULE),
+    ram_test_vm:stop(Vms),
+    ram_test_proxy:stop(Proxy).
+
+init_per_testcase(_, Config) ->
+    ram_test:seed(),
+    await_members(vms()),
+    Config.
+
+start_vm(Name, Proxy) ->
+    Vm = ram_test_vm:start(Name, ?SETTINGS),
+    ok = call(Vm, application, set_env, [[{ram, ram_test_proxy:settings(Proxy, os_pid(Vm))}]]),
+    ok = call(Vm, fun ram:start/0),
+    Vm#{short_name => Name}.
+
+vms() ->
+    element(2, persistent_term:get(?MODULE)).
+
+%% Runs `Fun' during a fault of `Vm', and repairs the fault.
+with_fault(pause, Vm, Fun) ->
+    ram_test_vm:signal("STOP", Vm),
+    try Fun() after ram_test_vm:signal("CONT", Vm) end;
+with_fault(partition, Vm, Fun) ->
+    {Proxy, _} = persistent_term:get(?MODULE),
+    ram_test_proxy:isolate(Proxy, os_pid(Vm)),
+    try Fun() after ram_test_proxy:heal(Proxy) end;
+with_fault(kill, #{short_name := Name} = Vm, Fun) ->
+    ram_test_vm:kill(Vm),
+    try Fun() after replace(Vm, Name) end.
+
+replace(Vm, Name) ->
+    {Proxy, Vms} = persistent_term:get(?MODULE),
+    New = start_vm(Name, Proxy),
+    persistent_term:put(?MODULE, {Proxy, [New | Vms -- [Vm]]}),
+    ram_test_vm:connect(vms()),
+    New.
+
+%% Retries a call that has no effect, or the same effect each time.
+patiently(Vm, Fun) ->
+    {Result} = eventually(fun() -> {call(Vm, Fun)} end),
+    Result.
+
+%% Without faults
+
+concurrent_updates_give_the_exact_sum(_) ->
+    Increment = fun(N) -> N + 1 end,
+    Updater = fun() -> [ok = ram:update(sum, 1, Increment, ?PATIENT) || _ <- lists:seq(1, 25)] end,
+    Transactor = fun() ->
+        [ram:transaction(fun() -> ram:put(sum, ram:get(sum, 0) + 1) end, ?PATIENT)
+         || _ <- lists:seq(1, 10)]
+    end,
+    on_all(vms(), fun() -> parallel([Transactor | lists:duplicate(10, Updater)]) end),
+    ?assertEqual([780, 780, 780], on_all(vms(), fun() -> ram:get(sum) end)).
+
+%% Erlang messages overtake ram's links, which go through the proxy.
+hand_offs_are_never_stale(_) ->
+    [First | _] = vms(),
+    Nodes = name(vms()),
+    Lap = fun(N, Node) ->
+        ok = erpc:call(Node, ram, put, [baton, {N, Node}, ?PATIENT]),
+        Seen = erpc:multicall(Nodes -- [Node], ram, get, [baton, none, ?PATIENT]),
+        ?assertEqual([{ok, {N, Node}}, {ok, {N, Node}}], Seen)
+    end,
+    call(First, fun() -> [Lap(N, Node) || N <- lists:seq(1, 100), Node <- Nodes] end).
+
+a_name_is_won_once(_) ->
+    Names = lists:seq(1, 50),
+    Race = fun() ->
+        parallel([fun() ->
+                      Pid = ram_test:idle_process(),
+                      {ram:register_name({race, Name}, Pid), Name, Pid}
+                  end || Name <- Names])
+    end,
+    Winners = lists:sort([{Name, Pid} || {yes, Name, Pid} <- lists:append(on_all(vms(), Race))]),
+    Lookup = fun() -> [{Name, ram:whereis_name({race, Name})} || Name <- Names] end,
+    ?assertEqual([Winners, Winners, Winners], on_all(vms(), Lookup)),
+    [A, B | _] = vms(),
+    [call(A, erlang, exit, [Pid, kill]) || {_, Pid} <- Winners],
+    eventually(fun() -> call(B, Lookup) =:= [{Name, undefined} || Name <- Names] end),
+    Remote = call(B, fun ram_test:idle_process/0),
+    [yes = call(A, ram, register_name, [Name, Remote]) || Name <- [freed, kept]],
+    ok = call(A, ram, unregister_name, [freed]),
+    yes = call(B, ram, register_name, [later, Remote]),
+    ?assertEqual([undefined, Remote, Remote],
+                 [call(B, ram, whereis_name, [Name]) || Name <- [freed, kept, later]]).
+
+%% Updates through a fault of the leader
+
+updates_survive_a_kill(_) -> updates_survive(kill).
+updates_survive_a_pause(_) -> updates_survive(pause).
+updates_survive_a_partition(_) -> updates_survive(partition).
+
+%% The sum must count each acknowledged update, and may count those that timed out.
+updates_survive(Fault) ->
+    [Leader, A, B] = leader_first(vms()),
+    Workers = [{Vm, call(Vm, fun() -> spawn(fun() -> update_until_asked(Fault, 0, 0) end) end)}
+               || Vm <- [A, B] ++ [Leader || Fault =/= kill], _ <- lists:seq(1, 3)],
+    Sum = fun() -> patiently(A, fun() -> ram:get(Fault, 0) end) end,
+    Progress = fun() -> Before = Sum(), eventually(fun() -> Sum() > Before + 20 end) end,
+    Progress(),
+    with_fault(Fault, Leader, Progress),
+    await_members(vms()),
+    Progress(),
+    {Acknowledged, InDoubt} = lists:unzip([call(Vm, ?MODULE, ask, [Pid]) || {Vm, Pid} <- Workers]),
+    Least = lists:sum(Acknowledged),
+    [?assert(Least =< Got andalso Got =< Least + lists:sum(InDoubt), {Got, Least, InDoubt})
+     || Vm <- vms(), Got <- [patiently(Vm, fun() -> ram:get(Fault) end)]].
+
+update_until_asked(Key, Acknowledged, InDoubt) ->
+    receive
+        {report, To} -> To ! {Acknowledged, InDoubt, ram_test:messages()}
+    after 1 ->
+        try ram:update(Key, 1, fun(N) -> N + 1 end, #{timeout => 2000}) of
+            ok -> update_until_asked(Key, Acknowledged + 1, InDoubt)
+        catch
+            error:{timeout, _} -> update_until_asked(Key, Acknowledged, InDoubt + 1);
+            error:{not_applied, _} -> update_until_asked(Key, Acknowledged, InDoubt);
+            error:noproc -> update_until_asked(Key, Acknowledged, InDoubt)
+        end
+    end.
+
+ask(Worker) ->
+    Worker ! {report, self()},
+    {Acknowledged, InDoubt, LateReplies} = ram_test:next_message(),
+    ?assertEqual([], LateReplies),
+    {Acknowledged, InDoubt}.
+
+%% Reads
+
+a_node_that_is_cut_off_serves_nothing_stale(_) ->
+    lists:foreach(
+      fun(Position) ->
+          await_members(vms()),
+          Victim = lists:nth(Position, leader_first(vms())),
+          ok = patiently(Victim, fun() -> ram:put(key, old) end),
+          with_fault(partition, Victim, fun() ->
+              ok = patiently(hd(vms() -- [Victim]), fun() -> ram:put(key, new) end),
+              ?assertError({timeout, _}, call(Victim, ram, get, [key, none, #{timeout => 200}])),
+              ?assertEqual(old, call(Victim, ram, get, [key, none, #{reads => stale}]))
+          end),
+          ?assertEqual(new, patiently(Victim, fun() -> ram:get(key) end))
+      end, [1, 2]).
+
+%% The request waits in the paused VM's socket, so the read is among the first things that it does.
+a_node_that_was_paused_serves_nothing_stale(_) ->
+    [Leader, Other, _] = leader_first(vms()),
+    ok = call(Leader, ram, put, [key, old]),
+    Paused = name(Leader),
+    with_fault(pause, Leader, fun() ->
+        ok = patiently(Other, fun() -> ram:put(key, new) end),
+        call(Other, fun() ->
+            Reader = spawn(fun() ->
+                Get = fun() -> catch ram:get(key, none, ?PATIENT) end,
+                Request = erpc:send_request(Paused, Get),
+                receive {report, To} -> To ! erpc:receive_response(Request) end
+            end),
+            register(reader, Reader)
+        end)
+    end),
+    Read = call(Other, fun() -> reader ! {report, self()}, ram_test:next_message() end),
+    ?assert(Read =:= new orelse is_tuple(Read), Read).
+
+%% Names and locks
+
+a_holder_is_told_before_its_name_is_taken(_) ->
+    [Other, Victim, _] = leader_first(vms()),
+    Holder = call(Victim, fun ram_test:idle_process/0),
+    yes = call(Victim, ram, register_name, [singleton, Holder]),
+    with_fault(partition, Victim, fun() ->
+        call(Other, fun() ->
+            Monitor = monitor(process, Holder),
+            eventually(fun() -> ram:register_name(singleton, self()) =:= yes end),
+            ?assertNot(erpc:call(node(Holder), erlang, is_process_alive, [Holder])),
+            ?assertEqual({'DOWN', Monitor, process, Holder, {ram, {name_lost, singleton}}},
+                         ram_test:next_message())
+        end)
+    end),
+    eventually(fun() -> yes = call(Victim, fun() -> ram:register_name(singleton, self()) end) end).
+
+a_killed_nodes_names_and_locks_are_freed(_) ->
+    [Victim, Other, _] = leader_first(vms()),
+    Token = call(Victim, fun() ->
+        Caller = self(),
+        spawn(fun() ->
+            yes = ram:register_name(doomed, self()),
+            ram:with_lock(lock, fun(Mine) -> Caller ! Mine, timer:sleep(infinity) end)
+        end),
+        ram_test:next_message()
+    end),
+    ?assertError({not_applied, conflict},
+                 call(Other, ram, with_lock, [lock, fun(Next) -> Next end, #{timeout => 300}])),
+    with_fault(kill, Victim, fun() ->
+        Next = patiently(Other, fun() -> ram:with_lock(lock, fun(Mine) -> Mine end, ?PATIENT) end),
+        ?assert(Next > Token),
+        eventually(fun() -> call(Other, ram, whereis_name, [doomed]) =:= undefined end)
+    end).
+
+%% Membership
+
+a_split_of_erlang_distribution_changes_nothing(_) ->
+    [A, B, _] = vms(),
+    call(A, fun() -> [disconnect_node(Node) || Node <- nodes()] end),
+    ok = call(A, ram, put, [split, value, ?PATIENT]),
+    ?assertEqual(value, call(B, ram, get, [split])),
+    eventually(fun() -> ram_test_vm:connect(vms()) end).
+
+a_node_comes_back_under_a_new_name(_) ->
+    [_, Victim, _] = leader_first(vms()),
+    ok = call(Victim, ram, put, [kept, value]),
+    ram_test_vm:kill(Victim),
+    New = replace(Victim, d),
+    ?assertEqual(ok, call(New, ram, await, [30000])),
+    ?assertEqual(value, call(New, ram, get, [kept])),
+    ?assertEqual(ok, call(New, ram, put, [kept, newer])),
+    eventually(fun() -> call(New, ram, remove_node, [name(Victim)]) =:= ok end),
+    await_members(vms()).

@@ -1,0 +1,100 @@
+%% Partitions ram's own links. Each VM advertises a proxy on loopback. While a VM is isolated, the
+%% proxies silently drop all bytes of the connections to it and from it.
+-module(ram_test_proxy).
+
+-export([start/0, settings/2, isolate/2, heal/1, stop/1, free_port/0]).
+
+-define(SOCKET_OPTIONS, [binary, {ip, loopback}, {active, false}, {nodelay, true}]).
+
+start() ->
+    Caller = self(),
+    Owner = spawn(fun() ->
+        Caller ! {self(), ets:new(?MODULE, [public])},
+        serve()
+    end),
+    receive {Owner, Table} -> {Owner, Table} end.
+
+serve() ->
+    receive {run, Fun} -> spawn_link(Fun), serve() end.
+
+stop({Owner, _}) ->
+    exit(Owner, shutdown).
+
+%% Starts the proxy of the VM with this process id, and returns the settings that use it.
+settings({Owner, Table}, OsPid) ->
+    Caller = self(),
+    Target = free_port(),
+    true = ets:insert(Table, {{vm, OsPid}}),
+    Owner ! {run, fun() ->
+        {ok, Listener} = gen_tcp:listen(0, ?SOCKET_OPTIONS),
+        Caller ! {listening, inet:port(Listener)},
+        accept(Listener, Target, OsPid, Table)
+    end},
+    receive
+        {listening, {ok, Port}} -> [{port, Target}, {advertise, lists:concat(["127.0.0.1:", Port])}]
+    end.
+
+isolate({_, Table}, OsPid) ->
+    true = ets:insert(Table, {isolated, OsPid}).
+
+heal({_, Table}) ->
+    true = ets:delete(Table, isolated).
+
+free_port() ->
+    {ok, Socket} = gen_tcp:listen(0, ?SOCKET_OPTIONS),
+    {ok, Port} = inet:port(Socket),
+    ok = gen_tcp:close(Socket),
+    Port.
+
+accept(Listener, Target, OsPid, Table) ->
+    {ok, Client} = gen_tcp:accept(Listener),
+    Pump = spawn(fun() -> receive go -> connect(Client, Target, OsPid, Table) end end),
+    _ = gen_tcp:controlling_process(Client, Pump),
+    Pump ! go,
+    accept(Listener, Target, OsPid, Table).
+
+connect(Client, Target, OsPid, Table) ->
+    case {inet:peername(Client), gen_tcp:connect({127, 0, 0, 1}, Target, ?SOCKET_OPTIONS)} of
+        {{ok, {_, SourcePort}}, {ok, Server}} ->
+            Ends = [OsPid | dialers(SourcePort, Table)],
+            _ = [inet:setopts(Socket, [{active, true}]) || Socket <- [Client, Server]],
+            pump(#{Client => Server, Server => Client}, fun() -> is_cut(Ends, Table) end, intact);
+        _ ->
+            closed
+    end.
+
+%% All connections come from 127.0.0.1, so the dialer is the VM that has the socket open.
+dialers(SourcePort, Table) ->
+    {ok, Sockets} = file:read_file("/proc/net/tcp"),
+    Line = io_lib:format(": 0100007F:~4.16.0B(?: +\\S+){7} +(\\d+)", [SourcePort]),
+    Inodes = case re:run(Sockets, Line, [global, {capture, [1], list}]) of
+                 {match, Found} -> Found;
+                 nomatch -> []
+             end,
+    [OsPid || [OsPid] <- ets:match(Table, {{vm, '$1'}}),
+              File <- filelib:wildcard("/proc/" ++ OsPid ++ "/fd/*"),
+              [Inode] <- Inodes,
+              file:read_link(File) =:= {ok, "socket:[" ++ Inode ++ "]"}].
+
+is_cut(Ends, Table) ->
+    try ets:lookup(Table, isolated) of
+        [{_, OsPid}] -> lists:member(OsPid, Ends);
+        [] -> false
+    catch
+        error:badarg -> exit(normal)  % the proxy has stopped
+    end.
+
+%% A connection that has lost bytes is closed when the partition heals.
+pump(Other, IsCut, Stream) ->
+    receive
+        {tcp, Socket, Bytes} ->
+            case {IsCut(), Stream} of
+                {true, _} -> pump(Other, IsCut, broken);
+                {false, broken} -> closed;
+                {false, intact} ->
+                    _ = gen_tcp:send(map_get(Socket, Other), Bytes),
+                    pump(Other, IsCut, intact)
+            end;
+        _ClosedOrFailed ->
+            closed
+    end.

@@ -1,0 +1,15 @@
+%% A Common Test hook that prints each failure in full, with the command that repeats it.
+-module(ram_test_report).
+
+-export([init/2, on_tc_fail/4, on_tc_skip/4]).
+
+init(_Id, _Options) ->
+    {ok, none}.
+
+on_tc_fail(Suite, Case, Reason, State) ->
+    io:format(user, "~tP~nagain: RAM_SEED=~s beam/test/run ~w ~w~n",
+              [Reason, 40, os:getenv("RAM_SEED"), Suite, Case]),
+    State.
+
+on_tc_skip(Suite, Case, Reason, State) ->
+    on_tc_fail(Suite, Case, Reason, State).

@@ -1,0 +1,40 @@
+# Makes this repository a mix dependency: docs/beam.md.
+
+defmodule Mix.Tasks.Compile.RamNif do
+  @moduledoc false
+  use Mix.Task.Compiler
+
+  @impl true
+  def run(_arguments) do
+    arguments = ["--nif", Path.join(Mix.Project.app_path(), "priv")]
+    options = [into: IO.stream(:stdio, :line), stderr_to_stdout: true]
+
+    case System.cmd(Path.join(__DIR__, "beam/build"), arguments, options) do
+      {_, 0} -> {:ok, []}
+      _ -> Mix.raise("ram's native library could not be built; the reason is above")
+    end
+  end
+end
+
+defmodule Ram.MixProject do
+  use Mix.Project
+
+  {:ok, [{:application, :ram, app}]} = :file.consult(Path.join(__DIR__, "beam/src/ram.app.src"))
+  @app app
+
+  def project do
+    [
+      app: :ram,
+      version: to_string(@app[:vsn]),
+      description: to_string(@app[:description]),
+      elixir: "~> 1.14",
+      compilers: [:ram_nif | Mix.compilers()],
+      erlc_paths: ["beam/src"],
+      elixirc_paths: ["beam/lib"]
+    ]
+  end
+
+  def application do
+    [mod: @app[:mod], registered: @app[:registered], extra_applications: [:crypto]]
+  end
+end
