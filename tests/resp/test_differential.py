@@ -22,6 +22,26 @@ TIMES = {"TTL": 1000, "EXPIRETIME": 1000, "PTTL": 1, "PEXPIRETIME": 1}
 SLACK_MS = 60_000
 
 
+def sealed(body, version):
+    """A payload of DUMP: the value, the RDB version, and the CRC-64 of both."""
+    body += version.to_bytes(2, "little")
+    crc = 0
+    for byte in body:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x95AC9329AC4BC9B5 if crc & 1 else 0)
+    return body + crc.to_bytes(8, "little")
+
+
+def with_older_payloads(reply):
+    """Redis 7.0 dumps with version 10, and ram with 9, so that Redis 6 can restore its values."""
+    for bulk in re.finditer(rb"\$(\d+)\r\n(?=\x00)", reply):
+        payload = reply[bulk.end():bulk.end() + int(bulk[1])]
+        if payload == sealed(payload[:-10], 10):
+            reply = reply.replace(payload, sealed(payload[:-10], 9))
+    return reply
+
+
 class Differential(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -44,11 +64,8 @@ class Differential(unittest.TestCase):
         if unit and ours.startswith(b":") and theirs.startswith(b":") and int(theirs[1:]) > 0:
             self.assertLess(abs(int(ours[1:]) - int(theirs[1:])) * unit, SLACK_MS,
                             f"{words}, RAM_SEED={SEED}")
-        elif words[0] == "DUMP" and theirs.startswith(b"$") and len(theirs) > 12:
-            # The payload ends with a version and a checksum. ram writes the version of Redis 6.
-            self.assertEqual(ours[:-10], theirs[:-12] + b"\x09\x00", f"{words}, RAM_SEED={SEED}")
-        else:
-            self.assertEqual(ours, theirs, f"{words}, RAM_SEED={SEED}")
+        elif ours != theirs:
+            self.assertEqual(ours, with_older_payloads(theirs), f"{words}, RAM_SEED={SEED}")
 
     def test_edges(self):
         long = "x" * 200
@@ -338,7 +355,8 @@ class Differential(unittest.TestCase):
                 raw.send(b"".join(support.encode(*words) for words in batch))
             for words in batch:
                 theirs = self.theirs.reply()
-                self.assertEqual(self.ours.reply(), theirs, f"{words} of {batch}, RAM_SEED={SEED}")
+                self.assertEqual(self.ours.reply(), with_older_payloads(theirs),
+                                 f"{words} of {batch}, RAM_SEED={SEED}")
             nulls += theirs == b"*-1\r\n"
         self.assertGreater(nulls, 20)
         self.assertLess(nulls, 280)

@@ -71,7 +71,7 @@ void restore(WriteCall& call, Reply& error) {
 
 const Command kRows[] = {
     row("dump", "key", 2, kReadonly, one_key(use::kRead), "O(n), n: the length of the value",
-        "Serializes a value in the format of Redis 7.0, for RESTORE on ram or Redis. Values above "
+        "Serializes a value in the format of Redis 6.2, for RESTORE on ram or Redis. Values above "
         "1 MiB are not compressed.",
         "bulk; null if the key is absent", dump, "0.2.0"),
     row("restore",

@@ -229,12 +229,12 @@ std::string to_redis(string_view value) {
     append_length(out, value.size());
     out.append(value);
   }
-  seal(out);
+  seal(out, kVersion);
   return out;
 }
 
-void seal(std::string& bytes) {
-  append_low_first(bytes, kVersion, kVersionBytes);
+void seal(std::string& bytes, uint16_t version) {
+  append_low_first(bytes, version, kVersionBytes);
   append_low_first(bytes, sum_of(bytes), kSumBytes);
 }
 

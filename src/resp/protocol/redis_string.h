@@ -4,6 +4,7 @@
 // Functions of their arguments.
 #pragma once
 
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -14,8 +15,8 @@ namespace ram::resp {
 // As Redis 6.2 writes it, which all later versions read.
 std::string to_redis(std::string_view value);
 
-// What to_redis() has behind the value.
-void seal(std::string& bytes);
+// Appends the RDB version and the checksum that end a payload. The default is that of Redis 7.0.
+void seal(std::string& bytes, uint16_t version = 10);
 
 // Of any version, as the format of strings is the same in all. kInvalid: it is damaged, no string,
 // or larger than a value may be.

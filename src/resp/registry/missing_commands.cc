@@ -45,9 +45,21 @@ constexpr MissingCommands kMissing[] = {
      .names = "ACL|LOAD ACL|SAVE"},
     {.why = "(not supported by ram: there are no modules)",
      .names = "MODULE|LOAD MODULE|LOADEX MODULE|UNLOAD"},
-    {.why = "(not supported by ram: it is in memory only, and every node takes every command)",
-     .names = "ASKING BGREWRITEAOF BGSAVE FAILOVER LASTSAVE MIGRATE PSYNC REPLCONF REPLICAOF "
-              "RESTORE-ASKING SAVE SHUTDOWN SLAVEOF SWAPDB SYNC",
+    {.why = "(not supported by ram: the data is in memory only; back it up with ram dump)",
+     .names = "BGREWRITEAOF BGSAVE LASTSAVE SAVE",
+     .for_scripts = false},
+    {.why = "(not supported by ram: stop a node with ram leave or SIGTERM)",
+     .names = "SHUTDOWN",
+     .for_scripts = false},
+    {.why = "(not supported by ram: move the leadership with ram transfer)",
+     .names = "FAILOVER",
+     .for_scripts = false},
+    {.why = "(not supported by ram: add a node with ram serve --join; copy data with ram dump and "
+            "ram load)",
+     .names = "MIGRATE PSYNC REPLCONF REPLICAOF SLAVEOF SYNC",
+     .for_scripts = false},
+    {.why = "(not supported by ram)",
+     .names = "ASKING RESTORE-ASKING SWAPDB",
      .for_scripts = false},
 };
 
