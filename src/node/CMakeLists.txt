@@ -1,12 +1,14 @@
 ram_layer(NAME node
-  SOURCES core_errands.cc core_lead.cc core_leaving.cc core_levels.cc core_membership.cc
-          core_pass.cc core_reads.cc core_receive.cc core_recovery.cc core_report.cc
-          core_states.cc core_time.cc node_core.cc outbox.cc
+  SOURCES core_lead.cc core_membership.cc core_pass.cc core_reads.cc core_receive.cc core_time.cc
+          local_node.cc node_core.cc outbox.cc
           ends/expiry.cc ends/overdue_keys.cc
           listeners/headcounts.cc listeners/listeners.cc
           membership/admission.cc membership/errands.cc membership/founding.cc
           membership/founding_report.cc membership/hand_over.cc membership/joining.cc
           membership/levels.cc membership/other_clusters.cc membership/recovery.cc
+          membership/administration.cc membership/cluster_level.cc membership/membership.cc
+          membership/membership_changes.cc membership/membership_leaving.cc
+          membership/quorum_recovery.cc
           memory/growth.cc memory/memory_budget.cc memory/memory_gate.cc memory/memory_limit.cc
           owned/loss_watch.cc owned/owned_keys.cc owned/sweep.cc
           peer/member_description.cc peer/membership_codec.cc peer/peer_message.cc peer/peers.cc
@@ -15,8 +17,9 @@ ram_layer(NAME node
           reads/touched_keys.cc reads/waiting_reads.cc
           report/clock_report.cc report/cluster_view.cc
           report/event_watch.cc report/names.cc report/text.cc
+          report/reporter.cc
           states/fetching.cc states/log_claims.cc states/pacing.cc states/remains.cc
-          states/state_transfer.cc
+          states/snapshot_transfer.cc states/state_transfer.cc
           writes/copies.cc writes/own_records.cc
   DEPENDS changes channels owners consensus lease machine store base)
 ram_test(NAME node

@@ -11,19 +11,19 @@ namespace ram::node {
 
 void NodeCore::Inside::fence(Instant now, Instant deadline, Trust trust, FenceDone done) {
   if (const Status status = refusal(now); !status.ok()) return reads_.refuse(status, done);
-  again_ = true;
+  node_.wake();
   next_call_deadline_ = std::min(next_call_deadline_, deadline);
   reads_.ask(deadline, trust == Trust::kQuorum, std::move(done));
 }
 
 void NodeCore::Inside::wait_applied(Instant now, LogIndex index, Instant deadline, FenceDone done) {
   if (const Status status = refusal(now); !status.ok()) return reads_.refuse(status, done);
-  index = std::min(index, std::max(replica_->last(), replica_->log().offset()));
-  if (index > applied_) {
-    again_ = true;
+  index = std::min(index, std::max(node_.replica().last(), node_.replica().log().offset()));
+  if (index > node_.applied()) {
+    node_.wake();
     next_call_deadline_ = std::min(next_call_deadline_, deadline);
   }
-  reads_.wait(index, applied_, deadline, std::move(done));
+  reads_.wait(index, node_.applied(), deadline, std::move(done));
 }
 
 // The log's entries from `from` on are new.
@@ -32,10 +32,10 @@ void NodeCore::Inside::stage(LogIndex from) {
     forget_above(from.previous());
     own_.doubt();  // ours may have been among what was there
   }
-  if (leases_->times().on) {
-    touched_.note(replica_->log(), from, slot_.current());
+  if (node_.leases().times().on) {
+    touched_.note(node_.replica().log(), from, node_.slot().current());
   } else {
-    touched_.pass_over(replica_->log());
+    touched_.pass_over(node_.replica().log());
   }
 }
 

@@ -17,9 +17,9 @@ using std::chrono::milliseconds;
 
 // Stamps only rise along a log: the highest is the last one, wherever that stands.
 ElapsedMs NodeCore::Inside::stamp_in_log() const {
-  ElapsedMs stamp = machine_->elapsed();
-  const consensus::EntryLog& log = replica_->log();
-  for (LogIndex index = applied_.next(); index <= log.last(); ++index) {
+  ElapsedMs stamp = node_.machine().elapsed();
+  const consensus::EntryLog& log = node_.replica().log();
+  for (LogIndex index = node_.applied().next(); index <= log.last(); ++index) {
     if (log.at(index).kind != EntryKind::kRecord) continue;
     stamp = std::max(stamp, machine::RecordReader(log.at(index).payload.view()).header().elapsed);
   }
@@ -28,55 +28,56 @@ ElapsedMs NodeCore::Inside::stamp_in_log() const {
 
 // Requires: we lead.
 ElapsedMs NodeCore::Inside::count_time() {
-  const Duration raw = clock_.raw();
-  if (const Term term = replica_->term(); !cluster_clock_.leads_in(term)) {
-    const Term last = replica_->term_at(replica_->barrier().previous());
+  const Duration raw = node_.clock().raw();
+  if (const Term term = node_.replica().term(); !cluster_clock_.leads_in(term)) {
+    const Term last = node_.replica().term_at(node_.replica().barrier().previous());
     ElapsedMs stamped = stamp_in_log();
-    if (options_.mistakes.counts_from_uptime) stamped = ElapsedMs(raw / milliseconds(1));
+    if (node_.options().mistakes.counts_from_uptime) stamped = ElapsedMs(raw / milliseconds(1));
     cluster_clock_.lead(term, last, stamped, raw);
   }
-  return cluster_clock_.now(raw, failover_after_);
+  return cluster_clock_.now(raw, node_.failover_after());
 }
 
 // As it is to be applied: for the mistake that a node asks its own clock then.
 SharedBytes NodeCore::Inside::record_of(const consensus::LogEntry& entry) const {
-  if (!options_.mistakes.applies_by_clock) return entry.payload;
+  if (!node_.options().mistakes.applies_by_clock) return entry.payload;
   std::string stamped(entry.payload.view());
-  machine::stamp_record(stamped, clock_.wall(), ElapsedMs(clock_.raw() / milliseconds(1)));
+  machine::stamp_record(stamped, node_.clock().wall(),
+                        ElapsedMs(node_.clock().raw() / milliseconds(1)));
   return SharedBytes(std::move(stamped));
 }
 
 // For answers: at a follower it is as old as the latest word of the leader.
 ElapsedMs NodeCore::Inside::time_known() const {
-  return std::max(machine_->elapsed(), cluster_clock_.told());
+  return std::max(node_.machine().elapsed(), cluster_clock_.told());
 }
 
 // With each heartbeat, so that whoever leads next goes on from there. Nodes of level 0 would drop
 // it. Requires: we lead.
 void NodeCore::Inside::tell_time() {
-  if (slot_.current().ending() == 0) return;
-  const ClusterTime told{replica_->term(), count_time()};
+  if (node_.slot().current().ending() == 0) return;
+  const ClusterTime told{node_.replica().term(), count_time()};
   cluster_clock_.hear(told.term, told.time);
-  for (const consensus::Server& server : replica_->latest().servers) {
-    if (server.id != options_.id) peers_.post_to(server.id, told);
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (server.id != node_.id()) node_.peers().post_to(server.id, told);
   }
 }
 
 // Sees to it that the log is no further behind cluster time, while that matters. The record raises
 // the level to what it is: it changes nothing, and needs no session. Requires: we lead.
 void NodeCore::Inside::log_time(Instant now, milliseconds lag_max) {
-  if (slot_.current().ending() == 0 || hand_over_.under_way()) return;
+  if (node_.slot().current().ending() == 0 || membership_.is_handing_over()) return;
   const int64_t lag = static_cast<int64_t>(count_time()) - static_cast<int64_t>(stamp_in_log());
   if (lag <= lag_max.count()) return;
-  SharedBytes record(
-      machine::encode_raise(options_.id, machine_->level(), machine_->parameters().order));
+  SharedBytes record(machine::encode_raise(node_.id(), node_.machine().level(),
+                                           node_.machine().parameters().order));
   submit_record(now, record);
 }
 
 // Queues the removal of the overdue keys that `transaction` names, which is queued next.
 void NodeCore::Inside::remove_overdue(std::string_view transaction, Instant deadline) {
-  if (options_.mistakes.writes_see_overdue) return;
-  OverdueKeys overdue(slot_);
+  if (node_.options().mistakes.writes_see_overdue) return;
+  OverdueKeys overdue(node_.slot());
   overdue.check_transaction(transaction);
   for (std::string& removal : overdue.take_removals()) {
     own_.add(std::move(removal), deadline, [](const Status&, const value::Reply*) {});
@@ -85,20 +86,22 @@ void NodeCore::Inside::remove_overdue(std::string_view transaction, Instant dead
 
 // Requires: own records may be sent.
 void NodeCore::Inside::remove_due(Instant now, const OwnRecords::Send& carry) {
-  if (!leads() || !replica_->barrier_committed() || departure_.closed()) return;
+  if (!node_.leads() || !node_.replica().barrier_committed() || membership_.departure().closed())
+    return;
   const auto done = [this](const Status& status, const value::Reply*) {
     expiry_.ended();
-    again_ |= status.ok();  // else the next pass comes soon enough
+    node_.wake_if(status.ok());  // else the next pass comes soon enough
   };
-  for (std::string& removal :
-       expiry_.next_round(slot_.current(), machine_->expired_keys(), now, count_time())) {
+  for (std::string& removal : expiry_.next_round(
+           node_.slot().current(), node_.machine().expired_keys(), now, count_time())) {
     own_.send_first(now, std::move(removal), done, carry);
   }
 }
 
 void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& heading,
                                   const ClusterTime& told) {
-  if (!among_members(from, heading) || from.id != leader() || told.term != replica_->term()) return;
+  if (!node_.accepts(heading) || from.id != node_.leader() || told.term != node_.replica().term())
+    return;
   cluster_clock_.hear(told.term, told.time);
 }
 

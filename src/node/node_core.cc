@@ -14,79 +14,62 @@ namespace ram::node {
 NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& gate,
                          channels::Audience& audience, changes::Watches& watches,
                          const Clock& clock, Network& network, Log& log)
-    : options_(std::move(options)),
-      slot_(slot),
+    : node_(std::move(options), slot, clock, network, log),
       gate_(gate),
-      clock_(clock),
-      log_(log),
-      random_(options_.seed),
-      peers_(options_.id, network),
-      founding_(
-          founding_self(), Random(random_.next()),
-          [this](const std::string& address, const PeerMessage& message) {
-            peers_.post(address, NodeId(), message);
-          },
-          log),
-      joining_(options_.address),
-      failover_after_(options_.parameters.failover_after),
-      memory_(options_.id, options_.memory_bytes_max, options_.when_full, options_.mistakes.memory),
-      touched_(gate, options_.mistakes.lease),
-      own_(options_.id, options_.limits),
-      reads_(options_.mistakes.lease),
-      expiry_(options_.limits.expired_per_round),
-      owned_(options_.id, options_.owners, silence_marks_, log, [this] { again_ = true; }),
-      listeners_(audience, watches, options_.mistakes),
+      memory_(node_.id(), node_.options().memory_bytes_max, node_.options().when_full,
+              node_.options().mistakes.memory),
+      touched_(gate, node_.options().mistakes.lease),
+      own_(node_.id(), node_.options().limits),
+      reads_(node_.options().mistakes.lease),
+      expiry_(node_.options().limits.expired_per_round),
+      owned_(node_.id(), node_.options().owners, silence_marks_, log, [this] { node_.wake(); }),
+      listeners_(audience, watches, node_.options().mistakes),
       headcounts_(audience),
-      source_(source_rules()),
-      fetching_({state_window_bytes(), options_.mistakes.machine}, peers_, slot, remains_, log),
-      pacing_({options_.limits, options_.parameters.failover_after}),
-      admission_({options_.parameters.voters_max, options_.parameters.failover_after,
-                  options_.evict_after}),
-      level_watch_(options_.evict_after) {
-  RAM_CHECK(options_.id && !options_.name.empty());
+      snapshots_(
+          node_, remains_,
+          {.is_leaving = [this](NodeId id) { return membership_.admission().leaving(id); },
+           .is_about_to_exit = [this] { return membership_.how_far_gone() == Leaving::kNow; },
+           .on_seen = [this](const std::string& address) { membership_.on_member_seen(address); }}),
+      membership_(node_, snapshots_, rounds_, silence_marks_, gate, own_, memory_),
+      level_(node_, membership_,
+             [this](Instant now, SharedBytes& record) { submit_record(now, record); }),
+      admin_(node_, membership_, level_),
+      recovery_(node_, membership_, [this](Instant now) { found_anew(now); }),
+      reporter_(node_, membership_, snapshots_, level_, gate, reads_, own_, memory_) {
+  RAM_CHECK(node_.id() && !node_.options().name.empty());
 }
 
 NodeCore::Inside::~Inside() {
   listeners_.close();
-  source_.drop_all();
-  give_up_fetching();
+  snapshots_.stop();
   own_.fail_all(Status::unavailable("the node stopped; not applied"));
   reads_.fail_all(Status::unavailable("the node stopped"));
-  errands_.stop();
-  if (recovery_) end_recovery(Status::unavailable("the node stopped"));
+  admin_.stop();
+  recovery_.stop();
   copies_.stop();
 }
 
 Remains NodeCore::Inside::take_remains() {
-  source_.drop_all();
-  give_up_fetching();
-  if (replica_) remains_.add(replica_->take_log());
-  remains_.add(std::move(machine_));
+  snapshots_.stop();
+  if (node_.has_replica()) remains_.add(node_.replica().take_log());
+  remains_.add(node_.replace_machine(nullptr));
   return std::exchange(remains_, Remains());
 }
 
 void NodeCore::Inside::start(Instant now) {
-  started_ = now;
-  leader_watch_.restart(now);
-  next_heartbeat_ = now + heartbeat_of(failover_after_);
-  founding_.start(now);
-  again_ = true;  // a cluster of one starts with the first pass
+  reporter_.start(now);
+  node_.leader_watch().restart(now);
+  next_heartbeat_ = now + heartbeat_of(node_.failover_after());
+  membership_.start(now);
+  node_.wake();  // a cluster of one starts with the first pass
 }
 
 // ---- calls ----
 
-Duration NodeCore::Inside::silence(Instant now) const {
-  return leader_watch_.silence(now, *replica_);
-}
-
-bool NodeCore::Inside::no_quorum(Instant now) const {
-  return replica_ && silence(now) >= 4 * failover_after_;
-}
-
 Status NodeCore::Inside::refusal(Instant now) const {
-  if (spent()) return Status::joining("this node is about to start anew");
-  const bool unheard = no_quorum(now);
-  if (!replica_ || (unheard && !is_member())) {
+  if (membership_.spent()) return Status::joining("this node is about to start anew");
+  const bool unheard = node_.no_quorum(now);
+  if (!node_.has_replica() || (unheard && !node_.is_member())) {
     return Status::joining(
         "this node is not part of a cluster yet; `ram status` says what it waits for");
   }
@@ -100,11 +83,11 @@ void NodeCore::Inside::submit(Instant now, Parcel transaction, Instant deadline,
     done(status, nullptr);
     return;
   }
-  if (departure_.closed()) {
+  if (membership_.departure().closed()) {
     done(Status::unavailable("this node is leaving the cluster; not applied"), nullptr);
     return;
   }
-  if (const std::string why = why_too_new(transaction.view()); !why.empty()) {
+  if (const std::string why = level_.why_too_new(transaction.view()); !why.empty()) {
     done(Status::invalid(why), nullptr);
     return;
   }
@@ -112,18 +95,27 @@ void NodeCore::Inside::submit(Instant now, Parcel transaction, Instant deadline,
     done(status, nullptr);
     return;
   }
-  again_ = true;
+  node_.wake();
   next_call_deadline_ = std::min(next_call_deadline_, deadline);
-  if (slot_.is_expiry_near()) remove_overdue(transaction.view(), deadline);
+  if (node_.slot().is_expiry_near()) remove_overdue(transaction.view(), deadline);
   own_.add(std::move(transaction), deadline, std::move(done), allow_oom, std::move(writers));
 }
 
 void NodeCore::Inside::wait_for_copies(Instant now, size_t wanted, Instant deadline,
                                        Copies::Done done) {
   next_call_deadline_ = std::min(next_call_deadline_, deadline);
-  copies_.add(applied_, wanted, deadline, std::move(done));
-  if (replica_) copies_.ask(context(now));
-  again_ = true;
+  copies_.add(node_.applied(), wanted, deadline, std::move(done));
+  if (node_.has_replica()) copies_.ask(node_.context(now));
+  node_.wake();
+}
+
+void NodeCore::Inside::operate(Instant now, ErrandKind kind, const std::string& name,
+                               Instant deadline, FenceDone done) {
+  if (const Status status = refusal(now); !status.ok()) {
+    done(status);
+  } else if (admin_.add(now, kind, name, deadline, std::move(done))) {
+    next_call_deadline_ = std::min(next_call_deadline_, deadline);
+  }
 }
 
 Status NodeCore::Inside::no_majority() {
@@ -134,12 +126,12 @@ Status NodeCore::Inside::no_majority() {
 // ---- our clock (docs/internals/read-leases.md section 7) ----
 
 void NodeCore::Inside::look_at_clocks(const ClockReading& reading) {
-  if (!leases_) return;
-  const lease::ClockFinding found = leases_->look_at_clocks(reading);
+  if (!node_.has_replica()) return;
+  const lease::ClockFinding found = node_.leases().look_at_clocks(reading);
   if (found.kind == lease::ClockFinding::Kind::kNone) return;
   if (found.doubt()) owned_.lose_all("the clock may have stood still");
-  again_ = true;
-  clock_report_.say(reading.after, found, leases_->times().lease, log_);
+  node_.wake();
+  clock_report_.say(reading.after, found, node_.leases().times().lease, node_.log());
 }
 
 // ---- ports ----
@@ -149,7 +141,7 @@ void NodeCore::Inside::send(NodeId to, consensus::Message message) {
 }
 
 void NodeCore::Inside::on_log_changed(LogIndex from) {
-  if (options_.mistakes.lease.latestage) {
+  if (node_.options().mistakes.lease.latestage) {
     touched_.put_off(from);
     return;
   }
@@ -159,17 +151,17 @@ void NodeCore::Inside::on_committed(LogIndex) {}
 
 void NodeCore::Inside::on_install(const consensus::SnapshotToken& token, NodeId from) {
   // No truncation: who waits for what the token covers goes on waiting (R8.1).
-  forget_above(options_.mistakes.lease.snapcut ? LogIndex() : token.index);
-  if (options_.mistakes.lease.snapcut) reads_.on_applied(applied_);
+  forget_above(node_.options().mistakes.lease.snapcut ? LogIndex() : token.index);
+  if (node_.options().mistakes.lease.snapcut) reads_.on_applied(node_.applied());
   own_.doubt();  // what the log had is gone
-  fetching_.want(token, from);
+  snapshots_.want(token, from);
 }
 
 void NodeCore::Inside::on_reply(Sequence sequence, const value::Reply& reply) {
-  ++writes_done_;
+  reporter_.count_write();
   owned_.losses().on_reply(reply.revision, own_.next_writers());
   own_.on_reply(sequence, reply);
-  again_ |= own_.waiting() > 0 || memory_.must_evict(slot_.current());
+  node_.wake_if(own_.waiting() > 0 || memory_.must_evict(node_.slot().current()));
 }
 
 void NodeCore::Inside::on_gap(Sequence, Sequence) {
@@ -179,45 +171,46 @@ void NodeCore::Inside::on_gap(Sequence, Sequence) {
 // ---- time ----
 
 void NodeCore::Inside::on_time(Instant now) {
-  if (spent()) return;
-  founding_.on_time(now);
+  if (membership_.spent()) return;
+  membership_.on_time(now);
   // Leases take no note before the turn: its time is not an early one
   // (docs/internals/read-leases.md section 7).
-  if (replica_ && now >= replica_->next_deadline()) replica_->on_time(now);
+  if (node_.has_replica() && now >= node_.replica().next_deadline()) node_.replica().on_time(now);
   if (now >= next_call_deadline_) {
     // Who is told that its time is over may call again, with a deadline of its own.
     next_call_deadline_ = kNever;
     for (const Instant next :
-         {own_.expire(now), reads_.expire(now), errands_.expire(now), copies_.expire(now)}) {
+         {own_.expire(now), reads_.expire(now), admin_.expire(now), copies_.expire(now)}) {
       next_call_deadline_ = std::min(next_call_deadline_, next);
     }
   }
   if (now >= next_heartbeat_) {
-    next_heartbeat_ = now + heartbeat_of(failover_after_);
+    next_heartbeat_ = now + heartbeat_of(node_.failover_after());
     heartbeat(now);
   }
-  again_ = true;
+  node_.wake();
 }
 
 Instant NodeCore::Inside::next_deadline() const {
-  if (spent() || departure_.over()) return kNever;
-  if (again_) return Instant::min();
+  if (membership_.spent() || membership_.departure().over()) return kNever;
+  if (node_.is_woken()) return Instant::min();
   Instant next = std::min({next_heartbeat_, next_call_deadline_, expiry_.next_look()});
-  if (founding_.phase() != Phase::kMember) next = std::min(next, founding_.next_deadline());
-  if (replica_) {
-    next = std::min(
-        {next, replica_->next_deadline(), leases_->next_deadline(), owned_.next_deadline()});
+  if (membership_.founding().phase() != Phase::kMember)
+    next = std::min(next, membership_.founding().next_deadline());
+  if (node_.has_replica()) {
+    next = std::min({next, node_.replica().next_deadline(), node_.leases().next_deadline(),
+                     owned_.next_deadline()});
   }
   return next;
 }
 
 void NodeCore::Inside::check_invariants() const {
   own_.check_invariants();
-  if (!replica_) return;
-  replica_->check_invariants();
-  RAM_CHECK(machine_->applied() == applied_);
-  RAM_CHECK(gate_.applied() == applied_ || replica_->installing() || !applied_ ||
-            options_.mistakes.lease.earlyapplied);
+  if (!node_.has_replica()) return;
+  node_.replica().check_invariants();
+  RAM_CHECK(node_.machine().applied() == node_.applied());
+  RAM_CHECK(gate_.applied() == node_.applied() || node_.replica().installing() ||
+            !node_.applied() || node_.options().mistakes.lease.earlyapplied);
 }
 
 // ---- the public face ----
@@ -239,7 +232,7 @@ void NodeCore::link_up(Instant now, const std::string& address) {
   inside_->link_up(now, address);
 }
 void NodeCore::resolved(Instant now, const std::string& name, std::vector<std::string> addresses) {
-  inside_->resolved(now, name, std::move(addresses));
+  inside_->membership().resolved(now, name, std::move(addresses));
 }
 void NodeCore::submit(Instant now, Parcel transaction, Instant deadline, WriteDone done,
                       bool allow_oom, owners::Writers writers) {
@@ -256,13 +249,13 @@ void NodeCore::look_at_clocks(const ClockReading& reading) {
   inside_->look_at_clocks(reading);
 }
 size_t NodeCore::own_memory_limit() const {
-  return inside_->memory_.own_limit(inside_->slot_.current());
+  return inside_->memory().own_limit(inside_->node().slot().current());
 }
 bool NodeCore::clock_trusted() const {
-  return inside_->clock_trusted();
+  return inside_->node().clock_trusted();
 }
 Duration NodeCore::heartbeat() const {
-  return heartbeat_of(inside_->failover_after_);
+  return heartbeat_of(inside_->node().failover_after());
 }
 void NodeCore::wait_for_copies(Instant now, size_t wanted, Instant deadline,
                                std::function<void(size_t)> done) {
@@ -278,32 +271,32 @@ void NodeCore::turn(Instant now) {
   inside_->turn(now);
 }
 bool NodeCore::spent() const {
-  return inside_->spent();
+  return inside_->membership().spent();
 }
 bool NodeCore::uncommitted() const {
-  return inside_->uncommitted();
+  return inside_->membership().uncommitted();
 }
 void NodeCore::end_owners() {
-  inside_->owned_.end_owners();
+  inside_->end_owners();
 }
 void NodeCore::leave() {
-  inside_->leave();
+  inside_->membership().leave();
 }
 bool NodeCore::left() const {
-  return inside_->departure_.over();
+  return inside_->membership().departure().over();
 }
 void NodeCore::recover(Instant now, bool others_are_dead,
                        std::function<void(Result<std::string>)> done) {
-  inside_->recover(now, others_are_dead, std::move(done));
+  inside_->recovery().recover(now, others_are_dead, std::move(done));
 }
 Former NodeCore::former() const {
-  return inside_->former();
+  return inside_->membership().former();
 }
 Remains NodeCore::take_remains() {
   return inside_->take_remains();
 }
 void NodeCore::take_over(Remains remains) {
-  inside_->remains_ = std::move(remains);
+  inside_->take_over(std::move(remains));
 }
 void NodeCore::evict(Instant now, const std::string& name, Instant deadline, FenceDone done) {
   inside_->operate(now, ErrandKind::kEvict, name, deadline, std::move(done));
@@ -315,34 +308,34 @@ void NodeCore::raise(Instant now, Instant deadline, FenceDone done) {
   inside_->operate(now, ErrandKind::kRaise, {}, deadline, std::move(done));
 }
 NodeStatus NodeCore::status(Instant now) const {
-  return inside_->status(now);
+  return inside_->reporter().status(now);
 }
 std::vector<Member> NodeCore::members(Instant now) const {
-  return inside_->members(now);
+  return inside_->reporter().members(now);
 }
 Digest NodeCore::digest() const {
-  return inside_->digest();
+  return inside_->reporter().digest();
 }
 const consensus::Replica* NodeCore::replica() const {
-  return inside_->replica_.get();
+  return inside_->node().has_replica() ? &inside_->node().replica() : nullptr;
 }
 ClusterId NodeCore::cluster() const {
-  return inside_->cluster_;
+  return inside_->node().cluster();
 }
 Level NodeCore::level() const {
-  return inside_->machine_ ? inside_->machine_->level() : kLevelZero;
+  return inside_->node().has_machine() ? inside_->node().machine().level() : kLevelZero;
 }
 LogIndex NodeCore::applied() const {
-  return inside_->applied_;
+  return inside_->node().applied();
 }
 NodeId NodeCore::removing() const {
-  return inside_->removal_.member();
+  return inside_->membership().removing();
 }
 Revision NodeCore::inherited() const {
-  return inside_->others_.inherited();
+  return inside_->recovery().inherited();
 }
 Instant NodeCore::complete_until(Instant now) const {
-  return inside_->replica_ ? inside_->has_all_until(now) : lease::kNoLease;
+  return inside_->node().has_replica() ? inside_->node().has_all_until(now) : lease::kNoLease;
 }
 void NodeCore::check_invariants() const {
   inside_->check_invariants();
@@ -350,7 +343,7 @@ void NodeCore::check_invariants() const {
 
 std::vector<TableInfo> NodeCore::tables() const {
   std::vector<TableInfo> tables;
-  const store::Store& store = inside_->slot_.current();
+  const store::Store& store = inside_->node().slot().current();
   store.for_each_table([&](const store::Table& table) {
     if (is_system_table(table.name())) return;
     tables.push_back({std::string(table.name()), store.size(table), store.ending(table)});
@@ -361,7 +354,7 @@ std::vector<TableInfo> NodeCore::tables() const {
 }
 
 uint64_t NodeCore::table_size(std::string_view name) const {
-  store::Store& store = inside_->slot_.current();
+  store::Store& store = inside_->node().slot().current();
   const store::Table* table = store.find_table(name);
   return table == nullptr ? 0 : store.size(*table);
 }

@@ -2,7 +2,7 @@
 // docs/reference/metrics.md are views of its rows.
 //
 // To add a metric, add a row in metrics.cc. A metric of the node also needs a field of NodeStatus
-// (include/ram/node.h), and a line in node/core_report.cc that fills it.
+// (include/ram/node.h), and a line in node/report/reporter.cc that fills it.
 //
 // Loop thread of the front only.
 #pragma once

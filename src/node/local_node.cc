@@ -1,0 +1,95 @@
+#include "node/local_node.h"
+
+#include <chrono>
+
+#include "consensus/entry_log.h"
+#include "machine/record.h"
+
+namespace ram::node {
+
+LocalNode::LocalNode(CoreOptions options, store::StoreSlot& slot, const Clock& clock,
+                     Network& network, Log& log)
+    : options_(std::move(options)),
+      slot_(slot),
+      clock_(clock),
+      log_(log),
+      random_(options_.seed),
+      peers_(options_.id, network),
+      failover_after_(options_.parameters.failover_after) {}
+
+void LocalNode::enter(const machine::Parameters& parameters, consensus::Transport& transport,
+                      consensus::StateMachine& listener, ReadGate& gate) {
+  cluster_ = parameters.cluster;
+  failover_after_ = parameters.failover_after;
+  if (parameters.failover_after != options_.parameters.failover_after ||
+      parameters.voters_max != options_.parameters.voters_max ||
+      parameters.leases != options_.parameters.leases ||
+      parameters.clock_drift_permille != options_.parameters.clock_drift_permille ||
+      parameters.owner_timeout != options_.parameters.owner_timeout) {
+    log_.warning(
+        "the cluster was founded with other parameters than this node's flags say; "
+        "the cluster's hold");
+  }
+  replica_ = std::make_unique<consensus::Replica>(options_.id, replica_options(parameters),
+                                                  static_cast<uint32_t>(random_.next()), transport,
+                                                  listener, options_.mistakes.safeguards);
+  peers_.enter(cluster_, *replica_, failover_after_);
+  gate.set_cluster(cluster_);
+  const lease::Times times =
+      lease::times_of(parameters.leases, failover_after_, parameters.clock_drift_permille);
+  const bool trusted = clock_trusted();  // asks the one before, if there is one
+  leases_.reset();                       // which closes the gate
+  leases_ = std::make_unique<Leases>(options_.id, options_.lease_times.value_or(times), gate,
+                                     options_.mistakes.lease, trusted);
+}
+
+consensus::ReplicaOptions LocalNode::replica_options(const machine::Parameters& parameters) const {
+  consensus::ReplicaOptions options;
+  options.election_timeout = parameters.failover_after;
+  options.heartbeat = heartbeat_of(parameters.failover_after);
+  options.install_timeout = 2 * parameters.failover_after;
+  options.inflight_bytes_max = options_.limits.replication_bytes;
+  options.message_entries_max = options_.limits.message_entries;
+  options.message_bytes_max = kMessageBytesMax;
+  return options;
+}
+
+size_t LocalNode::state_bytes() const {
+  const store::Store& store = slot_.current();
+  return store.memory_bytes() - store.limbo_bytes();
+}
+
+LocalNode::LogEnd LocalNode::log_end() const {
+  if (replica_->installing()) return {applied_term_, applied_};
+  return {std::max(replica_->term_at(replica_->last()), applied_term_),
+          std::max(replica_->last(), applied_)};
+}
+
+// Requires: a state, and the log after it.
+Level LocalNode::level_in_log() const {
+  Level level = machine_->level();
+  const consensus::EntryLog& log = replica_->log();
+  for (LogIndex index = applied_.next(); level < kLevelOfThis && index <= log.last(); ++index) {
+    const consensus::LogEntry& entry = log.at(index);
+    if (entry.kind != consensus::EntryKind::kRecord) continue;
+    level = std::max(level, machine::RecordReader(entry.payload.view()).header().level);
+  }
+  return level;
+}
+
+// While a state is on its way the log that a lease spoke of is gone; what is visible is not.
+Instant LocalNode::has_all_until(Instant now) const {
+  const Instant complete = leases_->complete_until(now);
+  return replica_->installing() ? std::max(complete, freshness_.shown_until()) : complete;
+}
+
+WallMs LocalNode::complete_until(Instant now) const {
+  const Instant complete = has_all_until(now);
+  if (complete == lease::kNoLease) return WallMs(0);
+  return WallMs(static_cast<int64_t>(clock_.wall()) -
+                std::chrono::duration_cast<std::chrono::milliseconds>(
+                    std::max(now - complete, Duration::zero()))
+                    .count());
+}
+
+}  // namespace ram::node

@@ -1,0 +1,47 @@
+// Admin requests: evict a member, transfer leadership, raise the cluster level. Any node accepts
+// one and passes it to the leader, which carries it out.
+//
+// One thread.
+#pragma once
+
+#include <string>
+
+#include "node/local_node.h"
+#include "node/membership/cluster_level.h"
+#include "node/membership/errands.h"
+#include "node/membership/membership.h"
+
+namespace ram::node {
+
+class Administration {
+ public:
+  // The references outlive this object.
+  Administration(LocalNode& node, Membership& membership, ClusterLevel& level)
+      : node_(node), membership_(membership), level_(level) {}
+
+  // Requires: a replica. `name` is the member's, or empty. True: the request waits for `deadline`.
+  bool add(Instant now, ErrandKind kind, const std::string& name, Instant deadline,
+           Errands::Done done);
+  // With each heartbeat: repeats the open requests.
+  void ask_leader(Instant now);
+  // In each pass: ends the requests that have taken effect or were refused.
+  void settle();
+  // Ends the requests that are past their deadline. Returns the next deadline.
+  Instant expire(Instant now) { return errands_.expire(now); }
+  void stop() { errands_.stop(); }
+
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const ErrandRequest& request);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const ErrandRefusal& refusal);
+
+ private:
+  std::string undertake(Instant now, const ErrandRequest& request);
+
+  LocalNode& node_;
+  Membership& membership_;
+  ClusterLevel& level_;
+  Errands errands_;
+};
+
+}  // namespace ram::node

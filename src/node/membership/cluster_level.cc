@@ -1,0 +1,86 @@
+// What the members of a cluster may say to each other, and when that becomes more (base/level.h).
+//
+// The level rises by an entry of the log. Members that apply it begin to use it; whoever may have
+// to read the entry has to understand it before. So the leader proposes it only while all members
+// do, with no change of them under way, and lets nobody in who is below what its log has: an entry
+// that is not committed yet may be, by another leader, when this one has long let somebody in.
+
+#include "node/membership/cluster_level.h"
+
+#include <algorithm>
+
+#include "machine/record.h"
+#include "node/membership/levels.h"
+#include "value/transaction_codec.h"
+
+namespace ram::node {
+
+// Why the cluster does not understand the transaction yet; empty: it does.
+std::string ClusterLevel::why_too_new(std::string_view transaction) const {
+  const Level needed = value::level_of(transaction);
+  if (needed <= node_.machine().level()) return {};
+  const std::string who = who_is_below(needed, node_.replica().latest());
+  return "needs " + first_version_of(needed) + " on all nodes; " +
+         (who.empty() ? "all members run it by now: `ram raise` lets them use it" : who);
+}
+
+// Who keeps the cluster from using what this version can do, for people; empty: nobody.
+std::string ClusterLevel::what_level_waits_for() const {
+  if (node_.machine().level() >= kLevelOfThis) return {};
+  const std::string who = who_is_below(kLevelOfThis, node_.replica().latest());
+  return who.empty() ? "all nodes understand more: `ram raise`, or --evict-after" : who;
+}
+
+void ClusterLevel::watch_level(Instant now) {
+  if (node_.machine().level() >= kLevelOfThis || node_.replica().latest().servers.empty()) return;
+  Level common = common_level(node_.replica().latest());
+  if (!node_.leader_watch().leads(node_.replica())) return level_watch_.look(now, common);
+  for (const Admission::Candidate& candidate :
+       membership_.admission().candidates(node_.replica())) {
+    common = std::min(common, level_of(candidate.description));
+  }
+  level_watch_.look(now, common);
+  raise_to(now, level_watch_.settled(now));
+}
+
+// Nothing happens if it cannot now. Requires: all members understand it.
+void ClusterLevel::raise_to(Instant now, Level level) {
+  if (!node_.leader_watch().leads(node_.replica()) || membership_.is_handing_over()) return;
+  if (!node_.replica().barrier_committed() || node_.replica().changing() ||
+      level <= node_.level_in_log())
+    return;
+  node_.log().info("all nodes understand " + first_version_of(level) +
+                   ": from now on the cluster uses what it brought, and no older one can join");
+  SharedBytes record(machine::encode_raise(node_.id(), level, node_.slot().current().hash_seed()));
+  submit_(now, record);
+}
+
+// ---- the order of keys: the cluster's, at who has started since it had one ----
+
+void ClusterLevel::on_message(Instant now, const Peer& from, const Heading& heading,
+                              const OwnOrder& told) {
+  if (node_.accepts(heading)) own_orders_.hear(node_.context(now), from.id, told);
+}
+
+// Of others the leader knows.
+bool ClusterLevel::has_own_order(NodeId member) const {
+  if (member != node_.id()) return own_orders_.has_own(member);
+  return node_.machine().level() != kLevelZero && !node_.machine().has_order();
+}
+
+// An operator wants it at once. Requires: we lead. Why it will not be; empty: it is under way.
+std::string ClusterLevel::raise(Instant now) {
+  const Level level = common_level(node_.replica().latest());
+  if (level <= node_.machine().level()) return what_level_waits_for();
+  for (const Admission::Candidate& candidate :
+       membership_.admission().candidates(node_.replica())) {
+    if (level_of(candidate.description) < level) {
+      return "not before all nodes can follow; " + what_runs(candidate.description) +
+             ", and is about to join";
+    }
+  }
+  raise_to(now, level);
+  return {};
+}
+
+}  // namespace ram::node

@@ -1,0 +1,59 @@
+// The cluster level (base/level.h): which features all members support, and when the leader raises
+// it (docs/internals/membership.md section 8).
+//
+// One thread.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "node/local_node.h"
+#include "node/membership/level_watch.h"
+#include "node/membership/membership.h"
+#include "node/membership/own_orders.h"
+
+namespace ram::node {
+
+// All methods require a replica.
+class ClusterLevel {
+ public:
+  // Appends a record to the leader's log.
+  using Submit = std::function<void(Instant now, SharedBytes& record)>;
+
+  // The references outlive this object.
+  ClusterLevel(LocalNode& node, const Membership& membership, Submit submit)
+      : node_(node),
+        membership_(membership),
+        submit_(std::move(submit)),
+        level_watch_(node.options().evict_after) {}
+
+  std::string why_too_new(std::string_view transaction) const;
+  std::string what_level_waits_for() const;
+
+  // This node has become the leader.
+  void on_elected(Instant now) { level_watch_.hold_until(now + node_.failover_after()); }
+  // With each heartbeat.
+  void watch_level(Instant now);
+  std::string raise(Instant now);
+
+  // Whether `member` still hashes keys with its own seed, and not the cluster's.
+  bool has_own_order(NodeId member) const;
+  // With each heartbeat.
+  void report_key_order(Instant now) {
+    own_orders_.beat(node_.context(now), has_own_order(node_.id()));
+  }
+  void on_message(Instant now, const Peer& from, const Heading& heading, const OwnOrder& told);
+
+ private:
+  void raise_to(Instant now, Level level);
+
+  LocalNode& node_;
+  const Membership& membership_;
+  const Submit submit_;
+  LevelWatch level_watch_;
+  OwnOrders own_orders_;
+};
+
+}  // namespace ram::node

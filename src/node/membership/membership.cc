@@ -1,0 +1,266 @@
+#include "node/membership/membership.h"
+
+#include <algorithm>
+#include <optional>
+#include <set>
+#include <utility>
+#include <variant>
+
+#include "base/codec.h"
+#include "machine/parameters.h"
+#include "node/membership/levels.h"
+#include "node/peer/member_description.h"
+#include "node/report/text.h"
+#include "ram/version.h"
+
+namespace ram::node {
+
+using consensus::Configuration;
+
+namespace {
+
+template <class... Kinds>
+bool is_any_of(const PeerMessage& message) {
+  return (std::holds_alternative<Kinds>(message) || ...);
+}
+
+// These kinds also go to nodes outside the sender's cluster.
+bool is_for_anybody(const PeerMessage& message) {
+  return is_any_of<Standing, FoundingNote, JoinRequest, JoinAnswer, MembershipQuery, StateRequest,
+                   StatePiece, StateRefusal, StateComing, RecoveryQuestion, Refounded, Deferral>(
+      message);
+}
+
+}  // namespace
+
+Membership::Membership(LocalNode& node, SnapshotTransfer& snapshots, FenceRounds& rounds,
+                       SilenceMarks& silence_marks, const ReadGate& gate, const OwnRecords& own,
+                       const MemoryBudget& memory)
+    : node_(node),
+      snapshots_(snapshots),
+      rounds_(rounds),
+      silence_marks_(silence_marks),
+      gate_(gate),
+      own_(own),
+      memory_(memory),
+      founding_(
+          founding_self(), Random(node_.draw_random()),
+          [this](const std::string& address, const PeerMessage& message) {
+            node_.peers().post(address, NodeId(), message);
+          },
+          node_.log()),
+      joining_(node_.options().address),
+      admission_({node_.options().parameters.voters_max, node_.options().parameters.failover_after,
+                  node_.options().evict_after}) {}
+
+void Membership::enter(const machine::Parameters& parameters) {
+  admission_ =
+      Admission({parameters.voters_max, node_.failover_after(), node_.options().evict_after,
+                 parameters.owner_timeout, node_.options().mistakes.lease.earlycfg});
+}
+
+void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {
+  seek_membership(now);
+  if (!node_.has_replica() && joining_.may_complain(now, node_.failover_after()))
+    node_.log().info("waiting: " + waiting_for());
+  seek_word(now);
+}
+
+// The proposal that we accepted runs: join in with the next pass. What came is sent again.
+void Membership::look_for_cluster(const Peer& from, const Frame& frame) {
+  const Heading& heading = frame.heading;
+  if (!heading.cluster || heading.destination != node_.id() || is_for_anybody(frame.message))
+    return;
+  if (founding_.phase() != Phase::kFresh && !founding_.started() &&
+      founding_.proposal().members.find(from.id) != nullptr) {
+    founding_.on_cluster_seen(heading.cluster);
+  }
+}
+
+// It may be no longer needed, or we are a founder after all.
+bool Membership::wants_snapshot(Instant now) const {
+  return node_.has_replica()
+             ? node_.replica().installing()
+             : founding_.phase() == Phase::kFresh && founding_.two_clusters(now).empty();
+}
+
+std::string Membership::description() const {
+  return encode_description({.name = node_.options().name,
+                             .address = node_.options().address,
+                             .client = node_.options().client,
+                             .version = std::string(kVersion),
+                             .level = node_.options().level,
+                             .holds = node_.options().level < kLevelOfThis,
+                             .memory_bytes_max = node_.options().memory_bytes_max == SIZE_MAX
+                                                     ? 0
+                                                     : node_.options().memory_bytes_max});
+}
+
+Founding::Self Membership::founding_self() const {
+  Founding::Self self;
+  self.id = node_.id();
+  self.address = node_.options().address;
+  self.description = description();
+  self.list = node_.options().join;
+  self.names = node_.options().names;
+  self.expect = node_.options().expect;
+  self.known = node_.options().former.members;
+  self.parameters = [parameters = node_.options().parameters, order = node_.options().hash_seed](
+                        ClusterId cluster, const Configuration& founders) mutable {
+    parameters.cluster = cluster;
+    parameters.level = common_level(founders);
+    if (parameters.level != kLevelZero) parameters.order = order;
+    std::string bytes;
+    Writer writer(bytes);
+    machine::encode(writer, parameters);
+    return bytes;
+  };
+  self.understands = [level = node_.options().level](const Proposal& proposal) {
+    Reader reader(proposal.parameters);
+    const machine::Parameters parameters = machine::decode_parameters(reader);
+    return parameters.cluster == proposal.cluster && parameters.level <= level && reader.finished();
+  };
+  self.voters_max = node_.options().parameters.voters_max;
+  self.ask_every = 2 * heartbeat_of(node_.options().parameters.failover_after);
+  self.complain_every = 10 * node_.options().parameters.failover_after;
+  self.dead_after =
+      std::max<Duration>(kAddressDeadAfter, 4 * node_.options().parameters.failover_after);
+  return self;
+}
+
+void Membership::resolved(Instant now, const std::string& name,
+                          std::vector<std::string> addresses) {
+  if (spent()) return;
+  founding_.on_resolved(now, name, std::move(addresses));
+  node_.wake();
+}
+
+void Membership::seek_membership(Instant now) {
+  LogIndex have;
+  if (node_.has_replica()) {
+    // Until it is committed that we are a member, a change of leader may undo it.
+    if (node_.replica().committed().find(node_.id()) != nullptr) {
+      departure_.on_member();
+      return;
+    }
+    if (departure_.was_member()) {
+      be_removed();
+      return;
+    }
+    if (departure_.begun()) return;
+    have = std::min(node_.applied(), node_.replica().commit());
+    if (!have) return;
+  } else if (founding_.phase() != Phase::kFresh) {
+    return;
+  }
+  // Of the list it may be that only this node itself answers, as where a name stands for several.
+  std::vector<std::string> seen =
+      node_.has_replica() ? where_members_may_be() : founding_.members_seen(now);
+  joining_.forget_refusal(now - 4 * node_.failover_after());
+  if (!node_.has_replica() && !snapshots_.is_fetching() && !founding_.two_clusters(now).empty()) {
+    // Once one is silent at our list, nobody that it named leads there.
+    joining_.forget_members();
+    return;
+  }
+  const std::optional<Joining::Whom> whom =
+      joining_.next(std::move(seen), /*alone=*/node_.has_replica());
+  if (!whom) return;
+  ClusterId meant = whom->cluster;
+  if (node_.has_replica()) {
+    meant = node_.cluster();
+  } else if (whom->was_seen) {
+    // Where others lived another cluster may be by now; one that our list leads to is meant.
+    meant = founding_.is_listed(whom->address) ? ClusterId() : node_.options().former.cluster;
+  }
+  // Also while the state comes, so that the leader knows who does not get on, and who is gone.
+  const JoinRequest request{description(), have,
+                            /*fetching=*/!node_.has_replica() && snapshots_.is_fetching()};
+  node_.peers().post_as(meant, whom->address, NodeId(), request);
+}
+
+Former Membership::former() const {
+  return departure_.expelled() ? Former{node_.cluster(), addresses_of_members()}
+                               : node_.options().former;
+}
+
+std::vector<std::string> Membership::addresses_of_members() const {
+  std::set<std::string> addresses;
+  if (!joining_.leader().empty()) addresses.insert(joining_.leader());
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    addresses.insert(node_.peers().address_of(server.id));
+  }
+  addresses.erase(node_.options().address);
+  return {addresses.begin(), addresses.end()};
+}
+
+std::vector<std::string> Membership::where_members_may_be() const {
+  std::vector<std::string> addresses = addresses_of_members();
+  addresses.insert(addresses.end(), node_.options().join.begin(), node_.options().join.end());
+  return addresses;
+}
+
+// ---- messages ----
+
+void Membership::on_message(Instant now, const Peer& from, const Heading& heading,
+                            const Standing& standing) {
+  if (standing.question) {
+    const std::string leader_address =
+        node_.has_replica() && node_.leader() && !node_.no_quorum(now)
+            ? node_.peers().address_of(node_.leader())
+            : "";
+    node_.peers().post(from.address, from.id,
+                       founding_.standing(standing.question, leader_address));
+  }
+  if (standing.answer && heading.destination == node_.id()) {
+    founding_.on_standing(now, from.id, heading.cluster, standing);
+    // Where others lived another cluster may be by now; one that our list leads to is meant.
+    if (standing.phase == Phase::kMember && !standing.leader.empty() &&
+        founding_.is_listed(from.address)) {
+      joining_.on_leader(heading.cluster, standing.leader);
+    }
+  }
+}
+
+void Membership::on_message(Instant now, const Peer& from, const Heading&,
+                            const FoundingNote& note) {
+  founding_.on_note(now, from.id, note);
+}
+
+void Membership::on_message(Instant now, const Peer& from, const Heading& heading,
+                            const JoinRequest& request) {
+  if (!node_.has_replica()) return;
+  JoinAnswer answer;
+  if (const ClusterId meant = heading.cluster;
+      meant && meant != node_.cluster() &&
+      (request.have || !node_.machine().parameters().goes_on_from(meant))) {
+    answer = {JoinAnswer::Kind::kRefused, "",
+              "the node at " + node_.options().address + " is of cluster " +
+                  text_of(node_.cluster()) + ", not of " + text_of(meant) +
+                  ", nor of one that was recovered from it"};
+  } else if (node_.leads()) {
+    set_entry_terms();
+    answer = admission_.on_request(now, from.id, request, node_.replica());
+    snapshots_.pacing().on_joiner(node_.context(now), from.id, request, answer);
+  } else {
+    answer.kind = JoinAnswer::Kind::kAsk;
+    if (node_.leader() && !node_.no_quorum(now))
+      answer.address = node_.peers().address_of(node_.leader());
+    node_.peers().carry_to_leader(from.id, request);
+  }
+  node_.peers().post_to(from.id, answer);
+}
+
+void Membership::on_message(Instant now, const Peer& from, const Heading& heading,
+                            const JoinAnswer& answer) {
+  if (heading.destination != node_.id() || !heading.cluster) return;
+  if (node_.has_replica() && heading.cluster != node_.cluster()) return;
+  joining_.on_answer(now, heading.cluster, from.address, answer, node_.log());
+  if (answer.kind != JoinAnswer::Kind::kFetch || answer.address.empty()) return;
+  if (node_.has_replica() || snapshots_.is_fetching() || founding_.phase() != Phase::kFresh) return;
+  if (!founding_.two_clusters(now).empty()) return;  // the other was not heard when we asked
+  // Nor may this process show less than its last incarnation did.
+  snapshots_.ask_for_state(now, answer.address,
+                           std::max(answer.at_least, gate_.applied_of(heading.cluster)));
+}
+
+}  // namespace ram::node

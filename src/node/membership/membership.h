@@ -1,0 +1,145 @@
+// Membership (docs/internals/membership.md sections 1 to 5).
+//
+// membership.cc has the bootstrap and joining of this node, membership_leaving.cc its leaving and
+// removal, and membership_changes.cc what it does as the leader: membership changes and leadership
+// transfer.
+//
+// One thread.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "base/function_ref.h"
+#include "node/local_node.h"
+#include "node/membership/admission.h"
+#include "node/membership/departure.h"
+#include "node/membership/founding.h"
+#include "node/membership/hand_over.h"
+#include "node/membership/joining.h"
+#include "node/membership/removal.h"
+#include "node/membership/silence_marks.h"
+#include "node/memory/memory_budget.h"
+#include "node/reads/fences.h"
+#include "node/states/snapshot_transfer.h"
+#include "node/writes/own_records.h"
+
+namespace ram::node {
+
+class Membership {
+ public:
+  // Appends a record to the leader's log.
+  using Submit = FunctionRef<void(SharedBytes& record)>;
+
+  // All references outlive this object.
+  Membership(LocalNode& node, SnapshotTransfer& snapshots, FenceRounds& rounds,
+             SilenceMarks& silence_marks, const ReadGate& gate, const OwnRecords& own,
+             const MemoryBudget& memory);
+
+  const Founding& founding() const { return founding_; }
+  const Joining& joining() const { return joining_; }
+  const Departure& departure() const { return departure_; }
+  const Admission& admission() const { return admission_; }
+
+  // ---- bootstrap and joining ----
+
+  void start(Instant now) { founding_.start(now); }
+  void on_time(Instant now) { founding_.on_time(now); }
+  void resolved(Instant now, const std::string& name, std::vector<std::string> addresses);
+  // With each heartbeat. `waiting_for` describes the node's state for the log.
+  void beat(Instant now, FunctionRef<std::string()> waiting_for);
+  // Sees each message that arrives before this node has a replica.
+  void look_for_cluster(const Peer& from, const Frame& frame);
+  void on_member_seen(const std::string& address) { joining_.get_acquainted(address); }
+  bool wants_snapshot(Instant now) const;
+  // The node has entered a cluster; for on_joined(), by its first snapshot.
+  void enter(const machine::Parameters& parameters);
+  void on_joined() { founding_.joined(); }
+  // This node's entry in the Raft configuration.
+  std::string description() const;
+  bool uncommitted() const {
+    return founding_.phase() == Phase::kFresh && !snapshots_.is_fetching();
+  }
+
+  // ---- leaving ----
+
+  void leave();
+  void turn_leaving(Instant now);
+  Leaving how_far_gone() const;
+  // Ends this incarnation. The next one asks the node at `address` to admit it.
+  void rejoin_at(const std::string& address);
+  bool spent() const { return founding_.abandoned() || departure_.expelled(); }
+  Former former() const;
+
+  // ---- as the leader ----
+
+  // The leader or the term has changed. `begins`: this node is the new leader.
+  void on_leader_change(Instant now, bool begins);
+  void heard(Instant now, NodeId node) { admission_.heard(now, node); }
+  // A member has echoed a round, which a removal may be waiting for.
+  void on_echo() { removal_.on_answer(); }
+  // With each heartbeat, and in each pass: makes the next membership change, if one is due.
+  void beat_changes(Instant now, Submit submit);
+  void turn_changes(Instant now) {
+    if (removal_.take_hurry()) manage(now);
+  }
+  NodeId removing() const { return removal_.member(); }
+  void tell_removed(NodeId who);
+  // These return the reason for a refusal, or an empty string if the work has begun.
+  std::string evict(Instant now, NodeId member);
+  std::string transfer_to(Instant now, NodeId member);
+
+  // While leadership moves, records are held and not submitted.
+  bool is_handing_over() const { return hand_over_.under_way(); }
+  void hold(SharedBytes record) { hand_over_.hold(std::move(record)); }
+  // In each pass. Passes the held records to `submit` if this node remains the leader.
+  void turn_hand_over(Instant now, Submit submit);
+
+  void on_message(Instant now, const Peer& from, const Heading& heading, const Standing& standing);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const FoundingNote& note);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const JoinRequest& request);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const JoinAnswer& answer);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const MembershipQuery& query);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const Removed& removed);
+
+ private:
+  Founding::Self founding_self() const;
+  void seek_membership(Instant now);
+  // Addresses, not our own, of members of our cluster; and those of the list as well.
+  std::vector<std::string> addresses_of_members() const;
+  std::vector<std::string> where_members_may_be() const;
+
+  bool someone_stays(Instant now) const;
+  bool nobody_else_is_there(Instant now) const;
+  void withdraw(Instant now);
+  void say_farewell(Instant now, Leaving when);
+  void seek_word(Instant now);
+  void be_removed();
+
+  void set_entry_terms();
+  void mark_silent_nodes(Instant now, Submit submit);
+  void evict_marked_members(Instant now);
+  void manage(Instant now);
+  std::string what_changes(Instant now, const consensus::Configuration& next) const;
+  bool may_lead(Instant now, const consensus::Server& server) const;
+  void begin_hand_over(Instant now, NodeId to);
+
+  LocalNode& node_;
+  SnapshotTransfer& snapshots_;
+  FenceRounds& rounds_;
+  SilenceMarks& silence_marks_;
+  const ReadGate& gate_;
+  const OwnRecords& own_;
+  const MemoryBudget& memory_;
+
+  Founding founding_;
+  Joining joining_;
+  Departure departure_;
+  Admission admission_;
+  Removal removal_;
+  HandOver hand_over_;
+};
+
+}  // namespace ram::node

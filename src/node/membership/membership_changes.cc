@@ -1,0 +1,165 @@
+// What Membership does while this node leads: membership changes and leadership transfer.
+
+#include <algorithm>
+#include <chrono>
+
+#include "machine/record.h"
+#include "node/membership/membership.h"
+#include "node/owned/sweep.h"
+#include "node/peer/member_description.h"
+
+namespace ram::node {
+
+using consensus::Role;
+using consensus::Server;
+
+void Membership::on_leader_change(Instant now, bool begins) {
+  if (begins) admission_.restart(now);
+  if (!node_.leads()) hand_over_.end();
+  removal_.drop();
+}
+
+void Membership::beat_changes(Instant now, Submit submit) {
+  if (!node_.leases().clock_trusted()) begin_hand_over(now, NodeId());
+  admission_.beat(now, node_.replica());
+  mark_silent_nodes(now, submit);
+  evict_marked_members(now);
+  manage(now);
+}
+
+std::string Membership::evict(Instant now, NodeId member) {
+  std::string refused = admission_.evict(now, member, node_.replica());
+  if (refused.empty()) removal_.hurry();
+  return refused;
+}
+
+// What it takes to be let in.
+void Membership::set_entry_terms() {
+  admission_.expect(node_.level_in_log(), std::min(node_.state_bytes(), memory_.limit().bytes));
+}
+
+// Makes the next change of the members, if one is due and may be made. Requires: we lead, and the
+// turn took note of it.
+void Membership::manage(Instant now) {
+  if (!node_.leader_watch().leads(node_.replica()) || hand_over_.under_way()) {
+    removal_.drop();
+    return;
+  }
+  set_entry_terms();
+  auto next = admission_.next_change(now, node_.replica());
+  NodeId removed;
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (next && next->find(server.id) == nullptr) removed = server.id;
+  }
+  // Who is to go may still read under a lease of ours (docs/internals/read-leases.md R7).
+  if (!node_.leases().may_remove(now, removed)) next.reset();
+  if (!next || !removed) removal_.drop();
+  if (!next) return;
+  if (removed && !removal_.rest_is_there(node_.context(now), removed, *next, rounds_)) return;
+  node_.log().info("changing the members: " + what_changes(now, *next) + "; " +
+                   std::to_string(next->servers.size()) + " of them then, " +
+                   std::to_string(next->voters()) + " with a vote");
+  if (!node_.replica().change(now, *next)) node_.log().debug("the change has to wait");
+}
+
+// For people. The next configuration differs from ours in one member.
+std::string Membership::what_changes(Instant now, const consensus::Configuration& next) const {
+  const auto who = [](const consensus::Server& server) {
+    const auto description = decode_description(server.description);
+    return description ? description->name + " at " + description->address : std::string("one");
+  };
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    const consensus::Server* then = next.find(server.id);
+    if (then != nullptr && then->role != server.role) return who(server) + " gets a vote";
+    if (then != nullptr) continue;
+    if (admission_.leaving(server.id)) return who(server) + " leaves";
+    return who(server) + " is taken out, silent for " +
+           std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(
+                              now - std::min(admission_.last_heard(server.id),
+                                             silence_marks_.since(server.id)))
+                              .count()) +
+           " ms";
+  }
+  for (const consensus::Server& server : next.servers) {
+    if (node_.replica().latest().find(server.id) == nullptr) return who(server) + " joins";
+  }
+  return "none";
+}
+
+// Lets later leaders go on counting a node's silence (membership/silence_marks.h).
+void Membership::mark_silent_nodes(Instant now, Submit submit) {
+  if (node_.machine().level() < kLevelTwo || !node_.replica().barrier_committed() ||
+      hand_over_.under_way())
+    return;
+  const auto mark = [&](NodeId node) {
+    if (node == node_.id() || !silence_marks_.begin_marking(node, node_.replica().term())) return;
+    SharedBytes record(machine::encode_silence(node));
+    submit(record);
+  };
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (admission_.silent(now, server.id)) mark(server.id);
+  }
+  // A node with ephemeral keys is marked sooner, as this wait adds to the owner timeout.
+  const Duration patience = 3 * heartbeat_of(node_.failover_after());
+  for (const auto& [origin, session] : node_.machine().sessions().all()) {
+    if (now - admission_.last_heard(origin) >= patience &&
+        rows_of(node_.slot().current(), origin) > 0) {
+      mark(origin);
+    }
+  }
+}
+
+// Admission counts --evict-after within one term. These members were silent under earlier leaders.
+void Membership::evict_marked_members(Instant now) {
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (silence_marks_.since(server.id) > now - node_.options().evict_after) continue;
+    if (!admission_.was_heard(server.id)) (void)admission_.evict(now, server.id, node_.replica());
+  }
+}
+
+// ---- leadership transfer ----
+
+std::string Membership::transfer_to(Instant now, NodeId member) {
+  if (member == node_.id()) return {};
+  if (member) {
+    const Server* server = node_.replica().latest().find(member);
+    if (server == nullptr) return "the node is a member no more";
+    const auto description = decode_description(server->description);
+    const std::string name = description ? description->name : "the node";
+    if (server->role != Role::kVoter)
+      return name + " has no vote, and cannot lead; `ram status` shows who has one";
+    if (admission_.silent(now, member)) {
+      return name + " is silent: nothing was heard of it for an election timeout";
+    }
+    if (admission_.leaving(member)) return name + " is leaving";
+    if (!may_lead(now, *server)) return name + " has a clock that misbehaved, as the leader's did";
+  } else if (node_.replica().latest().voters() == 1) {
+    return "there is no other voter that could lead";
+  }
+  begin_hand_over(now, member);
+  return {};
+}
+
+bool Membership::may_lead(Instant now, const Server& server) const {
+  // Nor someone who would have to hand it on, unless we go anyway.
+  const bool trusts_its_clock = departure_.begun() || node_.leases().clock_trusted() ||
+                                node_.leases().leader().wants_lease(server.id);
+  return server.role == Role::kVoter && server.id != node_.id() && trusts_its_clock &&
+         !admission_.silent(now, server.id) && !admission_.leaving(server.id);
+}
+
+void Membership::begin_hand_over(Instant now, NodeId to) {
+  const auto may = [&](const Server& server) { return may_lead(now, server); };
+  node_.wake_if(hand_over_.begin(node_.context(now), to, may));
+}
+
+void Membership::turn_hand_over(Instant now, Submit submit) {
+  if (!hand_over_.under_way()) return;
+  const auto may = [&](const Server& server) { return may_lead(now, server); };
+  for (SharedBytes& record : hand_over_.turn(node_.context(now), may)) {
+    submit(record);
+  }
+  node_.wake_if(!hand_over_.under_way());
+}
+
+}  // namespace ram::node

@@ -1,0 +1,301 @@
+#include "node/membership/quorum_recovery.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "node/report/text.h"
+
+namespace ram::node {
+
+using consensus::Server;
+
+void QuorumRecovery::recover(Instant now, bool others_are_dead, Recovery::Done done) {
+  if (!node_.has_replica()) {
+    done(
+        Status::invalid("this node is not part of a cluster; there is nothing to recover. Run "
+                        "`ram recover` on a node that survived"));
+  } else if (!node_.no_quorum(now)) {
+    done(
+        Status::invalid("this node is not in state no-quorum: its cluster is not lost, or not for "
+                        "long enough (four election timeouts) to know it"));
+  } else if (recovery_) {
+    done(Status::overloaded("a recovery is under way at this node; wait for it"));
+  } else {
+    begin_recovery(now, {others_are_dead, NodeId(), Nonce(), std::move(done)});
+  }
+}
+
+void QuorumRecovery::stop() {
+  if (recovery_) end_recovery(Status::unavailable("the node stopped"));
+}
+
+void QuorumRecovery::begin_recovery(Instant now, Recovery::Request request) {
+  const uint64_t wants_report =
+      node_.options().legacy_recovery ? 0 : RecoveryQuestion::kWantsReport;
+  recovery_.emplace(Nonce(node_.draw_random() >> 1 | wants_report), std::move(request), now,
+                    node_.failover_after());
+  recovery_->add_addresses(node_.options().join);
+  node_.wake();
+  ask_survivors();
+}
+
+void QuorumRecovery::end_recovery(Result<std::string> result) {
+  std::exchange(recovery_, std::nullopt)->request().done(std::move(result));
+}
+
+Recovery::Self QuorumRecovery::as_survivor(Instant now) const {
+  const LocalNode::LogEnd known = node_.log_end();
+  const WallMs complete = node_.complete_until(now);
+  return {.id = node_.id(),
+          .name = node_.options().name,
+          .last_term = known.last_term,
+          .last = known.last,
+          .members = node_.replica().latest(),
+          .complete_until = complete == WallMs(0) ? "" : text_of(complete),
+          .was_receiving = node_.replica().installing(),
+          .leaving = membership_.departure().begun()};
+}
+
+// The members, and the other nodes that this one has heard: they may have joined without its
+// knowledge, or be about to.
+std::vector<std::string> QuorumRecovery::known_addresses() const {
+  std::vector<std::string> addresses;
+  for (const Server& server : node_.replica().latest().servers) {
+    addresses.push_back(node_.peers().address_of(server.id));
+  }
+  for (std::string& address : node_.peers().addresses_of_strangers()) {
+    const bool is_new = std::find(addresses.begin(), addresses.end(), address) == addresses.end();
+    if (is_new && addresses.size() < kSurvivorsMax) addresses.push_back(std::move(address));
+  }
+  return addresses;
+}
+
+void QuorumRecovery::beat(Instant now) {
+  if (recovery_) {
+    ask_survivors();
+  } else if (node_.no_quorum(now) && now >= next_greeting_) {
+    // A question that belongs to no survey. A member that does not know this node will now ask it.
+    next_greeting_ = now + node_.failover_after() / 2;
+    for (const Server& server : node_.replica().latest().servers) {
+      if (server.id == node_.id()) continue;
+      node_.peers().post(node_.peers().address_of(server.id), NodeId(), RecoveryQuestion{});
+    }
+  }
+  others_.beat(node_.replica().latest(), node_.peers(),
+               [&](const Peer& node, ClusterId ancestor) { tell_refounded(now, node, ancestor); });
+}
+
+void QuorumRecovery::ask_survivors() {
+  if (const NodeId delegate = recovery_->delegate()) {
+    node_.peers().post(recovery_->survivors().at(delegate).address, delegate,
+                       RecoveryRequest{recovery_->nonce(), recovery_->request().others_are_dead});
+    return;
+  }
+  recovery_->add_addresses(known_addresses());
+  for (const std::string& address : recovery_->addresses()) {
+    // Whoever lives there now: also one that has come back, and knows more of the cluster than we.
+    if (address != node_.options().address) {
+      node_.peers().post(address, NodeId(), RecoveryQuestion{recovery_->nonce()});
+    }
+  }
+}
+
+void QuorumRecovery::turn(Instant now) {
+  if (!recovery_) return;
+  if (!node_.no_quorum(now)) {
+    end_recovery(Status::invalid("a leader is there again; nothing needs recovering"));
+    return;
+  }
+  if (recovery_->delegate()) {
+    if (const Status status = recovery_->check_delegate(now); !status.ok()) end_recovery(status);
+    return;
+  }
+  if (recovery_->surveying(now)) return;
+  using Kind = Recovery::Verdict::Kind;
+  const Recovery::Self self = as_survivor(now);
+  const Recovery::Verdict verdict = recovery_->decide(now, self);
+  switch (verdict.kind) {
+    case Kind::kWait:
+      return;
+    case Kind::kRefuse:
+      if (verdict.best) {
+        node_.peers().post(recovery_->survivors().at(verdict.best).address, verdict.best,
+                           Deferral{self.last_term, self.last});
+      }
+      return end_recovery(verdict.refusal);
+    case Kind::kDelegate:
+      recovery_->delegate(verdict.best, self);
+      return ask_survivors();
+    case Kind::kContinue:
+      if (node_.options().mistakes.recovers_members_only && !node_.is_member()) {
+        return end_recovery(Status::invalid("recover on a member"));
+      }
+      return continue_alone(now, self);
+  }
+}
+
+void QuorumRecovery::continue_alone(Instant now, const Recovery::Self& self) {
+  std::vector<Peer> survivors;
+  for (const auto& [id, survivor] : recovery_->survivors()) {
+    survivors.push_back({id, survivor.address});
+  }
+  // What is visible was committed. Of the rest the dead may have had others.
+  others_.leave_behind(node_.cluster(), node_.machine().revision(), node_.id(), self.members,
+                       node_.peers(), survivors);
+  found_anew_(now);
+  const std::string report =
+      "recovered: cluster " + text_of(node_.cluster()) + " of one node goes on from " +
+      text_of(node_.machine().parameters().ancestors.front()) + ", from revision " +
+      std::to_string(node_.machine().revision().value) + " on; without " +
+      recovery_->missing(self) +
+      (self.was_receiving ? ", nor the newer state that " + self.name + " was receiving" : "") +
+      (self.complete_until.empty() ? "" : "; complete until " + self.complete_until);
+  node_.log().warning(report);
+  end_recovery(report);
+}
+
+void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& heading,
+                                const RecoveryQuestion& question) {
+  if (!node_.has_replica() || from.id == node_.id() || !question.nonce) return;
+  RecoveryAnswer answer{question.nonce};
+  if (heading.cluster == node_.cluster()) {
+    answer.quorum = !node_.no_quorum(now);
+    answer.recovering = recovery_ && recovery_->request().others_are_dead &&
+                        !recovery_->delegate() && !membership_.departure().begun();
+    const LocalNode::LogEnd known = node_.log_end();
+    answer.last_term = known.last_term;
+    answer.last = known.last;
+  } else if (node_.machine().parameters().goes_on_from(heading.cluster)) {
+    answer.recovered = true;
+  } else {
+    return;
+  }
+  // As one of its cluster: who asks knows no other.
+  if ((question.nonce.value & RecoveryQuestion::kWantsReport) == 0 ||
+      node_.options().legacy_recovery) {
+    node_.peers().post_as(heading.cluster, from.address, from.id, answer);
+    return;
+  }
+  const Nonce delegation = recovery_ && recovery_->delegate() ? recovery_->nonce() : Nonce();
+  node_.peers().post_as(
+      heading.cluster, from.address, from.id,
+      SurvivorReport{answer, node_.options().name, membership_.departure().begun(), delegation,
+                     known_addresses()});
+}
+
+void QuorumRecovery::hear_survivor(const Peer& from, Recovery::Survivor survivor) {
+  if (!recovery_ || from.id == node_.id()) return;
+  RecoveryAnswer& answer = survivor.report.answer;
+  if (node_.options().mistakes.recovers_worse) answer.last_term = Term();
+  if (node_.options().mistakes.recovers_twice) answer.recovered = answer.recovering = false;
+  recovery_->on_answer(from.id, std::move(survivor));
+}
+
+void QuorumRecovery::on_message(Instant, const Peer& from, const Heading& heading,
+                                const RecoveryAnswer& answer) {
+  if (!node_.accepts(heading)) return;
+  hear_survivor(from, {from.address, {answer, "", false, Nonce(), {}}, /*legacy=*/true});
+}
+
+void QuorumRecovery::on_message(Instant, const Peer& from, const Heading& heading,
+                                const SurvivorReport& report) {
+  if (node_.accepts(heading)) hear_survivor(from, {from.address, report});
+}
+
+void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& heading,
+                                const RecoveryRequest& request) {
+  if (!request.nonce) return;
+  const auto reply = [this, from, cluster = heading.cluster] {
+    node_.peers().post_as(cluster, from.address, from.id, last_result_);
+  };
+  if (request.nonce == last_result_.nonce) return reply();
+  // The sender repeats its request, and learns of a recovery like any other survivor.
+  if (!node_.accepts(heading) || recovery_) return;
+  const auto done = [this, reply, nonce = request.nonce](const Result<std::string>& result) {
+    const std::string& text = result.ok() ? *result : result.status().message();
+    last_result_ = {nonce, result.ok(), text.substr(0, RecoveryResult::kTextBytesMax)};
+    reply();
+  };
+  begin_recovery(now, {request.others_are_dead, from.id, request.nonce, done});
+}
+
+void QuorumRecovery::on_message(Instant, const Peer& from, const Heading& heading,
+                                const RecoveryResult& result) {
+  if (!node_.accepts(heading) || !recovery_) return;
+  if (from.id != recovery_->delegate() || result.nonce != recovery_->nonce()) return;
+  end_recovery(recovery_->relay(result.ok, result.text));
+}
+
+// What comes from another cluster is dropped, and people are told; who says Refounded is told of
+// where that is taken in.
+void QuorumRecovery::meet(Instant now, const Peer& from, const Frame& frame) {
+  const ClusterId other = frame.heading.cluster;
+  if (!node_.is_member() || !other || other == node_.cluster()) return;
+  if (std::holds_alternative<Refounded>(frame.message)) return;
+  if (!others_.may_tell_of(now, from.address)) return;
+  if (!node_.machine().parameters().goes_on_from(other)) {
+    node_.log().warning(
+        "the node at " + from.address + " is of another cluster, " + text_of(other) +
+        ", and not of this one, " + text_of(node_.cluster()) +
+        "; either may have data that the other has not: ram status shows how much. To "
+        "give one up, stop its nodes, and start them again with --join naming a node of "
+        "the other; else correct the addresses in --join");
+    // So that it says so as well. It has no other reason to call.
+    node_.peers().post(from.address, from.id, membership_.founding().standing(Nonce(), ""));
+    return;
+  }
+  node_.log().warning(
+      "the node at " + from.address + " is of cluster " + text_of(other) +
+      ", from which this one, " + text_of(node_.cluster()) +
+      ", was recovered; it joins by itself, unless a majority of that cluster lives: then "
+      "there are two clusters; stop the nodes of one, and start them again with --join "
+      "naming a node of the other");
+  tell_refounded(now, from, other);
+}
+
+void QuorumRecovery::on_link_up(Instant now, const std::string& address) {
+  others_.on_link_up(
+      address, [&](const Peer& node, ClusterId ancestor) { tell_refounded(now, node, ancestor); });
+}
+
+void QuorumRecovery::answer_if_left_behind(Instant now, const Peer& from, ClusterId cluster) {
+  if (!node_.has_replica() || from.id == node_.id() || cluster == node_.cluster()) return;
+  if (node_.machine().parameters().goes_on_from(cluster)) tell_refounded(now, from, cluster);
+}
+
+// To one that was left behind: by any member, since it may reach no other.
+void QuorumRecovery::tell_refounded(Instant now, const Peer& to, ClusterId ancestor) {
+  if (!node_.is_member() || node_.no_quorum(now)) return;
+  node_.peers().post(to.address, to.id, Refounded{ancestor});
+}
+
+void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& heading,
+                                const Refounded& refounded) {
+  // Also one that has the state, and that nobody can let in any more.
+  if (!node_.has_replica() || heading.destination != node_.id()) return;
+  // Who has a quorum is the cluster, whatever somebody far away was told.
+  if (refounded.ancestor != node_.cluster() || heading.cluster == node_.cluster()) return;
+  if (!node_.no_quorum(now) && !node_.options().mistakes.heeds_heirs) {
+    if (!others_.may_tell_of(now, from.address)) return;
+    node_.log().warning(
+        "the node at " + from.address + " was recovered from this cluster, " +
+        text_of(node_.cluster()) + ", as " + text_of(heading.cluster) +
+        ", though a majority of this one lives: there are two clusters; stop the nodes of "
+        "one, and start them again with --join naming a node of the other");
+    return;
+  }
+  node_.log().warning("the cluster was recovered elsewhere, as " + text_of(heading.cluster) +
+                      "; this node discards its state and joins it");
+  if (recovery_) {
+    const std::string where = "the node at " + from.address;
+    // The delegate's result may have been lost, or it may have delegated in turn.
+    const bool as_asked = recovery_->delegate() && recovery_->request().others_are_dead;
+    end_recovery(
+        as_asked ? recovery_->relay(true, "recovered: cluster " + text_of(heading.cluster) +
+                                              " goes on from " + text_of(node_.cluster()))
+                 : Status::invalid(where + " was recovered already; this node joins it by itself"));
+  }
+  membership_.rejoin_at(from.address);
+}
+
+}  // namespace ram::node

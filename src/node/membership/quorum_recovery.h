@@ -1,0 +1,74 @@
+// Recovery from a loss of quorum (docs/internals/membership.md section 6): runs this node's attempt
+// (recovery.h), answers those of others, and tells nodes of the old cluster about the new one.
+//
+// One thread.
+#pragma once
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "node/local_node.h"
+#include "node/membership/membership.h"
+#include "node/membership/other_clusters.h"
+#include "node/membership/recovery.h"
+
+namespace ram::node {
+
+class QuorumRecovery {
+ public:
+  // Turns this node's data into a new cluster of one.
+  using FoundAnew = std::function<void(Instant now)>;
+
+  // The references outlive this object.
+  QuorumRecovery(LocalNode& node, Membership& membership, FoundAnew found_anew)
+      : node_(node), membership_(membership), found_anew_(std::move(found_anew)) {}
+
+  void recover(Instant now, bool others_are_dead, Recovery::Done done);
+  // With each heartbeat, and in each pass. They require a replica.
+  void beat(Instant now);
+  void turn(Instant now);
+  void stop();
+  Revision inherited() const { return others_.inherited(); }
+
+  // Sees each message, to notice nodes of other clusters.
+  void meet(Instant now, const Peer& from, const Frame& frame);
+  void on_link_up(Instant now, const std::string& address);
+  // `from`, a node of `cluster`, has asked whether it is still a member.
+  void answer_if_left_behind(Instant now, const Peer& from, ClusterId cluster);
+
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const RecoveryQuestion& question);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const RecoveryAnswer& answer);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const SurvivorReport& report);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const RecoveryRequest& request);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const RecoveryResult& result);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const Refounded& refounded);
+
+ private:
+  Recovery::Self as_survivor(Instant now) const;
+  std::vector<std::string> known_addresses() const;
+  void begin_recovery(Instant now, Recovery::Request request);
+  void end_recovery(Result<std::string> result);
+  void ask_survivors();
+  void hear_survivor(const Peer& from, Recovery::Survivor survivor);
+  void continue_alone(Instant now, const Recovery::Self& self);
+  void tell_refounded(Instant now, const Peer& to, ClusterId ancestor);
+
+  LocalNode& node_;
+  Membership& membership_;
+  const FoundAnew found_anew_;
+  std::optional<Recovery> recovery_;  // under way
+  RecoveryResult last_result_;        // of a delegated request, in case that is repeated
+  Instant next_greeting_{};
+  OtherClusters others_;
+};
+
+}  // namespace ram::node

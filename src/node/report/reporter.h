@@ -1,0 +1,80 @@
+// Status reports about this node and the other members. It only reads the other parts.
+//
+// One thread.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "node/local_node.h"
+#include "node/membership/cluster_level.h"
+#include "node/membership/membership.h"
+#include "node/reads/waiting_reads.h"
+#include "node/report/cluster_view.h"
+#include "node/report/memory_pressure.h"
+#include "node/report/state_times.h"
+
+namespace ram::node {
+
+class Reporter {
+ public:
+  // All references outlive this object.
+  Reporter(LocalNode& node, const Membership& membership, const SnapshotTransfer& snapshots,
+           const ClusterLevel& level, const ReadGate& gate, const WaitingReads& reads,
+           const OwnRecords& own, const MemoryBudget& memory)
+      : node_(node),
+        membership_(membership),
+        snapshots_(snapshots),
+        level_(level),
+        gate_(gate),
+        reads_(reads),
+        own_(own),
+        memory_(memory) {}
+
+  NodeStatus status(Instant now) const;
+  std::vector<Member> members(Instant now) const;
+  Digest digest() const;
+  // Requires: a replica. For people: who is missing, and what is here.
+  std::string why_no_quorum(Instant now) const;
+
+  void start(Instant now) { started_ = now; }
+  void count_write() { ++writes_done_; }
+  // Requires: a replica. Call with each heartbeat, and when the leader or the quorum changes.
+  void look_at_members(Instant now);
+  // Sees each message of this cluster.
+  void on_contact(Instant now, NodeId from, const PeerMessage& message) {
+    view_.on_contact(node_.context(now), from, message);
+  }
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const StatusReport& report);
+
+ private:
+  void add_candidates(Instant now, std::vector<Member>& members) const;
+  NoLease why_no_lease(Instant now) const;
+  NoLease why_no_lease(Instant now, NodeId member) const;
+  void report_delays(NodeStatus& status) const;
+  void report_health(NodeStatus& status) const;
+  bool standbys_will_vote() const;
+  MemberState state_of(Instant now, const consensus::Server& member) const;
+  MemberStatus self_reported(NodeId member) const;
+  std::vector<MemberStatus> member_statuses(Instant now) const;
+  Instant last_heard(NodeId member) const;
+
+  LocalNode& node_;
+  const Membership& membership_;
+  const SnapshotTransfer& snapshots_;
+  const ClusterLevel& level_;
+  const ReadGate& gate_;
+  const WaitingReads& reads_;
+  const OwnRecords& own_;
+  const MemoryBudget& memory_;
+
+  StateTimes state_times_;
+  ClusterView view_;
+  MemoryPressure memory_pressure_;
+  Instant started_{};
+  uint64_t writes_done_ = 0;
+};
+
+}  // namespace ram::node
