@@ -1,18 +1,19 @@
 ram_layer(NAME sim
-  SOURCES ambush.cc ambush_states.cc checkers/agreement.cc checkers/claims.cc
-          checkers/linearizable.cc checkers/model.cc checkers/revision_order.cc
-          checkers/serializable.cc describe_frame.cc faults.cc finale.cc levels.cc loss.cc place.cc
-          receivers.cc report.cc run.cc runner.cc script.cc sim_transport.cc stage.cc swarm.cc
-          workloads/attempts.cc workloads/calls.cc workloads/deadlines.cc workloads/ends.cc
-          workloads/history.cc
-          workloads/invariants.cc workloads/messages.cc workloads/owners.cc workloads/registers.cc
-          workloads/scans.cc workloads/watches.cc world.cc
+  SOURCES ambush.cc ambush_snapshots.cc describe_frame.cc faults.cc finale.cc levels.cc loss.cc
+          place.cc receivers.cc report.cc run.cc runner.cc script.cc sim_transport.cc stage.cc
+          swarm.cc world.cc
+          checkers/agreement.cc checkers/claims.cc checkers/linearizable.cc checkers/model.cc
+          checkers/revision_order.cc checkers/serializable.cc
+          workloads/attempts.cc workloads/calls.cc workloads/deadlines.cc workloads/expiry.cc
+          workloads/history.cc workloads/invariants.cc workloads/messages.cc workloads/owners.cc
+          workloads/registers.cc workloads/scans.cc workloads/watches.cc
   DEPENDS node consensus machine store changes channels owners base)
 ram_binary(NAME ram-sim SOURCES main.cc DEPENDS sim)
 ram_test(NAME sim
-  SOURCES checkers/linearizable_test.cc checkers/revision_order_test.cc
-          checkers/serializable_test.cc plays/elections_test.cc plays/leases_test.cc
-          plays/members_test.cc plays/memory_test.cc
-          plays/reads_test.cc plays/recovery_test.cc run_test.cc
-          sim_clock_test.cc sim_transport_test.cc workloads/history_test.cc
+  SOURCES run_test.cc sim_clock_test.cc sim_transport_test.cc
+          checkers/linearizable_test.cc checkers/revision_order_test.cc
+          checkers/serializable_test.cc
+          plays/elections_test.cc plays/leases_test.cc plays/members_test.cc plays/memory_test.cc
+          plays/reads_test.cc plays/recovery_test.cc
+          workloads/history_test.cc
   DEPENDS sim)

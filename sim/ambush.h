@@ -60,7 +60,7 @@ class Ambush {
   void plan_stall();
   void plan_hand_over();
   void plan_evict();
-  void plan_orphan();  // ambush_states.cc
+  void plan_orphan();  // ambush_snapshots.cc
 
   void then(std::function<void()> act) { steps_.push_back({nullptr, {}, std::move(act)}); }
   void after(Duration span, std::function<void()> act) {

@@ -131,10 +131,10 @@ class Describe {
     out_ << "member? known " << m.known.value << (m.leaving == Leaving::kNo ? "" : ", to leave");
   }
   void operator()(const Removed& m) { out_ << "removed! index " << m.index.value; }
-  void operator()(const ErrandRequest& m) {
-    out_ << (m.kind == ErrandKind::kEvict ? "evict? " : "transfer? ") << m.target.value;
+  void operator()(const AdminRequest& m) {
+    out_ << (m.kind == AdminKind::kEvict ? "evict? " : "transfer? ") << m.target.value;
   }
-  void operator()(const ErrandRefusal& m) { out_ << "operation refused " << m.reason; }
+  void operator()(const AdminRefusal& m) { out_ << "operation refused " << m.reason; }
   void operator()(const Relay& m) {
     out_ << "relay of ";
     if (const auto frame = decode_frame(m.frame.front())) {

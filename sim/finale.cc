@@ -21,8 +21,8 @@ constexpr Duration kHealMax = seconds(60);
 
 // The keys of an owner that has gone are gone within this time (docs/concepts/locks.md). Where
 // writes are slow, so many more of its node may follow, one after the other: a removal is one,
-// which waits for another (node/owned/owned_keys.cc), and for those two of an owner that went
-// before.
+// which waits for another (node/ephemeral/ephemeral_keys.cc), and for those two of an owner that
+// went before.
 constexpr Duration kOwnedStayMax = seconds(1);
 constexpr int kOwnedWritesMax = 4;
 

@@ -98,7 +98,7 @@ class Run {
     workloads_.push_back(make_ring(scene_));
     workloads_.push_back(make_lists(scene_));
     workloads_.push_back(make_boards(scene_));
-    workloads_.push_back(make_ends(scene_));
+    workloads_.push_back(make_expiring_keys(scene_));
     workloads_.push_back(make_scans(scene_));
     workloads_.push_back(make_messages(scene_));
     workloads_.push_back(make_watching(scene_));

@@ -53,7 +53,7 @@ std::unique_ptr<Workload> make_bank(const Scene& scene);
 std::unique_ptr<Workload> make_ring(const Scene& scene);
 std::unique_ptr<Workload> make_lists(const Scene& scene);
 std::unique_ptr<Workload> make_boards(const Scene& scene);
-std::unique_ptr<Workload> make_ends(const Scene& scene);
+std::unique_ptr<Workload> make_expiring_keys(const Scene& scene);
 // A part of that one.
 std::unique_ptr<Workload> make_deadlines(const Scene& scene);
 // No key of it lasts longer than this.

@@ -13,7 +13,7 @@
 namespace ram {
 namespace {
 
-using node::ErrandKind;
+using node::AdminKind;
 using node::NodeCore;
 using node::Runtime;
 
@@ -292,7 +292,7 @@ Result<std::vector<TableInfo>> Node::tables() const {
 void Node::evict(std::string_view name, WriteOptions options, Callback<Status> callback) {
   if (!inside_->admits(callback)) return;
   if (Status status = check_options(options); !status.ok()) return callback(std::move(status));
-  inside_->runtime->operate({ErrandKind::kEvict, std::string(name),
+  inside_->runtime->operate({AdminKind::kEvict, std::string(name),
                              inside_->deadline(options.timeout), std::move(callback)});
 }
 Status Node::evict(std::string_view name, WriteOptions options) {
@@ -303,7 +303,7 @@ Status Node::evict(std::string_view name, WriteOptions options) {
 void Node::transfer(std::string_view name, WriteOptions options, Callback<Status> callback) {
   if (!inside_->admits(callback)) return;
   if (Status status = check_options(options); !status.ok()) return callback(std::move(status));
-  inside_->runtime->operate({ErrandKind::kTransfer, std::string(name),
+  inside_->runtime->operate({AdminKind::kTransfer, std::string(name),
                              inside_->deadline(options.timeout), std::move(callback)});
 }
 Status Node::transfer(std::string_view name, WriteOptions options) {
@@ -315,7 +315,7 @@ void Node::raise(WriteOptions options, Callback<Status> callback) {
   if (!inside_->admits(callback)) return;
   if (Status status = check_options(options); !status.ok()) return callback(std::move(status));
   inside_->runtime->operate(
-      {ErrandKind::kRaise, {}, inside_->deadline(options.timeout), std::move(callback)});
+      {AdminKind::kRaise, {}, inside_->deadline(options.timeout), std::move(callback)});
 }
 Status Node::raise(WriteOptions options) {
   return inside_->wait_for<Status>([&](auto callback) { raise(options, std::move(callback)); });

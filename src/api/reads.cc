@@ -11,7 +11,7 @@
 #include "api/attempt_inside.h"
 #include "api/node_inside.h"
 #include "api/waiter.h"
-#include "node/ends/overdue_keys.h"
+#include "node/expiry/overdue_keys.h"
 #include "ram/node.h"
 #include "store/reading.h"
 #include "value/operation_table.h"

@@ -1,38 +1,39 @@
 ram_layer(NAME node
   SOURCES core_lead.cc core_membership.cc core_pass.cc core_reads.cc core_receive.cc core_time.cc
           local_node.cc node_core.cc outbox.cc
-          ends/expiry.cc ends/overdue_keys.cc
-          listeners/headcounts.cc listeners/listeners.cc
-          membership/admission.cc membership/errands.cc membership/founding.cc
-          membership/founding_report.cc membership/hand_over.cc membership/joining.cc
-          membership/levels.cc membership/other_clusters.cc membership/recovery.cc
-          membership/administration.cc membership/cluster_level.cc membership/membership.cc
-          membership/membership_changes.cc membership/membership_leaving.cc
-          membership/quorum_recovery.cc
+          ephemeral/ephemeral_keys.cc ephemeral/loss_watch.cc ephemeral/sweep.cc
+          expiry/expiry.cc expiry/overdue_keys.cc
+          listeners/listeners.cc listeners/subscriber_counts.cc
+          membership/admin_requests.cc membership/administration.cc membership/admission.cc
+          membership/cluster_level.cc membership/founding.cc membership/founding_report.cc
+          membership/hand_over.cc membership/joining.cc membership/levels.cc
+          membership/membership.cc membership/membership_changes.cc membership/membership_leaving.cc
+          membership/other_clusters.cc membership/quorum_recovery.cc membership/recovery.cc
           memory/growth.cc memory/memory_budget.cc memory/memory_gate.cc memory/memory_limit.cc
-          owned/loss_watch.cc owned/owned_keys.cc owned/sweep.cc
           peer/member_description.cc peer/membership_codec.cc peer/peer_message.cc peer/peers.cc
           peer/status_report.cc peer/wire_fields.cc
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc
           reads/touched_keys.cc reads/waiting_reads.cc
-          report/clock_report.cc report/cluster_view.cc
-          report/event_watch.cc report/names.cc report/text.cc
-          report/reporter.cc
-          states/fetching.cc states/log_claims.cc states/pacing.cc states/remains.cc
-          states/snapshot_transfer.cc states/state_transfer.cc
-          writes/copies.cc writes/own_records.cc
+          report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
+          report/reporter.cc report/text.cc
+          snapshots/backpressure.cc snapshots/log_claims.cc snapshots/remains.cc
+          snapshots/snapshot_fetch.cc snapshots/snapshot_transfer.cc snapshots/state_transfer.cc
+          writes/own_records.cc writes/replication_waits.cc
   DEPENDS changes channels owners consensus lease machine store base)
 ram_test(NAME node
-  SOURCES core_channels_test.cc core_expiry_test.cc core_hostile_test.cc core_leases_test.cc
-          core_levels_test.cc core_long_values_test.cc core_members_test.cc core_memory_test.cc
-          core_newcomers_test.cc core_owned_test.cc core_receivers_test.cc core_records_test.cc
-          core_recovery_test.cc core_survivors_test.cc core_upkeep_test.cc core_watches_test.cc
-          ends/cluster_clock_test.cc membership/admission_test.cc membership/errands_test.cc
-          membership/recovery_test.cc node_core_test.cc owned/owned_keys_test.cc
-          peer/peer_message_test.cc reads/fences_test.cc reads/read_gate_test.cc
-          core_health_test.cc report/memory_pressure_test.cc
-          report/event_watch_test.cc report/state_times_test.cc states/log_claims_test.cc
-          states/remains_test.cc states/state_transfer_test.cc writes/copies_test.cc
-          memory/memory_gate_test.cc writes/own_records_test.cc
+  SOURCES core_channels_test.cc core_ephemeral_test.cc core_expiry_test.cc core_health_test.cc
+          core_hostile_test.cc core_joiners_test.cc core_leases_test.cc core_levels_test.cc
+          core_long_values_test.cc core_members_test.cc core_memory_test.cc core_receivers_test.cc
+          core_records_test.cc core_recovery_test.cc core_survivors_test.cc core_upkeep_test.cc
+          core_watches_test.cc node_core_test.cc
+          ephemeral/ephemeral_keys_test.cc
+          expiry/cluster_clock_test.cc
+          membership/admin_requests_test.cc membership/admission_test.cc membership/recovery_test.cc
+          memory/memory_gate_test.cc
+          peer/peer_message_test.cc
+          reads/fences_test.cc reads/read_gate_test.cc
+          report/event_watch_test.cc report/memory_pressure_test.cc report/state_times_test.cc
+          snapshots/log_claims_test.cc snapshots/remains_test.cc snapshots/state_transfer_test.cc
+          writes/own_records_test.cc writes/replication_waits_test.cc
   OPTIMISED core_states_test.cc membership/founding_test.cc
   DEPENDS node TIMEOUT 180)

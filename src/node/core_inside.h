@@ -14,10 +14,11 @@
 #include <utility>
 
 #include "consensus/ports.h"
-#include "node/ends/cluster_clock.h"
-#include "node/ends/expiry.h"
-#include "node/listeners/headcounts.h"
+#include "node/ephemeral/ephemeral_keys.h"
+#include "node/expiry/cluster_clock.h"
+#include "node/expiry/expiry.h"
 #include "node/listeners/listeners.h"
+#include "node/listeners/subscriber_counts.h"
 #include "node/local_node.h"
 #include "node/membership/administration.h"
 #include "node/membership/cluster_level.h"
@@ -27,16 +28,15 @@
 #include "node/memory/memory_budget.h"
 #include "node/node_core.h"
 #include "node/outbox.h"
-#include "node/owned/owned_keys.h"
 #include "node/peer/peer_message.h"
 #include "node/reads/fences.h"
 #include "node/reads/touched_keys.h"
 #include "node/reads/waiting_reads.h"
 #include "node/report/clock_report.h"
 #include "node/report/reporter.h"
-#include "node/states/snapshot_transfer.h"
-#include "node/writes/copies.h"
+#include "node/snapshots/snapshot_transfer.h"
 #include "node/writes/own_records.h"
+#include "node/writes/replication_waits.h"
 
 namespace ram::node {
 
@@ -66,10 +66,10 @@ class NodeCore::Inside final : public consensus::Transport,
   void fence(Instant now, Instant deadline, Trust trust, FenceDone done);
   void wait_applied(Instant now, LogIndex index, Instant deadline, FenceDone done);
   void look_at_clocks(const ClockReading& reading);
-  void operate(Instant now, ErrandKind kind, const std::string& name, Instant deadline,
+  void operate(Instant now, AdminKind kind, const std::string& name, Instant deadline,
                FenceDone done);
-  void wait_for_copies(Instant now, size_t wanted, Instant deadline, Copies::Done done);
-  void end_owners() { owned_.end_owners(); }
+  void wait_for_copies(Instant now, size_t wanted, Instant deadline, ReplicationWaits::Done done);
+  void end_owners() { ephemeral_.end_owners(); }
   void on_time(Instant now);
   Instant next_deadline() const;
   void turn(Instant now);
@@ -98,7 +98,7 @@ class NodeCore::Inside final : public consensus::Transport,
   Sequence logged(NodeId origin) const;
   // Stamps `record`, in place if nobody else holds it.
   void submit_record(Instant now, SharedBytes& record);
-  void turn_owned(Instant now);
+  void turn_ephemeral(Instant now);
   void turn_leases(Instant now);
   void apply_visible();
   void apply_up_to(LogIndex visible);
@@ -146,7 +146,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void remove_due(Instant now, const OwnRecords::Send& carry);
 
   // ---- taking on a cluster's state (core_membership.cc) ----
-  OwnedKeys::Rules owned_rules() const;
+  EphemeralKeys::Rules ephemeral_rules() const;
   void become_member(const machine::Parameters& parameters);
   void start_founded(Instant now);
   void install_snapshot(Instant now);
@@ -164,7 +164,7 @@ class NodeCore::Inside final : public consensus::Transport,
   OwnRecords own_;
   WaitingReads reads_;
   FenceRounds rounds_;  // that others' reads wait for, too
-  Copies copies_;
+  ReplicationWaits replication_waits_;
   std::set<NodeId> closing_;  // sessions whose end was submitted
   Outbox outbox_;
 
@@ -172,9 +172,9 @@ class NodeCore::Inside final : public consensus::Transport,
   ClusterClock cluster_clock_;
   Expiry expiry_;
   SilenceMarks silence_marks_;
-  OwnedKeys owned_;
+  EphemeralKeys ephemeral_;
   Listeners listeners_;
-  Headcounts headcounts_;
+  SubscriberCounts subscriber_counts_;
 
   SnapshotTransfer snapshots_;
   Membership membership_;

@@ -14,7 +14,7 @@ void NodeCore::Inside::heartbeat(Instant now) {
   snapshots_.keep_fetching(now);
   if (!node_.has_replica()) return;
   node_.slot().current().seal_if_idle();
-  owned_.beat();
+  ephemeral_.beat();
   reporter_.look_at_members(now);
   memory_.look(node_.replica().latest(), node_.slot().current(), node_.log());
   snapshots_.keep_sending(now);
@@ -26,12 +26,12 @@ void NodeCore::Inside::heartbeat(Instant now) {
   if (const Instant sent = own_.oldest_sent(); sent != kNever && now - sent >= carried) {
     own_.doubt();
   }
-  copies_.ask(node_.context(now));
+  replication_waits_.ask(node_.context(now));
   recovery_.beat(now);
   admin_.ask_leader(now);
   node_.peers().beat(now, node_.leads() && node_.leader_watch().led());
   level_.report_key_order(now);
-  headcounts_.beat(node_.context(now), node_.machine().level() != kLevelZero);
+  subscriber_counts_.beat(node_.context(now), node_.machine().level() != kLevelZero);
   if (!node_.leader_watch().leads(node_.replica())) return level_.watch_level(now);
   rounds_.keep(node_.replica().latest());
   outbox_.keep(node_.replica().latest());

@@ -529,7 +529,7 @@ TEST_F(NodeCoreMembers, NothingElseIsCarriedForAStranger) {
                                               StateRequest{.transfer = Nonce(1)},
                                               CopiesRequest{},
                                               RecoveryQuestion{Nonce(1)},
-                                              ErrandRequest{.nonce = Nonce(1)},
+                                              AdminRequest{.nonce = Nonce(1)},
                                               Standing{.question = Nonce(1)}};
   for (const PeerMessage& question : questions) {
     const Relay relay = carried(stranger, village.id(leader), question);

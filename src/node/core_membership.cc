@@ -10,13 +10,13 @@
 
 namespace ram::node {
 
-OwnedKeys::Rules NodeCore::Inside::owned_rules() const {
+EphemeralKeys::Rules NodeCore::Inside::ephemeral_rules() const {
   const Duration timeout = node_.machine().parameters().owner_timeout;
   const Duration heartbeat = heartbeat_of(node_.failover_after());
   // Before others may take their keys, timers and the word to clients take their time.
-  const Duration tenure = node_.leases().times().shrunk(timeout) - 2 * heartbeat;
+  const Duration lease = node_.leases().times().shrunk(timeout) - 2 * heartbeat;
   return {.timeout = node_.options().mistakes.ends_owners_early ? node_.failover_after() : timeout,
-          .tenure = node_.options().mistakes.owners_never_know ? timeout * 1'000 : tenure,
+          .lease = node_.options().mistakes.owners_never_know ? timeout * 1'000 : lease,
           .ask_every = heartbeat,
           .ignores_mark = node_.options().mistakes.ignores_silence_mark,
           .ignores_losses = node_.options().mistakes.ignores_lost_keys};
@@ -28,7 +28,7 @@ void NodeCore::Inside::become_member(const machine::Parameters& parameters) {
   membership_.enter(parameters);
   snapshots_.enter();
   cluster_clock_ = {};  // terms of another log mean nothing here
-  owned_.enter(owned_rules());
+  ephemeral_.enter(ephemeral_rules());
   node_.slot().run_time_by(node_.clock(), 2 * heartbeat_of(node_.failover_after()));
   listeners_.enter(node_.cluster(), node_.machine().revision());
 }
@@ -62,7 +62,7 @@ void NodeCore::Inside::install_snapshot(Instant now) {
   node_.slot().set_wall(node_.machine().time(), node_.machine().elapsed());
   node_.slot().replace(std::move(snapshot->store));
   if (node_.has_replica()) {
-    owned_.losses().on_snapshot(node_.slot(), revision_before);
+    ephemeral_.losses().on_snapshot(node_.slot(), revision_before);
     if (node_.machine().level() >= kLevelTwo) silence_marks_.on_snapshot(node_.id(), now);
   }
   // All that it has beyond the token is of the same term: SnapshotTransfer::freeze().

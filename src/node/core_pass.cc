@@ -48,9 +48,9 @@ void NodeCore::Inside::turn(Instant now) {
       const auto silent = [&](NodeId receiver) {
         return membership_.admission().silent(now, receiver);
       };
-      snapshots_.pacing().turn(node_.context(now), {node_.state_bytes(), silent});
+      snapshots_.backpressure().turn(node_.context(now), {node_.state_bytes(), silent});
     }
-    turn_owned(now);
+    turn_ephemeral(now);
     send_own_records(now);
     node_.replica().flush(now);
     membership_.turn_hand_over(now, [&](SharedBytes& record) { submit_record(now, record); });
@@ -62,11 +62,11 @@ void NodeCore::Inside::turn(Instant now) {
                            now < node_.leases().lease_end());
     turn_fences(now);
     admin_.settle();
-    copies_.turn(node_.replica());
-    headcounts_.turn(node_.context(now), node_.machine().level() != kLevelZero);
+    replication_waits_.turn(node_.replica());
+    subscriber_counts_.turn(node_.context(now), node_.machine().level() != kLevelZero);
     ReadGate::barrier();
     outbox_.send(node_.context(now),
-                 {node_.stable(), rounds_.latest(), node_.leases(), snapshots_.pacing()});
+                 {node_.stable(), rounds_.latest(), node_.leases(), snapshots_.backpressure()});
     node_.wake_if(snapshots_.give_out_states());
     compact(now);
   } else if (snapshots_.has_arrived()) {
@@ -105,7 +105,7 @@ void NodeCore::Inside::follow_leadership(Instant now) {
   }
   if (!node_.leader_watch().is_news(node_.replica())) return;
   const bool begins = node_.leader_watch().begins(node_.replica());
-  snapshots_.pacing().on_leadership(node_.context(now), node_.leader_watch().led(), begins);
+  snapshots_.backpressure().on_leadership(node_.context(now), node_.leader_watch().led(), begins);
   if (begins) {
     node_.log().info("this node leads, term " + std::to_string(node_.replica().term().value));
     // All that is stable is in the log of who is elected, unless somebody told it more.
@@ -131,22 +131,22 @@ void NodeCore::Inside::follow_leadership(Instant now) {
   if (begins) log_time(now, {});
 }
 
-void NodeCore::Inside::turn_owned(Instant now) {
+void NodeCore::Inside::turn_ephemeral(Instant now) {
   const char* const why_lost = !node_.clock_trusted()             ? "this node's clock misbehaves"
                                : membership_.departure().closed() ? "this node leaves"
                                                                   : nullptr;
-  owned_.watch(now, why_lost, reads_.asker());
+  ephemeral_.watch(now, why_lost, reads_.asker());
   if (node_.machine().level() == kLevelZero || !node_.leader() || !node_.is_member()) return;
   if (node_.replica().installing() || membership_.is_handing_over()) return;
   const bool leads =
       node_.leader_watch().leads(node_.replica()) && node_.replica().barrier_committed();
-  owned_.turn(now, {.machine = node_.machine(),
-                    .slot = node_.slot(),
-                    .admission = membership_.admission(),
-                    .own = own_,
-                    .asker = reads_.asker(),
-                    .leads_in = leads ? node_.replica().term() : Term(),
-                    .leaves = membership_.departure().closed()});
+  ephemeral_.turn(now, {.machine = node_.machine(),
+                        .slot = node_.slot(),
+                        .admission = membership_.admission(),
+                        .own = own_,
+                        .asker = reads_.asker(),
+                        .leads_in = leads ? node_.replica().term() : Term(),
+                        .leaves = membership_.departure().closed()});
 }
 
 void NodeCore::Inside::send_own_records(Instant now) {
@@ -165,7 +165,7 @@ void NodeCore::Inside::send_own_records(Instant now) {
   own_.raise_to(node_.machine().level());
   if (node_.replica().installing() || membership_.is_handing_over() || !node_.is_member()) return;
   // Room is for both, what waits and what is due: neither can keep the other out.
-  const size_t window = snapshots_.pacing().window(node_.context(now));
+  const size_t window = snapshots_.backpressure().window(node_.context(now));
   const bool has_room = own_.has_room(window);
   evict_keys(now, carry);
   if (own_.waiting() > 0) {
@@ -256,9 +256,9 @@ void NodeCore::Inside::apply_up_to(LogIndex visible) {
       RAM_CHECK(touched_.is_checked(index) || machine::check_record(record.view()).ok());
       node_.machine().apply_checked(
           index, record.view(), this, node_.id(),
-          owned_.begin_record(header.origin, listeners_.begin(record, node_.machine())));
+          ephemeral_.begin_record(header.origin, listeners_.begin(record, node_.machine())));
       listeners_.end();
-      owned_.losses().end();
+      ephemeral_.losses().end();
       silence_marks_.on_applied(header, node_.clock());
     } else {
       node_.machine().apply_barrier(index);
@@ -314,7 +314,7 @@ void NodeCore::Inside::compact(Instant now) {
   // And what those need to whom a state is on its way. Seldom rather than a little each time.
   if (!node_.options().mistakes.forgets_transfers) {
     start =
-        std::max(std::min(start, snapshots_.pacing()
+        std::max(std::min(start, snapshots_.backpressure()
                                      .keep_log_from(node_.context(now), node_.leader_watch().led())
                                      .previous()),
                  log.start_of_newest(limits.log_entries + limits.transfer_log_entries,

@@ -214,7 +214,7 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
                                   const FenceRequest& request) {
   if (!node_.accepts(heading) || !node_.leads()) return;
-  membership_.heard(now, from.id);  // it counts on that, member or not (owned/tenure.h)
+  membership_.heard(now, from.id);  // it counts on that, member or not (ephemeral/owner_lease.h)
   rounds_.add({from.id, request.nonce, request.quorum});
 }
 
@@ -232,19 +232,19 @@ void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& head
 
 void NodeCore::Inside::on_message(Instant, const Peer& /*from*/, const Heading& heading,
                                   const CopiesAnswer& answer) {
-  if (node_.accepts(heading)) copies_.on_answer(answer);
+  if (node_.accepts(heading)) replication_waits_.on_answer(answer);
 }
 
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
                                   Subscribers&& told) {
   if (!node_.accepts_from_member(from, heading)) return;
-  headcounts_.on_message(node_.context(now), from.id, std::move(told));
+  subscriber_counts_.on_message(node_.context(now), from.id, std::move(told));
 }
 
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
                                   const SubscribersQuestion& question) {
   if (node_.accepts_from_member(from, heading))
-    headcounts_.on_message(node_.context(now), from.id, question);
+    subscriber_counts_.on_message(node_.context(now), from.id, question);
 }
 
 }  // namespace ram::node

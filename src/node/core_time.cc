@@ -7,7 +7,7 @@
 #include "consensus/entry_log.h"
 #include "machine/record.h"
 #include "node/core_inside.h"
-#include "node/ends/overdue_keys.h"
+#include "node/expiry/overdue_keys.h"
 #include "value/answer.h"
 
 namespace ram::node {

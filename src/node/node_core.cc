@@ -22,9 +22,9 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
       own_(node_.id(), node_.options().limits),
       reads_(node_.options().mistakes.lease),
       expiry_(node_.options().limits.expired_per_round),
-      owned_(node_.id(), node_.options().owners, silence_marks_, log, [this] { node_.wake(); }),
+      ephemeral_(node_.id(), node_.options().owners, silence_marks_, log, [this] { node_.wake(); }),
       listeners_(audience, watches, node_.options().mistakes),
-      headcounts_(audience),
+      subscriber_counts_(audience),
       snapshots_(
           node_, remains_,
           {.is_leaving = [this](NodeId id) { return membership_.admission().leaving(id); },
@@ -46,7 +46,7 @@ NodeCore::Inside::~Inside() {
   reads_.fail_all(Status::unavailable("the node stopped"));
   admin_.stop();
   recovery_.stop();
-  copies_.stop();
+  replication_waits_.stop();
 }
 
 Remains NodeCore::Inside::take_remains() {
@@ -91,7 +91,7 @@ void NodeCore::Inside::submit(Instant now, Parcel transaction, Instant deadline,
     done(Status::invalid(why), nullptr);
     return;
   }
-  if (const Status status = owned_.admit(transaction.view()); !status.ok()) {
+  if (const Status status = ephemeral_.admit(transaction.view()); !status.ok()) {
     done(status, nullptr);
     return;
   }
@@ -102,14 +102,14 @@ void NodeCore::Inside::submit(Instant now, Parcel transaction, Instant deadline,
 }
 
 void NodeCore::Inside::wait_for_copies(Instant now, size_t wanted, Instant deadline,
-                                       Copies::Done done) {
+                                       ReplicationWaits::Done done) {
   next_call_deadline_ = std::min(next_call_deadline_, deadline);
-  copies_.add(node_.applied(), wanted, deadline, std::move(done));
-  if (node_.has_replica()) copies_.ask(node_.context(now));
+  replication_waits_.add(node_.applied(), wanted, deadline, std::move(done));
+  if (node_.has_replica()) replication_waits_.ask(node_.context(now));
   node_.wake();
 }
 
-void NodeCore::Inside::operate(Instant now, ErrandKind kind, const std::string& name,
+void NodeCore::Inside::operate(Instant now, AdminKind kind, const std::string& name,
                                Instant deadline, FenceDone done) {
   if (const Status status = refusal(now); !status.ok()) {
     done(status);
@@ -129,7 +129,7 @@ void NodeCore::Inside::look_at_clocks(const ClockReading& reading) {
   if (!node_.has_replica()) return;
   const lease::ClockFinding found = node_.leases().look_at_clocks(reading);
   if (found.kind == lease::ClockFinding::Kind::kNone) return;
-  if (found.doubt()) owned_.lose_all("the clock may have stood still");
+  if (found.doubt()) ephemeral_.lose_all("the clock may have stood still");
   node_.wake();
   clock_report_.say(reading.after, found, node_.leases().times().lease, node_.log());
 }
@@ -159,7 +159,7 @@ void NodeCore::Inside::on_install(const consensus::SnapshotToken& token, NodeId 
 
 void NodeCore::Inside::on_reply(Sequence sequence, const value::Reply& reply) {
   reporter_.count_write();
-  owned_.losses().on_reply(reply.revision, own_.next_writers());
+  ephemeral_.losses().on_reply(reply.revision, own_.next_writers());
   own_.on_reply(sequence, reply);
   node_.wake_if(own_.waiting() > 0 || memory_.must_evict(node_.slot().current()));
 }
@@ -179,8 +179,8 @@ void NodeCore::Inside::on_time(Instant now) {
   if (now >= next_call_deadline_) {
     // Who is told that its time is over may call again, with a deadline of its own.
     next_call_deadline_ = kNever;
-    for (const Instant next :
-         {own_.expire(now), reads_.expire(now), admin_.expire(now), copies_.expire(now)}) {
+    for (const Instant next : {own_.expire(now), reads_.expire(now), admin_.expire(now),
+                               replication_waits_.expire(now)}) {
       next_call_deadline_ = std::min(next_call_deadline_, next);
     }
   }
@@ -199,7 +199,7 @@ Instant NodeCore::Inside::next_deadline() const {
     next = std::min(next, membership_.founding().next_deadline());
   if (node_.has_replica()) {
     next = std::min({next, node_.replica().next_deadline(), node_.leases().next_deadline(),
-                     owned_.next_deadline()});
+                     ephemeral_.next_deadline()});
   }
   return next;
 }
@@ -299,13 +299,13 @@ void NodeCore::take_over(Remains remains) {
   inside_->take_over(std::move(remains));
 }
 void NodeCore::evict(Instant now, const std::string& name, Instant deadline, FenceDone done) {
-  inside_->operate(now, ErrandKind::kEvict, name, deadline, std::move(done));
+  inside_->operate(now, AdminKind::kEvict, name, deadline, std::move(done));
 }
 void NodeCore::transfer(Instant now, const std::string& name, Instant deadline, FenceDone done) {
-  inside_->operate(now, ErrandKind::kTransfer, name, deadline, std::move(done));
+  inside_->operate(now, AdminKind::kTransfer, name, deadline, std::move(done));
 }
 void NodeCore::raise(Instant now, Instant deadline, FenceDone done) {
-  inside_->operate(now, ErrandKind::kRaise, {}, deadline, std::move(done));
+  inside_->operate(now, AdminKind::kRaise, {}, deadline, std::move(done));
 }
 NodeStatus NodeCore::status(Instant now) const {
   return inside_->reporter().status(now);

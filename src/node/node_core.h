@@ -39,7 +39,7 @@
 #include "node/memory/memory_faults.h"
 #include "node/network.h"
 #include "node/reads/read_gate.h"
-#include "node/states/remains.h"
+#include "node/snapshots/remains.h"
 #include "owners/owners.h"
 #include "ram/node.h"
 #include "ram/options.h"

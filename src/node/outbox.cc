@@ -34,7 +34,7 @@ void Outbox::send_messages(const Context& context, const News& news) {
       // Of a term that ended within this pass: what we know by now is not that term's to tell.
       if (!of_now || !replica.is_leader()) continue;
       if (const auto* install = std::get_if<consensus::InstallSnapshot>(&message)) {
-        news.pacing.on_token(now, to, install->token.index);
+        news.backpressure.on_token(now, to, install->token.index);
       }
       raft.news = news_for(now, to, news);
       told_[to].asked = now;

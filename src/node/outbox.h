@@ -17,7 +17,7 @@
 #include "consensus/message.h"
 #include "node/context.h"
 #include "node/reads/leases.h"
-#include "node/states/pacing.h"
+#include "node/snapshots/backpressure.h"
 
 namespace ram::node {
 
@@ -27,7 +27,7 @@ class Outbox {
     LogIndex stable;
     Round round;
     Leases& leases;
-    Pacing& pacing;  // hears of states that members are sent for
+    Backpressure& backpressure;  // hears of states that members are sent for
   };
 
   void add(NodeId to, consensus::Message message) {

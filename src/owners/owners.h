@@ -1,8 +1,8 @@
 // Who owns keys at this node (ram/owner.h), and until when the node can vouch for that.
 //
 // Owners come and go in any thread, at once. The node's own takes note of who has gone, and ends
-// what they had; and it says until when nobody else can end it (node/owned/tenure.h). If that
-// passes, all owners are told that they have lost what they had.
+// what they had; and it says until when nobody else can end it (node/ephemeral/owner_lease.h). If
+// that passes, all owners are told that they have lost what they had.
 //
 // Thread-safe where nothing else is said. Shared: an Owner may outlive its node.
 #pragma once

@@ -69,14 +69,14 @@ net::PeerSecurityOptions security_of(const NodeOptions& options) {
           .tls_required = options.cluster_tls_required};
 }
 
-void carry_out(NodeCore& core, Instant now, Runtime::Errand errand) {
-  auto& [kind, name, deadline, done] = errand;
+void carry_out(NodeCore& core, Instant now, Runtime::AdminCall admin) {
+  auto& [kind, name, deadline, done] = admin;
   switch (kind) {
-    case ErrandKind::kEvict:
+    case AdminKind::kEvict:
       return core.evict(now, name, deadline, std::move(done));
-    case ErrandKind::kTransfer:
+    case AdminKind::kTransfer:
       return core.transfer(now, name, deadline, std::move(done));
-    case ErrandKind::kRaise:
+    case AdminKind::kRaise:
       return core.raise(now, deadline, std::move(done));
   }
 }
@@ -380,8 +380,8 @@ void Runtime::feed(Instant now, Call call) {
                    ok_waits_.push_back(std::move(wait));
                    news_ = true;
                  },
-                 [&](Errand& errand) {
-                   carry_out(*core_, now, std::move(errand));
+                 [&](AdminCall& admin) {
+                   carry_out(*core_, now, std::move(admin));
                    news_ = true;
                  },
                  [&](Recover& recover) {
@@ -446,7 +446,7 @@ void Runtime::refuse(Call& call, const Status& why) {
                  [&](Fence& fence) { fence.done(why); },
                  [&](Wait& wait) { wait.done(why); },
                  [&](Copies& copies) { copies.done(why); },
-                 [&](Errand& errand) { errand.done(why); },
+                 [&](AdminCall& admin) { admin.done(why); },
                  [&](Recover& recover) { recover.done(why); },
                  [](const Listener&) {},
                  [&](OkWait& wait) { wait.done(why); },
@@ -507,8 +507,8 @@ void Runtime::wake_at(Instant when, NodeCore::FenceDone done) {
   push(Alarm{when, std::move(done)}, 0);
 }
 
-void Runtime::operate(Errand errand) {
-  push(std::move(errand), 0);
+void Runtime::operate(AdminCall admin) {
+  push(std::move(admin), 0);
 }
 
 void Runtime::recover(Recover recover) {

@@ -26,7 +26,7 @@
 #include "base/parcel.h"
 #include "changes/watches.h"
 #include "channels/audience.h"
-#include "node/membership/errand_kind.h"
+#include "node/membership/admin_kind.h"
 #include "node/node_core.h"
 #include "node/reads/read_gate.h"
 #include "node/report/event_watch.h"
@@ -56,8 +56,8 @@ class Runtime {
     owners::Writers writers = {};
   };
   // What an operator wants of a member.
-  struct Errand {
-    ErrandKind kind = ErrandKind::kEvict;
+  struct AdminCall {
+    AdminKind kind = AdminKind::kEvict;
     std::string name;
     Instant deadline;
     NodeCore::FenceDone done;
@@ -91,7 +91,7 @@ class Runtime {
   void wait_for_copies(size_t wanted, Instant deadline, std::function<void(Result<size_t>)> done);
   // OK once the node's state is kOk; kUnavailable at the deadline, saying what is waited for.
   void when_ok(Instant deadline, NodeCore::FenceDone done);
-  void operate(Errand errand);
+  void operate(AdminCall admin);
   void recover(Recover recover);
   // Node::set_join.
   Status set_join(std::vector<std::string> addresses);
@@ -153,7 +153,7 @@ class Runtime {
     EventWatch watch;
   };
   using Call =
-      std::variant<Write, Fence, Wait, Copies, OkWait, Errand, Recover, Listener, Look, Alarm>;
+      std::variant<Write, Fence, Wait, Copies, OkWait, AdminCall, Recover, Listener, Look, Alarm>;
 
   Runtime(NodeOptions options, ReadClocks read_clocks);
   Status listen();

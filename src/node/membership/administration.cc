@@ -9,39 +9,39 @@ namespace ram::node {
 
 using consensus::Server;
 
-bool Administration::add(Instant now, ErrandKind kind, const std::string& name, Instant deadline,
-                         Errands::Done done) {
-  Errands::Errand errand{.kind = kind,
-                         .level = common_level(node_.replica().latest()),
-                         .target_name = name,
-                         .deadline = deadline,
-                         .done = std::move(done)};
-  if (kind == ErrandKind::kRaise && errand.level <= node_.machine().level()) {
+bool Administration::add(Instant now, AdminKind kind, const std::string& name, Instant deadline,
+                         AdminRequests::Done done) {
+  AdminRequests::Pending pending{.kind = kind,
+                                 .level = common_level(node_.replica().latest()),
+                                 .target_name = name,
+                                 .deadline = deadline,
+                                 .done = std::move(done)};
+  if (kind == AdminKind::kRaise && pending.level <= node_.machine().level()) {
     const std::string who = level_.what_level_waits_for();
-    errand.done(who.empty() ? Status() : Status::invalid("nothing to raise: " + who));
+    pending.done(who.empty() ? Status() : Status::invalid("nothing to raise: " + who));
     return false;
   }
-  const bool anybody = kind != ErrandKind::kEvict && name.empty();
+  const bool anybody = kind != AdminKind::kEvict && name.empty();
   for (const Server& server : node_.replica().latest().servers) {
     const auto description = decode_description(server.description);
-    if (!anybody && description && description->name == name) errand.target = server.id;
+    if (!anybody && description && description->name == name) pending.target = server.id;
   }
-  if (!anybody && !errand.target) {
-    errand.done(Status::invalid("there is no member '" + name + "'; `ram status` lists them"));
+  if (!anybody && !pending.target) {
+    pending.done(Status::invalid("there is no member '" + name + "'; `ram status` lists them"));
     return false;
   }
-  errands_.add(std::move(errand));
+  requests_.add(std::move(pending));
   ask_leader(now);
   node_.wake();
   return true;
 }
 
 void Administration::ask_leader(Instant now) {
-  if (errands_.empty() || !node_.leader()) return;
-  errands_.ask(node_.leader(), [&](const ErrandRequest& request) {
+  if (requests_.empty() || !node_.leader()) return;
+  requests_.ask(node_.leader(), [&](const AdminRequest& request) {
     if (node_.leads()) {
       const std::string refused = undertake(now, request);
-      if (!refused.empty()) errands_.on_refusal(request.nonce, refused);
+      if (!refused.empty()) requests_.on_refusal(request.nonce, refused);
     } else {
       node_.peers().post_to(node_.leader(), request);
     }
@@ -49,35 +49,35 @@ void Administration::ask_leader(Instant now) {
 }
 
 void Administration::settle() {
-  errands_.settle([&](const Errands::Errand& errand) {
-    if (errand.kind == ErrandKind::kEvict) {
-      return node_.replica().committed().find(errand.target) == nullptr &&
-             node_.replica().latest().find(errand.target) == nullptr;
+  requests_.settle([&](const AdminRequests::Pending& pending) {
+    if (pending.kind == AdminKind::kEvict) {
+      return node_.replica().committed().find(pending.target) == nullptr &&
+             node_.replica().latest().find(pending.target) == nullptr;
     }
-    if (errand.kind == ErrandKind::kRaise) return node_.machine().level() >= errand.level;
-    return node_.leader() && (errand.target ? node_.leader() == errand.target
-                                            : errand.leader && node_.leader() != errand.leader);
+    if (pending.kind == AdminKind::kRaise) return node_.machine().level() >= pending.level;
+    return node_.leader() && (pending.target ? node_.leader() == pending.target
+                                             : pending.leader && node_.leader() != pending.leader);
   });
 }
 
 // Requires: we lead. Why it will not be done; empty: it is under way.
-std::string Administration::undertake(Instant now, const ErrandRequest& request) {
-  if (request.kind == ErrandKind::kEvict) return membership_.evict(now, request.target);
-  if (request.kind == ErrandKind::kRaise) return level_.raise(now);
+std::string Administration::undertake(Instant now, const AdminRequest& request) {
+  if (request.kind == AdminKind::kEvict) return membership_.evict(now, request.target);
+  if (request.kind == AdminKind::kRaise) return level_.raise(now);
   return membership_.transfer_to(now, request.target);
 }
 
 void Administration::on_message(Instant now, const Peer& from, const Heading& heading,
-                                const ErrandRequest& request) {
+                                const AdminRequest& request) {
   if (!node_.accepts(heading) || !node_.leads()) return;
   if (node_.replica().latest().find(from.id) == nullptr) return;
   const std::string refused = undertake(now, request);
-  if (!refused.empty()) node_.peers().post_to(from.id, ErrandRefusal{request.nonce, refused});
+  if (!refused.empty()) node_.peers().post_to(from.id, AdminRefusal{request.nonce, refused});
 }
 
 void Administration::on_message(Instant, const Peer& /*from*/, const Heading& heading,
-                                const ErrandRefusal& refusal) {
-  if (node_.accepts(heading)) errands_.on_refusal(refusal.nonce, refusal.reason);
+                                const AdminRefusal& refusal) {
+  if (node_.accepts(heading)) requests_.on_refusal(refusal.nonce, refusal.reason);
 }
 
 }  // namespace ram::node

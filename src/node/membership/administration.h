@@ -7,8 +7,8 @@
 #include <string>
 
 #include "node/local_node.h"
+#include "node/membership/admin_requests.h"
 #include "node/membership/cluster_level.h"
-#include "node/membership/errands.h"
 #include "node/membership/membership.h"
 
 namespace ram::node {
@@ -20,28 +20,28 @@ class Administration {
       : node_(node), membership_(membership), level_(level) {}
 
   // Requires: a replica. `name` is the member's, or empty. True: the request waits for `deadline`.
-  bool add(Instant now, ErrandKind kind, const std::string& name, Instant deadline,
-           Errands::Done done);
+  bool add(Instant now, AdminKind kind, const std::string& name, Instant deadline,
+           AdminRequests::Done done);
   // With each heartbeat: repeats the open requests.
   void ask_leader(Instant now);
   // In each pass: ends the requests that have taken effect or were refused.
   void settle();
   // Ends the requests that are past their deadline. Returns the next deadline.
-  Instant expire(Instant now) { return errands_.expire(now); }
-  void stop() { errands_.stop(); }
+  Instant expire(Instant now) { return requests_.expire(now); }
+  void stop() { requests_.stop(); }
 
   void on_message(Instant now, const Peer& from, const Heading& heading,
-                  const ErrandRequest& request);
+                  const AdminRequest& request);
   void on_message(Instant now, const Peer& from, const Heading& heading,
-                  const ErrandRefusal& refusal);
+                  const AdminRefusal& refusal);
 
  private:
-  std::string undertake(Instant now, const ErrandRequest& request);
+  std::string undertake(Instant now, const AdminRequest& request);
 
   LocalNode& node_;
   Membership& membership_;
   ClusterLevel& level_;
-  Errands errands_;
+  AdminRequests requests_;
 };
 
 }  // namespace ram::node

@@ -30,8 +30,9 @@ class Admission {
     size_t voters_max = 5;
     Duration silence{};  // who is not heard for so long may be replaced: an election timeout
     Duration evict_after = std::chrono::minutes(5);  // and who is not for so long, is removed
-    Duration owner_timeout{};  // for so long its owners may have keys, wherever it is (node/owned)
-    bool early = false;        // a mistake, for tests: changes before the barrier is committed (R7)
+    Duration
+        owner_timeout{};  // for so long its owners may have keys, wherever it is (node/ephemeral)
+    bool early = false;   // a mistake, for tests: changes before the barrier is committed (R7)
   };
 
   explicit Admission(Rules rules) : rules_(rules) {}

@@ -59,12 +59,12 @@ void ClusterLevel::raise_to(Instant now, Level level) {
 
 void ClusterLevel::on_message(Instant now, const Peer& from, const Heading& heading,
                               const OwnOrder& told) {
-  if (node_.accepts(heading)) own_orders_.hear(node_.context(now), from.id, told);
+  if (node_.accepts(heading)) key_orders_.hear(node_.context(now), from.id, told);
 }
 
 // Of others the leader knows.
 bool ClusterLevel::has_own_order(NodeId member) const {
-  if (member != node_.id()) return own_orders_.has_own(member);
+  if (member != node_.id()) return key_orders_.has_own(member);
   return node_.machine().level() != kLevelZero && !node_.machine().has_order();
 }
 

@@ -10,9 +10,9 @@
 #include <utility>
 
 #include "node/local_node.h"
+#include "node/membership/key_order_reports.h"
 #include "node/membership/level_watch.h"
 #include "node/membership/membership.h"
-#include "node/membership/own_orders.h"
 
 namespace ram::node {
 
@@ -42,7 +42,7 @@ class ClusterLevel {
   bool has_own_order(NodeId member) const;
   // With each heartbeat.
   void report_key_order(Instant now) {
-    own_orders_.beat(node_.context(now), has_own_order(node_.id()));
+    key_orders_.beat(node_.context(now), has_own_order(node_.id()));
   }
   void on_message(Instant now, const Peer& from, const Heading& heading, const OwnOrder& told);
 
@@ -53,7 +53,7 @@ class ClusterLevel {
   const Membership& membership_;
   const Submit submit_;
   LevelWatch level_watch_;
-  OwnOrders own_orders_;
+  KeyOrderReports key_orders_;
 };
 
 }  // namespace ram::node

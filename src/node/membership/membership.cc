@@ -240,7 +240,7 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
   } else if (node_.leads()) {
     set_entry_terms();
     answer = admission_.on_request(now, from.id, request, node_.replica());
-    snapshots_.pacing().on_joiner(node_.context(now), from.id, request, answer);
+    snapshots_.backpressure().on_joiner(node_.context(now), from.id, request, answer);
   } else {
     answer.kind = JoinAnswer::Kind::kAsk;
     if (node_.leader() && !node_.no_quorum(now))

@@ -21,7 +21,7 @@
 #include "node/membership/silence_marks.h"
 #include "node/memory/memory_budget.h"
 #include "node/reads/fences.h"
-#include "node/states/snapshot_transfer.h"
+#include "node/snapshots/snapshot_transfer.h"
 #include "node/writes/own_records.h"
 
 namespace ram::node {

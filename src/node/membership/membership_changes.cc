@@ -4,8 +4,8 @@
 #include <chrono>
 
 #include "machine/record.h"
+#include "node/ephemeral/sweep.h"
 #include "node/membership/membership.h"
-#include "node/owned/sweep.h"
 #include "node/peer/member_description.h"
 
 namespace ram::node {

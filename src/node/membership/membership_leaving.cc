@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/ephemeral/sweep.h"
 #include "node/membership/membership.h"
-#include "node/owned/sweep.h"
 
 namespace ram::node {
 
@@ -128,7 +128,7 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
     return;
   }
   if (member) return;
-  if (query.leaving != Leaving::kNo) snapshots_.pacing().end(from.id);
+  if (query.leaving != Leaving::kNo) snapshots_.backpressure().end(from.id);
   if (node_.replica().committed().find(from.id) != nullptr) return;
   // Said only with a majority behind us, and an entry of our term committed (turn_fences).
   if (node_.replica().committed_configuration_index() > query.known) rounds_.add_notice(from.id);

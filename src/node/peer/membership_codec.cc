@@ -69,12 +69,12 @@ MembershipQuery read_membership_query(Reader& in) {
   return m;
 }
 
-ErrandRequest read_errand_request(Reader& in) {
-  ErrandRequest m;
+AdminRequest read_admin_request(Reader& in) {
+  AdminRequest m;
   m.nonce = Nonce(in.varint());
   const uint8_t kind = in.u8();
-  if (kind > static_cast<uint8_t>(ErrandKind::kRaise)) in.fail();
-  m.kind = in.ok() ? static_cast<ErrandKind>(kind) : ErrandKind::kEvict;
+  if (kind > static_cast<uint8_t>(AdminKind::kRaise)) in.fail();
+  m.kind = in.ok() ? static_cast<AdminKind>(kind) : AdminKind::kEvict;
   m.target = NodeId(in.u64());
   return m;
 }
@@ -138,13 +138,13 @@ void write(Writer& out, const Removed& m) {
   out.varint(m.index.value);
 }
 
-void write(Writer& out, const ErrandRequest& m) {
+void write(Writer& out, const AdminRequest& m) {
   out.varint(m.nonce.value);
   out.u8(static_cast<uint8_t>(m.kind));
   out.u64(m.target.value);
 }
 
-void write(Writer& out, const ErrandRefusal& m) {
+void write(Writer& out, const AdminRefusal& m) {
   out.varint(m.nonce.value);
   out.bytes(m.reason);
 }
@@ -206,9 +206,9 @@ std::optional<PeerMessage> read_membership(uint8_t kind, Reader& in) {
     case 17:
       return Removed{LogIndex(in.varint())};
     case 18:
-      return read_errand_request(in);
+      return read_admin_request(in);
     case 19:
-      return ErrandRefusal{Nonce(in.varint()), text(in, kReasonBytesMax)};
+      return AdminRefusal{Nonce(in.varint()), text(in, kReasonBytesMax)};
     case 21:
       return RecoveryQuestion{Nonce(in.varint())};
     case 22:

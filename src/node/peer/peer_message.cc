@@ -5,7 +5,7 @@
 #include "consensus/message_codec.h"
 #include "node/peer/membership_codec.h"
 #include "node/peer/wire_fields.h"
-#include "node/states/headway.h"
+#include "node/snapshots/headway.h"
 #include "ram/version.h"
 
 namespace ram::node {

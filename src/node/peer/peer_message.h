@@ -25,7 +25,7 @@
 #include "consensus/message.h"
 #include "lease/follower_lease.h"
 #include "lease/leader_lease.h"
-#include "node/membership/errand_kind.h"
+#include "node/membership/admin_kind.h"
 #include "node/network.h"
 #include "node/peer/status_report.h"
 
@@ -224,14 +224,14 @@ struct Removed {
 
 // 18 Asks the leader to do what an operator wants with `target`; 0: with whoever suits. Asked again
 //    until it is done, which the asker sees for itself. body := nonce kind:u8 target:u64
-struct ErrandRequest {
+struct AdminRequest {
   Nonce nonce;
-  ErrandKind kind = ErrandKind::kEvict;
+  AdminKind kind = AdminKind::kEvict;
   NodeId target;
 };
 
 // 19 It will not be done. body := nonce reason:text
-struct ErrandRefusal {
+struct AdminRefusal {
   Nonce nonce;
   std::string reason;
 };
@@ -371,9 +371,9 @@ struct RecoveryResult {
 using PeerMessage =
     std::variant<RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing,
                  FoundingNote, JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal,
-                 CopiesRequest, CopiesAnswer, MembershipQuery, Removed, ErrandRequest,
-                 ErrandRefusal, Relay, RecoveryQuestion, RecoveryAnswer, Refounded, TransferReport,
-                 Pace, StateComing, ClusterTime, OwnOrder, StableOnceTold, Subscribers,
+                 CopiesRequest, CopiesAnswer, MembershipQuery, Removed, AdminRequest, AdminRefusal,
+                 Relay, RecoveryQuestion, RecoveryAnswer, Refounded, TransferReport, Pace,
+                 StateComing, ClusterTime, OwnOrder, StableOnceTold, Subscribers,
                  SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
                  StatusReport>;
 

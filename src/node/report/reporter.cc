@@ -185,7 +185,7 @@ void Reporter::report_delays(NodeStatus& status) const {
   }
   status.delayed_ms = whole_milliseconds(delays);
   // Of a joiner it is the address that tells most.
-  const NodeId slow = snapshots_.pacing().slowed_by();
+  const NodeId slow = snapshots_.backpressure().slowed_by();
   if (slow && status.delayed_by.empty()) status.delayed_by = node_.peers().address_of(slow);
 }
 

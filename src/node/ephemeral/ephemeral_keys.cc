@@ -1,0 +1,185 @@
+#include "node/ephemeral/ephemeral_keys.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "value/transaction_codec.h"
+
+namespace ram::node {
+namespace {
+
+// Rows of keys that were written since are looked for when there may be so many, and as many as all
+// that there were when they were last looked for.
+constexpr size_t kStaleRowsMin = 1'000;
+
+}  // namespace
+
+EphemeralKeys::EphemeralKeys(NodeId self, std::shared_ptr<owners::Owners> owners,
+                             const SilenceMarks& marks, Log& log, std::function<void()> again)
+    : self_(self),
+      owners_(owners != nullptr
+                  ? std::move(owners)
+                  : std::make_shared<owners::Owners>([] { return Instant(); }, nullptr)),
+      marks_(marks),
+      log_(log),
+      again_(std::move(again)),
+      losses_(self, *owners_, [this](uint64_t owner) { lose(owner); }) {}
+
+// ---- our owners ----
+
+void EphemeralKeys::watch(Instant now, const char* why_lost, FenceAsker& asker) {
+  if (owners_->is_empty()) {
+    lease_.end();
+    losses_.clear();
+    return;
+  }
+  if (!lease_.is_held()) lease_.begin(now);
+  const Instant until = next_deadline();
+  if (why_lost != nullptr) {
+    lose_all(why_lost);
+  } else if (now >= until) {
+    lose_all("no leader has answered this node for so long that others may own their keys");
+  } else {
+    owners_->vouch(until);
+  }
+  if (!lease_.wants_proof(now, rules_.ask_every)) return;
+  lease_.ask(now);
+  asker.add(kNever, /*quorum=*/false,
+            [this](const Status& status) { lease_.on_answer(status.ok() && !is_marked()); });
+}
+
+void EphemeralKeys::lose(uint64_t owner) {
+  if (rules_.ignores_losses || !owners_->lose(owner)) return;
+  log_.info(
+      "an ephemeral key expired, was evicted, or was changed by another client: its owner is told, "
+      "and the owner's other keys are removed");
+  end_owners();
+}
+
+// Any record of this node does it.
+void EphemeralKeys::clear_mark(OwnRecords& own) {
+  if (std::exchange(clears_mark_, true)) return;
+  own.add(value::encode_transaction(0, {}, 0, {}), kNever,
+          [this](const Status&, const value::Reply*) { clears_mark_ = false; });
+}
+
+void EphemeralKeys::lose_all(const std::string& why) {
+  lease_.end();
+  losses_.clear();
+  const size_t lost = owners_->lose_all();
+  if (lost == 0) return;
+  log_.warning(why + ": " + std::to_string(lost) +
+               (lost == 1 ? " owner of keys is" : " owners of keys are") +
+               " told, and what they had goes");
+  end_owners();
+}
+
+Instant EphemeralKeys::next_deadline() const {
+  return lease_.is_held() ? lease_.until(rules_.lease) : kNever;
+}
+
+// Who is here now ends later, and then all that was taken in before is looked through.
+Status EphemeralKeys::admit(std::string_view transaction) const {
+  if (value::level_of(transaction) == kLevelZero) return {};  // which knows no owners
+  value::TransactionReader reader(transaction);
+  for (value::Operation operation; reader.next(operation);) {
+    if (operation.kind != value::OperationKind::kOwn || owners_->has(operation.owner)) continue;
+    return Status::invalid(
+        "the owner has lost its keys, has gone, or is another node's; not applied; ask this node "
+        "for a new one");
+  }
+  return {};
+}
+
+// ---- what owners leave ----
+
+void EphemeralKeys::end_owners() {
+  have_ended_ = true;
+  again_();
+}
+
+// Whether this node is to end what the owners at another have, if it leads as of `now`.
+bool EphemeralKeys::is_given_up(Instant now, NodeId origin, const Surroundings& node) const {
+  const Instant silent_since = std::min(node.admission.last_heard(origin), marks_.since(origin));
+  return node.leads_in && origin != self_ && now - silent_since >= rules_.timeout;
+}
+
+// Until when a majority knows that it does. One that was deposed, and has not heard of it, hears
+// nobody; and what it proposes may take effect long afterwards.
+Instant EphemeralKeys::led_until(const Surroundings& node) const {
+  return led_in_ == node.leads_in ? led_until_ : Instant();
+}
+
+void EphemeralKeys::make_sure_of_leading(Instant now, const Surroundings& node) {
+  if (std::exchange(asks_who_leads_, true)) return;
+  node.asker.add(kNever, /*quorum=*/true, [this, now, term = node.leads_in](const Status& status) {
+    asks_who_leads_ = false;
+    if (!status.ok()) return;
+    led_until_ = now;
+    led_in_ = term;
+    is_due_ = true;
+    again_();
+  });
+}
+
+// None: nobody's.
+NodeId EphemeralKeys::whose_rows_are_due(Instant now, const Surroundings& node) {
+  const store::Store& store = node.slot.current();
+  // Others first: theirs come to an end, while ours may be due again and again.
+  for (const auto& [origin, session] : node.machine.sessions().all()) {
+    if (!is_given_up(now, origin, node) || rows_of(store, origin) == 0) continue;
+    if (is_given_up(led_until(node), origin, node)) return origin;
+    make_sure_of_leading(now, node);
+  }
+  const size_t own = rows_of(store, self_);
+  const bool leaves = node.leaves && own > 0;
+  return own_are_due_ || leaves || own >= kStaleRowsMin + 2 * own_kept_ ? self_ : NodeId();
+}
+
+void EphemeralKeys::turn(Instant now, const Surroundings& node) {
+  if (is_marked() && !node.leaves) clear_mark(node.own);
+  if (proposes_) return;
+  // Between sweeps: one that is under way may have passed their rows, and would never get on while
+  // owners end all the time.
+  if (!sweep_.whose() && !own_are_due_ && std::exchange(have_ended_, false)) {
+    // When this has taken effect, so has all that they wrote.
+    propose(value::encode_transaction(0, {}, 0, {}), node.own,
+            [this](bool is_applied) { (is_applied ? own_are_due_ : have_ended_) = true; });
+    return;
+  }
+  if (!sweep_.whose()) {
+    if (!std::exchange(is_due_, false) && !own_are_due_) return;
+    const NodeId due = whose_rows_are_due(now, node);
+    if (!due) return;
+    sweep_.begin(due);
+  }
+  const bool is_own = sweep_.whose() == self_;
+  // Who is heard again has told its owners, and others may have come since.
+  if (!is_own && !is_given_up(led_until(node), sweep_.whose(), node)) return sweep_.drop();
+  std::string removals =
+      sweep_.next(node.slot, [&](uint64_t owner) { return !is_own || !owners_->has(owner); });
+  if (sweep_.is_over()) {
+    is_due_ = true;
+    if (is_own) own_are_due_ = sweep_.has_found();
+    if (is_own && !own_are_due_) own_kept_ = rows_of(node.slot.current(), self_);
+    sweep_.drop();
+  }
+  if (removals.empty()) {
+    again_();
+  } else {
+    propose(std::move(removals), node.own, nullptr);
+  }
+}
+
+void EphemeralKeys::propose(std::string transaction, OwnRecords& own,
+                            std::function<void(bool is_applied)> then) {
+  proposes_ = true;
+  own.add(std::move(transaction), kNever,
+          [this, then = std::move(then)](const Status& status, const value::Reply*) {
+            proposes_ = false;
+            if (then) then(status.ok());
+            if (status.ok()) again_();  // else the next pass comes soon enough
+          });
+}
+
+}  // namespace ram::node

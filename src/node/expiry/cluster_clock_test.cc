@@ -1,0 +1,56 @@
+#include "node/expiry/cluster_clock.h"
+
+#include <gtest/gtest.h>
+
+namespace ram::node {
+namespace {
+
+using namespace std::chrono_literals;
+
+TEST(ClusterClock, CountsOnFromTheHighestStamp) {
+  ClusterClock clock;
+  clock.lead(Term(2), Term(1), ElapsedMs(500), 10s);
+  EXPECT_TRUE(clock.leads_in(Term(2)));
+  EXPECT_FALSE(clock.leads_in(Term(3)));
+  EXPECT_EQ(clock.now(10s, 1h), ElapsedMs(500));
+  EXPECT_EQ(clock.now(10s + 1'999us, 1h), ElapsedMs(501)) << "never ahead";
+  EXPECT_EQ(clock.now(9s, 1h), ElapsedMs(501)) << "never back";
+}
+
+// Nobody could renew what ended meanwhile.
+TEST(ClusterClock, DoesNotCountTimeInWhichThisNodeDidNotRun) {
+  ClusterClock clock;
+  clock.lead(Term(2), Term(1), ElapsedMs(500), 10s);
+  EXPECT_EQ(clock.now(10'900ms, 1s), ElapsedMs(1400));
+  EXPECT_EQ(clock.now(20'900ms, 1s), ElapsedMs(2400));
+  EXPECT_EQ(clock.now(21'000ms, 1s), ElapsedMs(2500));
+}
+
+TEST(ClusterClock, GoesOnFromWhatWasToldInTheTermOfTheLastEntry) {
+  ClusterClock clock;
+  clock.hear(Term(4), ElapsedMs(700));
+  clock.hear(Term(4), ElapsedMs(650));  // overtaken
+  clock.lead(Term(5), Term(4), ElapsedMs(500), 0s);
+  EXPECT_EQ(clock.now(0s, 1h), ElapsedMs(700));
+}
+
+// The leader of term 4 was ahead of the one of term 5, which let keys begin by its own time.
+TEST(ClusterClock, WhatWasToldInAnotherTermWouldEndKeysEarly) {
+  ClusterClock clock;
+  clock.hear(Term(4), ElapsedMs(700));
+  clock.lead(Term(6), Term(5), ElapsedMs(500), 0s);
+  EXPECT_EQ(clock.now(0s, 1h), ElapsedMs(500));
+  clock.hear(Term(8), ElapsedMs(900));
+  clock.lead(Term(9), Term(7), ElapsedMs(600), 0s);
+  EXPECT_EQ(clock.now(0s, 1h), ElapsedMs(600));
+}
+
+TEST(ClusterClock, AWordOfAnOlderTermComesTooLate) {
+  ClusterClock clock;
+  clock.hear(Term(5), ElapsedMs(500));
+  clock.hear(Term(4), ElapsedMs(700));
+  EXPECT_EQ(clock.told(), ElapsedMs(500));
+}
+
+}  // namespace
+}  // namespace ram::node

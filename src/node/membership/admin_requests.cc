@@ -1,0 +1,98 @@
+#include "node/membership/admin_requests.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/limits.h"
+
+namespace ram::node {
+namespace {
+
+std::string what_may_be(const AdminRequests::Pending& pending) {
+  switch (pending.kind) {
+    case AdminKind::kEvict:
+      return pending.target_name +
+             " was still a member, and may be taken out yet, once a majority of the voters that "
+             "would remain is there";
+    case AdminKind::kTransfer:
+      return "leadership had not moved, and may yet";
+    case AdminKind::kRaise:
+      return "the level had not risen, and may yet, once no member is about to come or go";
+  }
+  return {};
+}
+
+Status undone(const AdminRequests::Pending& pending) {
+  if (!pending.asked) {
+    return Status::unavailable(
+        "not done: there is no leader to ask; `ram status` shows who is missing");
+  }
+  return Status::unknown_outcome("not done in time: " + what_may_be(pending) +
+                                 "; `ram status` tells");
+}
+
+}  // namespace
+
+void AdminRequests::add(Pending pending) {
+  if (open_.size() >= kErrandsMax) {
+    pending.done(
+        Status::overloaded("too many operations on members are under way at this node; try again "
+                           "when some are done"));
+    return;
+  }
+  ++last_nonce_;
+  open_.emplace(last_nonce_, std::move(pending));
+}
+
+void AdminRequests::settle(const std::function<bool(const Pending&)>& is_done) {
+  end_refused();
+  std::vector<Done> done;
+  std::erase_if(open_, [&](auto& entry) {
+    if (!is_done(entry.second)) return false;
+    done.push_back(std::move(entry.second.done));
+    return true;
+  });
+  for (const Done& each : done) each(Status());
+}
+
+void AdminRequests::end_refused() {
+  for (const auto& [nonce, reason] : std::exchange(refusals_, {})) {
+    const auto found = open_.find(nonce);
+    if (found == open_.end()) continue;
+    const Done done = std::move(found->second.done);
+    open_.erase(found);
+    done(Status::invalid(reason));
+  }
+}
+
+Instant AdminRequests::expire(Instant now) {
+  Instant next = kNever;
+  std::vector<Pending> late;
+  std::erase_if(open_, [&](auto& entry) {
+    if (entry.second.deadline > now) {
+      next = std::min(next, entry.second.deadline);
+      return false;
+    }
+    late.push_back(std::move(entry.second));
+    return true;
+  });
+  for (const Pending& pending : late) pending.done(undone(pending));
+  return next;
+}
+
+void AdminRequests::stop() {
+  for (auto& [nonce, pending] : std::exchange(open_, {})) pending.done(undone(pending));
+}
+
+void AdminRequests::ask(NodeId leader, const Ask& ask) {
+  for (auto& [nonce, pending] : open_) {
+    if (!pending.leader) pending.leader = leader;
+    const bool moved = pending.kind == AdminKind::kTransfer && leader != pending.leader;
+    if (moved && !pending.target) continue;
+    pending.asked = true;
+    ask({nonce, pending.kind, pending.target});
+  }
+}
+
+}  // namespace ram::node

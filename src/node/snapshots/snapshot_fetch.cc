@@ -1,0 +1,92 @@
+#include "node/snapshots/snapshot_fetch.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/slowest_link.h"
+
+namespace ram::node {
+
+void SnapshotFetch::begin(Instant now, Nonce transfer, const std::string& source, LogIndex at_least,
+                          machine::StateLoader::Order order) {
+  auto store = std::make_unique<store::Store>(slot_.current().hash_seed());
+  auto loader = std::make_unique<machine::StateLoader>(*store, rules_.faults, order);
+  fetch_.emplace(
+      Fetch{StateReceiver(transfer, at_least, now), source, std::move(store), std::move(loader)});
+  peers_.post(source, NodeId(), fetch_->receiver.request(/*again=*/false));
+}
+
+std::string SnapshotFetch::next_of(const std::vector<std::string>& sources) {
+  return sources.empty() ? std::string() : sources[sources_tried_++ % sources.size()];
+}
+
+// ---- what arrives ----
+
+bool SnapshotFetch::on_piece(Instant now, const Peer& from, const StatePiece& piece) {
+  if (!fetch_ || complete()) return true;
+  Status status;
+  const bool ask = fetch_->receiver.on_piece(now, piece, [&](std::string_view bytes) {
+    if (status.ok()) status = fetch_->loader->add(bytes);
+  });
+  if (!status.ok()) {
+    log_.error("the state from " + from.address + " is bad: " + status.message());
+    return false;
+  }
+  if (ask || complete()) {
+    fetch_->receiver.on_asked(now);
+    peers_.post(from.address, from.id, fetch_->receiver.request(/*again=*/false));
+  }
+  return true;
+}
+
+void SnapshotFetch::on_word(Instant now, Nonce transfer) {
+  if (is(transfer)) fetch_->receiver.on_word(now);
+}
+
+bool SnapshotFetch::beat(Instant now, Duration failover_after) {
+  if (!fetch_ || complete()) return true;
+  // What is on its way may take so long on a slow link, and as long when it was asked for again.
+  // The first word comes sooner.
+  const Duration carried = carried_in(rules_.window_bytes);
+  // The more there is already, the longer a broken link is waited for; not longer than the source
+  // waits.
+  const StateReceiver& receiver = fetch_->receiver;
+  const Duration patience =
+      receiver.heard() == receiver.begun()
+          ? failover_after
+          : 2 * carried + std::clamp<Duration>(receiver.heard() - receiver.begun(),
+                                               4 * failover_after, 16 * failover_after);
+  if (now - receiver.heard() >= patience) {
+    log_.info("the state from " + fetch_->source + " does not come; asking elsewhere");
+    peers_.post(fetch_->source, NodeId(), StateRefusal{receiver.nonce(), "it did not come"});
+    return false;
+  }
+  if (now - std::max(receiver.heard(), receiver.asked()) >= carried + failover_after) {
+    fetch_->receiver.on_asked(now);
+    peers_.post(fetch_->source, NodeId(), receiver.request(/*again=*/true));
+  }
+  return true;
+}
+
+// ---- its end ----
+
+std::string SnapshotFetch::describe() const {
+  return "the state, from the member at " + fetch_->source + ": " +
+         std::to_string(fetch_->store->memory_bytes() >> 20) + " MiB of memory so far";
+}
+
+std::unique_ptr<store::Store> SnapshotFetch::end() {
+  std::unique_ptr<store::Store> store = std::move(fetch_->store);
+  fetch_.reset();
+  sources_tried_ = 0;
+  return store;
+}
+
+void SnapshotFetch::give_up() {
+  if (!fetch_) return;
+  remains_.add(fetch_->loader->give_up());
+  slot_.discard(std::move(fetch_->store));
+  fetch_.reset();
+}
+
+}  // namespace ram::node

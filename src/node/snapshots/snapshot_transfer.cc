@@ -1,0 +1,294 @@
+#include "node/snapshots/snapshot_transfer.h"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "base/slowest_link.h"
+#include "consensus/entry_log.h"
+#include "consensus/message_codec.h"
+#include "node/peer/member_description.h"
+
+namespace ram::node {
+
+SnapshotTransfer::SnapshotTransfer(LocalNode& node, Remains& remains, Members members)
+    : node_(node),
+      remains_(remains),
+      members_(std::move(members)),
+      source_(source_rules()),
+      fetch_({state_window_bytes(), node_.options().mistakes.machine}, node_.peers(), node_.slot(),
+             remains, node_.log()),
+      backpressure_({node_.options().limits, node_.options().parameters.failover_after}) {}
+
+void SnapshotTransfer::enter() {
+  backpressure_.enter({node_.options().limits, node_.failover_after(), state_window_bytes()});
+  source_ = StateSource(source_rules());
+}
+
+void SnapshotTransfer::stop() {
+  source_.drop_all();
+  give_up_fetching();
+}
+
+void SnapshotTransfer::abandon(const char* reason) {
+  give_up_fetching();
+  (void)fetch_.take_wanted();
+  stop_sending(reason);
+}
+
+StateSource::Rules SnapshotTransfer::source_rules() const {
+  return {.patience = 20 * node_.failover_after() + 4 * carried_in(state_window_bytes()),
+          .kept_bytes_min = node_.options().limits.kept_bytes,
+          .memory_bytes_max = node_.options().memory_bytes_max,
+          .window_bytes = state_window_bytes()};
+}
+
+size_t SnapshotTransfer::state_window_bytes() const {
+  return kStatePiecesWindow * node_.options().limits.state_piece_bytes;
+}
+
+// No entry above `after`, up to `last`, changes the members; all of them are in the log.
+bool SnapshotTransfer::is_free_of_changes(LogIndex after, LogIndex last) const {
+  const consensus::EntryLog& log = node_.replica().log();
+  for (LogIndex index = after; index < last;) {
+    index = index.next();
+    if (!log.has(index) || log.at(index).kind == consensus::EntryKind::kChange) return false;
+  }
+  return true;
+}
+
+StateSource::Frozen SnapshotTransfer::freeze() const {
+  StateSource::Frozen frozen;
+  // What is applied is committed, though the engine may not have heard of it, and not be told again
+  // before this state is given out. Of changes of the members it has to be told.
+  const LogIndex commit = node_.replica().commit();
+  const LogIndex index = is_free_of_changes(commit, node_.applied())
+                             ? node_.applied()
+                             : std::min(node_.applied(), commit);
+  const Term term = node_.replica().term_at(index);
+  const std::optional<consensus::Replica::Members> members = node_.replica().members_at(index);
+  if (node_.replica().installing() || !term || !members) return frozen;
+  // Who takes it in is told one term, and would think the state older than it is. The engine hears
+  // more soon, while there is a leader.
+  if (index < node_.applied() && node_.replica().term_at(node_.applied()) != term && node_.leader())
+    return frozen;
+  frozen.origin = {index, term, node_.applied(), members->since, members->configuration};
+  frozen.state = node_.machine().freeze(node_.options().limits.state_piece_bytes);
+  frozen.bytes = node_.state_bytes();
+  return frozen;
+}
+
+void SnapshotTransfer::turn_fetching(Instant now) {
+  if (const auto wanted = fetch_.take_wanted()) {
+    if (node_.applied() >= wanted->token.index) {
+      node_.replica().installed(now);
+    } else {
+      const std::string source = next_source(now);
+      ask_for_state(now, source.empty() ? node_.peers().address_of(wanted->from) : source,
+                    wanted->token.index);
+    }
+  }
+}
+
+void SnapshotTransfer::ask_for_state(Instant now, const std::string& source, LogIndex at_least) {
+  give_up_fetching();
+  if (node_.has_replica() && node_.silence(now) >= node_.failover_after())
+    tell_what_is_stable(at_least);
+  using Order = machine::StateLoader::Order;
+  fetch_.begin(now, Nonce(node_.draw_random() >> 1), source, at_least,
+               node_.has_replica() ? Order::kStores : Order::kClusters);
+}
+
+// The leader that sent this node for a state may have died before it told the others that they have
+// all of that state already. They take the word as if it were late (docs/internals/read-leases.md
+// R10).
+void SnapshotTransfer::tell_what_is_stable(LogIndex wanted) {
+  node_.raise_stable(wanted);
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (server.id != node_.id()) {
+      node_.peers().post_to(server.id, StableOnceTold{node_.replica().term(), node_.stable()});
+    }
+  }
+}
+
+void SnapshotTransfer::on_message(Instant, const Peer& from, const Heading& heading,
+                                  const StableOnceTold& told) {
+  if (!node_.accepts(heading) || node_.leads() || told.term > node_.replica().term()) return;
+  if (node_.replica().latest().find(from.id) != nullptr) node_.raise_stable(told.stable);
+}
+
+void SnapshotTransfer::give_up_fetching() {
+  if (!fetch_.under_way()) return;
+  for (const consensus::Server& server : fetch_.origin().configuration.servers) {
+    if (const auto description = decode_description(server.description)) {
+      members_.on_seen(description->address);
+    }
+  }
+  fetch_.give_up();
+}
+
+// Another each time, the leader after all others, and who leaves after that: nobody else may have a
+// state. Without a leader it may be that only one has it who joined when we did not hear of it any
+// more: it asks us for our vote. Empty: there is nobody else.
+std::string SnapshotTransfer::next_source(Instant now) {
+  std::vector<std::string> sources, last, leaving;
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (server.id == node_.id()) continue;
+    (members_.is_leaving(server.id) ? leaving
+     : server.id == node_.leader()  ? last
+                                    : sources)
+        .push_back(node_.peers().address_of(server.id));
+  }
+  if (!sources.empty()) {
+    const auto first = static_cast<ptrdiff_t>(node_.id().value % sources.size());
+    std::rotate(sources.begin(), sources.begin() + first, sources.end());
+  }
+  sources.insert(sources.end(), last.begin(), last.end());
+  sources.insert(sources.end(), leaving.begin(), leaving.end());
+  if (node_.silence(now) >= node_.failover_after()) {
+    const std::vector<std::string> strangers = node_.peers().addresses_of_strangers();
+    sources.insert(sources.end(), strangers.begin(), strangers.end());
+  }
+  return fetch_.next_of(sources);
+}
+
+// Who leaves is let go at any moment by a leader, which has the state, too. Without a leader nobody
+// lets it go, and it may be the only one that has a state: those who wait for one cannot vote
+// before they have it.
+bool SnapshotTransfer::gives_out_states(Instant now) const {
+  return !members_.is_about_to_exit() || node_.silence(now) >= node_.failover_after();
+}
+
+void SnapshotTransfer::keep_fetching(Instant now) {
+  if (!fetch_.under_way()) {
+    if (!node_.has_replica() || !node_.replica().installing()) return;
+    // An installing node never gives up: it tries every member in turn.
+    if (const std::string source = next_source(now); !source.empty()) {
+      ask_for_state(now, source, node_.replica().log().offset());
+    }
+    return;
+  }
+  if (!fetch_.beat(now, node_.failover_after())) give_up_fetching();
+}
+
+std::optional<SnapshotTransfer::Snapshot> SnapshotTransfer::take(bool wanted) {
+  const StateOrigin origin = fetch_.origin();
+  consensus::SnapshotToken token{origin.index, origin.term, origin.configuration,
+                                 origin.configuration_index};
+  if (!consensus::is_valid(token)) {
+    node_.log().error("the state from " + fetch_.source() + " is bad: it has no place in the log");
+    give_up_fetching();
+    return std::nullopt;
+  }
+  std::unique_ptr<machine::Machine> loaded = fetch_.take_machine();
+  if (!wanted || loaded->level() > node_.options().level ||
+      loaded->applied() < std::max(fetch_.at_least(), origin.index)) {
+    remains_.add(std::move(loaded));
+    give_up_fetching();
+    return std::nullopt;
+  }
+  source_.drop_all("this node's state is replaced", to_receivers());
+  return Snapshot{std::move(token), std::move(loaded), fetch_.end()};
+}
+
+// ---- to receivers ----
+
+void SnapshotTransfer::keep_sending(Instant now) {
+  source_.on_time(now, node_.state_bytes(), to_receivers());
+  report_transfers(now);
+  backpressure_.beat(node_.context(now));
+}
+
+StateSource::Send SnapshotTransfer::to_receivers() {
+  return [this](NodeId receiver, const PeerMessage& message) {
+    if (const std::string address = node_.peers().address_of(receiver); !address.empty()) {
+      node_.peers().post(address, receiver, message);
+    }
+  };
+}
+
+bool SnapshotTransfer::give_out_states() {
+  return source_.turn(to_receivers());
+}
+
+// Tells the leader how the states get on that go out from here.
+void SnapshotTransfer::report_transfers(Instant now) {
+  if (!node_.has_replica() || !node_.leader()) return;
+  for (const StateSource::Standing& standing : source_.standings()) {
+    // The engine of a member goes on from its token, which is what it asked for at least.
+    const bool member = node_.replica().latest().find(standing.receiver) != nullptr;
+    const TransferReport report{
+        .transfer = standing.transfer,
+        .receiver = standing.receiver,
+        .index = member ? std::min(standing.index, standing.at_least) : standing.index,
+        .done = standing.done,
+        .room = standing.room,
+        .on_way = standing.bytes_on_way};
+    if (!node_.leads()) {
+      node_.peers().post_to(node_.leader(), report);
+    } else if (const char* reason =
+                   backpressure_.why_in_vain(node_.context(now), node_.id(), report)) {
+      source_.drop(report.transfer, reason, to_receivers());
+    }
+  }
+}
+
+// ---- messages ----
+
+void SnapshotTransfer::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const TransferReport& report) {
+  if (!node_.accepts(heading) || !node_.leads()) return;
+  if (node_.replica().latest().find(from.id) == nullptr) return;
+  if (const char* reason = backpressure_.why_in_vain(node_.context(now), from.id, report)) {
+    node_.peers().post(from.address, from.id, StateRefusal{report.transfer, reason});
+  }
+}
+
+void SnapshotTransfer::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const Pace& pace) {
+  if (!node_.accepts(heading) || from.id != node_.leader() || node_.leads()) return;
+  if (pace.term == node_.replica().term()) backpressure_.on_pace(node_.context(now), pace);
+}
+
+void SnapshotTransfer::on_message(Instant now, const Peer&, const Heading&,
+                                  const StateComing& coming) {
+  fetch_.on_word(now, coming.transfer);
+}
+
+void SnapshotTransfer::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const StateRequest& request) {
+  if (!node_.has_replica()) {
+    node_.peers().post(from.address, from.id,
+                       StateRefusal{request.transfer, "this node has no state yet"});
+    return;
+  }
+  if (heading.cluster && heading.cluster != node_.cluster()) return;
+  if (!gives_out_states(now)) {
+    node_.peers().post(from.address, from.id, StateRefusal{request.transfer, "this node leaves"});
+    return;
+  }
+  const bool news = source_.on_request(
+      now, from.id, request, [this] { return freeze(); },
+      [&](NodeId to, const PeerMessage& message) {
+        node_.peers().post(from.address, to, message);
+      });
+  // The log is to be kept from its beginning.
+  if (news) report_transfers(now);
+}
+
+void SnapshotTransfer::on_message(Instant now, const Peer& from, const Heading&,
+                                  const StatePiece& piece) {
+  if (!fetch_.on_piece(now, from, piece)) give_up_fetching();
+}
+
+void SnapshotTransfer::on_message(Instant, const Peer& from, const Heading&,
+                                  const StateRefusal& refusal) {
+  if (from.id == node_.leader() || source_.gives(from.id, refusal.transfer)) {
+    source_.drop(refusal.transfer, refusal.reason, to_receivers());
+  }
+  if (!fetch_.is(refusal.transfer)) return;
+  node_.log().debug("no state from " + from.address + ": " + refusal.reason);
+  give_up_fetching();
+}
+
+}  // namespace ram::node

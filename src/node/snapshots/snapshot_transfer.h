@@ -1,0 +1,106 @@
+// Snapshot transfer (docs/internals/snapshot-transfer.md): sends snapshots to joiners and to
+// members that fell behind the log, fetches one for this node, and slows writers so that transfers
+// finish.
+//
+// It hands a complete snapshot to its owner, which installs it.
+//
+// One thread.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "node/local_node.h"
+#include "node/snapshots/backpressure.h"
+#include "node/snapshots/remains.h"
+#include "node/snapshots/snapshot_fetch.h"
+#include "node/snapshots/state_transfer.h"
+
+namespace ram::node {
+
+class SnapshotTransfer {
+ public:
+  // What it needs from the membership.
+  struct Members {
+    std::function<bool(NodeId)> is_leaving;
+    // This node may be removed at any moment.
+    std::function<bool()> is_about_to_exit;
+    // An abandoned snapshot named a member at this address.
+    std::function<void(const std::string& address)> on_seen;
+  };
+  struct Snapshot {
+    consensus::SnapshotToken token;
+    std::unique_ptr<machine::Machine> machine;
+    std::unique_ptr<store::Store> store;
+  };
+
+  // `node` and `remains` outlive this object.
+  SnapshotTransfer(LocalNode& node, Remains& remains, Members members);
+
+  // The node has entered a cluster.
+  void enter();
+  // Ends all transfers without telling anybody.
+  void stop();
+  // Ends all transfers, and tells the receivers why.
+  void abandon(const char* reason);
+  Backpressure& backpressure() { return backpressure_; }
+  const Backpressure& backpressure() const { return backpressure_; }
+
+  // ---- receiving ----
+
+  // The replica needs the snapshot of `token`. The next turn_fetching() asks for it.
+  void want(const consensus::SnapshotToken& token, NodeId from) { fetch_.want(token, from); }
+  void turn_fetching(Instant now);
+  void ask_for_state(Instant now, const std::string& source, LogIndex at_least);
+  // With each heartbeat.
+  void keep_fetching(Instant now);
+  bool is_fetching() const { return fetch_.under_way(); }
+  std::string describe_fetch() const { return fetch_.describe(); }
+  bool has_arrived() const { return fetch_.complete(); }
+  // Requires: has_arrived(). Returns nothing if it is invalid, too old or not `wanted`.
+  std::optional<Snapshot> take(bool wanted);
+
+  // ---- sending ----
+
+  // In each pass. True: there is more to do at once.
+  bool give_out_states();
+  bool gives_out_states(Instant now) const;
+  // With each heartbeat.
+  void keep_sending(Instant now);
+  void stop_sending(const char* reason) { source_.drop_all(reason, to_receivers()); }
+  void report_transfers(Instant now);
+
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const StateRequest& request);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const StatePiece& piece);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const StateRefusal& refusal);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const StateComing& coming);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const TransferReport& report);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const Pace& pace);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const StableOnceTold& told);
+
+ private:
+  StateSource::Rules source_rules() const;
+  size_t state_window_bytes() const;
+  bool is_free_of_changes(LogIndex after, LogIndex last) const;
+  StateSource::Frozen freeze() const;
+  StateSource::Send to_receivers();
+  std::string next_source(Instant now);
+  void tell_what_is_stable(LogIndex wanted);
+  void give_up_fetching();
+
+  LocalNode& node_;
+  Remains& remains_;
+  const Members members_;
+  StateSource source_;
+  SnapshotFetch fetch_;
+  Backpressure backpressure_;
+};
+
+}  // namespace ram::node
