@@ -6,7 +6,6 @@
 #pragma once
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <chrono>
 #include <cstddef>
@@ -14,10 +13,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "base/redis_size.h"
 
 namespace ram {
 
@@ -39,8 +38,8 @@ struct OutputBufferLimits {
     OutputBufferLimits limits = *this;
     for (std::string_view name = next_word(text); !name.empty(); name = next_word(text)) {
       OutputBufferLimit* const limit = limits.of_class(name);
-      const std::optional<uint64_t> hard = bytes_of(next_word(text));
-      const std::optional<uint64_t> soft = bytes_of(next_word(text));
+      const std::optional<uint64_t> hard = parse_redis_size(next_word(text));
+      const std::optional<uint64_t> soft = parse_redis_size(next_word(text));
       const std::optional<uint64_t> seconds = number_of(next_word(text));
       if (limit == nullptr || !hard || !soft || !seconds || *seconds > INT32_MAX) {
         return std::nullopt;
@@ -78,29 +77,6 @@ struct OutputBufferLimits {
     const char* const end = digits.data() + digits.size();
     const auto [stop, error] = std::from_chars(digits.data(), end, number);
     return error == std::errc() && stop == end ? std::optional(number) : std::nullopt;
-  }
-
-  // With Redis' units, in which "mb" is 2^20 and "m" is 10^6.
-  static std::optional<uint64_t> bytes_of(std::string_view word) {
-    constexpr std::array<std::pair<std::string_view, uint64_t>, 11> kUnits{{{"", 1},
-                                                                            {"B", 1},
-                                                                            {"K", 1'000},
-                                                                            {"KB", 1U << 10U},
-                                                                            {"KIB", 1U << 10U},
-                                                                            {"M", 1'000'000},
-                                                                            {"MB", 1U << 20U},
-                                                                            {"MIB", 1U << 20U},
-                                                                            {"G", 1'000'000'000},
-                                                                            {"GB", 1U << 30U},
-                                                                            {"GIB", 1U << 30U}}};
-    const size_t digits = std::min(word.find_first_not_of("0123456789"), word.size());
-    const std::optional<uint64_t> number = number_of(word.substr(0, digits));
-    for (const auto& [unit, bytes] : kUnits) {
-      if (number && is_word(word.substr(digits), unit) && *number <= INT64_MAX / bytes) {
-        return *number * bytes;
-      }
-    }
-    return std::nullopt;
   }
 };
 

@@ -1,9 +1,11 @@
 """A node in a machine that has less memory than it would take, and what it gives back."""
 
+import hashlib
 import os
 import resource
 import subprocess
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 import nodes
 import resp
@@ -76,8 +78,8 @@ class Memory(unittest.TestCase):
             self.assertIsNone(cluster[1].ask("GET", "key:0"))
             self.assertEqual(cluster[1].ask("GET", "key:5999"), b"v" * 10_000)
             self.assertEqual(cluster[2].ask("STRLEN", "stays"), 10_000)
-            gone = 6_001 - cluster[0].ask("DBSIZE")
-            self.assertEqual(sum(node.status()["evicted_keys"] for node in cluster), gone)
+            nodes.wait_until(lambda: sum(node.status()["evicted_keys"] for node in cluster) ==
+                             6_001 - cluster[0].ask("DBSIZE"), "each eviction is counted once")
             client_port, peer_port = nodes.free_ports(2)
             small = all_nodes.add("small", client_port, peer_port, [cluster[0].peer],
                                   ("--max-memory", "8MiB"))
@@ -103,6 +105,161 @@ class Memory(unittest.TestCase):
             node.ask("FLUSHALL")
             # What stays is the log, of 144 MiB.
             nodes.wait_until(lambda: resident(node) < 288 * MIB, "the rest is given back")
+
+
+def pipeline(node, commands):
+    """The replies, with None for each OOM."""
+    replies = []
+    with node.connect() as client:
+        for command in commands:
+            client.send(*command)
+        for _ in commands:
+            try:
+                replies.append(client.reply())
+            except resp.NotApplied as error:
+                assert str(error).startswith("OOM"), error
+                replies.append(None)
+    return replies
+
+
+def memory_info(node):
+    lines = node.ask("INFO", "memory").decode().splitlines()
+    return {name: int(value) for name, _, value in (line.partition(":") for line in lines)
+            if value.isdigit()}
+
+
+class FullCluster(unittest.TestCase):
+    FLAGS = ("--max-memory", "4MiB")
+
+    @classmethod
+    def setUpClass(cls):
+        cls.cluster = cls.enterClassContext(nodes.Nodes()).cluster(3, cls.FLAGS)
+        cls.node = cls.cluster[0]
+
+    def setUp(self):
+        self.node.ask("FLUSHALL")
+        self.node.ask("SCRIPT", "FLUSH")
+
+    def wait_for_data_below(self, size):
+        nodes.wait_until(lambda: memory_info(self.node)["used_memory"] <= size,
+                         f"the data takes at most {size} bytes")
+
+
+class Refusing(FullCluster):
+    def fill(self):
+        for size in (20_000, 100, 0):
+            replies = pipeline(self.node, [("SET", f"{size}:{i}", "v" * size) for i in range(300)])
+            self.assertIsNone(replies[-1])
+
+    def assert_oom(self, *command):
+        with self.assertRaisesRegex(resp.NotApplied, "^OOM .*delete keys"):
+            self.node.ask(*command)
+
+    def test_pipelines_at_all_nodes_stop_at_the_limit(self):
+        def flood(number):
+            commands = [("SET", f"{number}:{i}", "v" * 50_000) for i in range(150)]
+            return pipeline(self.cluster[number], commands).count(b"OK")
+        with ThreadPoolExecutor(3) as pool:
+            stored = 50_000 * sum(pool.map(flood, range(3)))
+        self.assertGreater(stored, 3.8 * MIB)
+        self.assertLess(stored, 4.25 * MIB)
+
+    def test_writes_that_do_not_grow_the_data_work(self):
+        self.fill()
+        ask = self.node.ask
+        self.assertEqual(ask("RENAME", "20000:0", "a much longer name" * 20), b"OK")
+        self.assertEqual(ask("MOVE", "20000:1", 1), 1)
+        self.assertEqual(ask("SET", "20000:2", "w" * 20_000, "EX", 1_000), b"OK")
+        self.assertIsNone(ask("SET", "20000:2", "w" * 40_000, "NX"))
+        self.assert_oom("COPY", "20000:2", "copy")
+        self.assert_oom("APPEND", "20000:2", "more")
+        clean_up = "redis.call('DEL', KEYS[1]) return redis.call('SET', 'cleaned', 1)"
+        self.assertEqual(ask("EVAL", clean_up, 1, "20000:3"), b"OK")
+        self.fill()
+        block = [("MULTI",), ("SET", "new", "v" * 10_000), ("DEL", "20000:4"), ("EXEC",)]
+        self.assertEqual(pipeline(self.node, block)[-1], [b"OK", 1])
+        self.fill()
+        self.assertEqual(ask("RAM.ONCE", "clean-up", "DEL", "20000:5"), 1)
+
+    def test_only_scripts_with_the_flag_may_exceed_the_limit(self):
+        self.fill()
+        plain = "return redis.call('SET', KEYS[1], ARGV[1])"
+        flagged = "#!lua flags=allow-oom\n" + plain
+        commands = [("EVAL", script, 1, f"new:{i}", "v" * 1_000)
+                    for i, script in enumerate([flagged, plain] * 5)]
+        self.assertEqual(pipeline(self.node, commands), [b"OK", None] * 5)
+        self.assertEqual(self.node.ask("RAM.ONCE", "flagged", "EVAL", flagged, 1, "k", "v"), b"OK")
+        block = [("MULTI",), commands[0], ("SET", "other", "v"), ("EXEC",)]
+        self.assertIsNone(pipeline(self.node, block)[-1])
+
+    def test_scripts_from_eval_are_evicted_and_leave_room_for_loads(self):
+        for number in range(20):
+            source = f"return {number} --" + "x" * 50_000
+            sha = hashlib.sha1(source.encode()).hexdigest()
+            with self.assertRaisesRegex(resp.CommandError, "^NOSCRIPT"):
+                self.node.ask("EVALSHA", sha, 0)
+            self.assertEqual(self.node.ask("EVAL", source, 0), number)
+        self.assertEqual(self.cluster[1].ask("EVALSHA", sha, 0), 19)
+        self.node.ask("SCRIPT", "LOAD", "return 1")
+        info = memory_info(self.node)
+        self.assertEqual((info["number_of_cached_scripts"], info["ram_scripts_loaded"]), (6, 1))
+        self.assertLess(info["used_memory_scripts"], 4 * MIB / 15)
+
+    def test_the_limit_can_be_changed_at_run_time(self):
+        for node in self.cluster:
+            self.addCleanup(node.ask, "CONFIG", "SET", "maxmemory", "4mb")
+        self.fill()
+        for node in self.cluster:
+            self.assert_oom("SET", "new", "v" * 50_000)
+            self.assertEqual(node.ask("CONFIG", "SET", "maxmemory", "0"), b"OK")
+        self.assertEqual(self.node.ask("SET", "new", "v" * 50_000), b"OK")
+        self.assertEqual(memory_info(self.node)["maxmemory"], 0)
+        other = self.cluster[1]
+        for name, typed, size in (("maxmemory", "1G", 10**9), ("maxmemory", "1gb", 1 << 30),
+                                  ("max-memory", "5MiB", 5 * MIB), ("MAXMEMORY", "2048kb", 2 * MIB)):
+            other.ask("CONFIG", "SET", name, typed)
+            self.assertEqual(other.ask("CONFIG", "GET", "maxmemory")[1], b"%d" % size)
+            self.assertEqual(other.status()["memory_bytes_max"], size)
+        self.assert_oom("SET", "newer", "v")
+        self.assertEqual(self.node.status()["memory_limited_by"], other.status()["name"])
+        for wrong in ("", "-1", "1", "mb", "1.5gb", "1 gb", "9" * 20, "17179869184gb"):
+            with self.assertRaisesRegex(resp.CommandError, "^ERR CONFIG SET failed"):
+                other.ask("CONFIG", "SET", "maxmemory", wrong)
+        self.assertEqual(other.status()["memory_bytes_max"], 2 * MIB)
+
+
+class Evicting(FullCluster):
+    FLAGS = (*FullCluster.FLAGS, "--when-full", "expire-first")
+
+    def fill(self):
+        self.node.ask("SET", "large", "v" * MIB)
+        pipeline(self.node, [("SET", i, "v" * 4_000, "EX", 3_600) for i in range(1_000)])
+        self.wait_for_data_below(4 * MIB)
+        return self.node.ask("DBSIZE")
+
+    def test_writes_that_do_not_grow_the_data_evict_nothing(self):
+        keys = self.fill()
+        pipeline(self.node, [("SET", 999, "w" * 4_000, "EX", 7_200)] * 1_000)
+        pipeline(self.cluster[1], [("SET", 999, "w" * 8_000, "NX")] * 500)
+        self.node.ask("RENAME", "large", "LARGE")
+        self.assertGreaterEqual(self.node.ask("DBSIZE"), keys - 1)
+
+    def test_kept_replies_have_a_budget_and_are_never_evicted(self):
+        keys = self.fill()
+        self.node.ask("SET", "doc", "first" * 4_000)
+        with self.assertRaisesRegex(resp.NotApplied, "^OOM .*RAM.ONCE.* did not run") as refused:
+            for token in range(200):
+                self.node.ask("RAM.ONCE", token, "GETSET", "doc", f"{token:5}" * 4_000)
+        self.assertNotIn("delete", str(refused.exception))
+        self.assertEqual(self.node.ask("GET", "doc"), b"%5d" % (token - 1) * 4_000)
+        self.assertGreater(self.node.ask("DBSIZE"), keys * 0.6)
+        self.node.ask("FLUSHALL")
+        self.assertEqual(self.cluster[1].ask("RAM.ONCE", 0, "GETSET", "doc", "    0" * 4_000),
+                         b"first" * 4_000)
+        info = memory_info(self.node)
+        self.assertEqual(info["ram_once_bytes_max"], MIB)
+        self.assertAlmostEqual(info["ram_once_bytes"], MIB, delta=50_000)
+        self.wait_for_data_below(1.2 * MIB)
 
 
 if __name__ == "__main__":

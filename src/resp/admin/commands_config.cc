@@ -10,6 +10,8 @@
 
 #include "base/ascii.h"
 #include "base/glob.h"
+#include "base/limits.h"
+#include "base/redis_size.h"
 #include "resp/admin/server_info.h"
 #include "resp/protocol/numbers.h"
 #include "resp/protocol/words.h"
@@ -78,6 +80,9 @@ constexpr std::string_view kEventsName = value::kKeyEventsSetting;
 // The front has its current value; the program's option of this name has only the first.
 constexpr std::string_view kOutputLimitName = "client-output-buffer-limit";
 
+// The option behind maxmemory. It is changed through the log, since all nodes must know it.
+constexpr std::string_view kMemoryOption = "max-memory";
+
 constexpr Parameter kParameters[] = {
     {.name = "appendonly",
      .value = [](const Front&) { return std::string("no"); },
@@ -98,7 +103,7 @@ constexpr Parameter kParameters[] = {
      .option = "max-clients"},
     {.name = "maxmemory",
      .value = [](const Front& front) { return std::to_string(front.options().memory_bytes_max); },
-     .fixed = "start the node again with --max-memory"},
+     .option = kMemoryOption},
     {.name = "maxmemory-policy",
      .value = [](const Front& front) { return std::string(policy_of(front.options())); },
      .fixed = "start the node again with --when-full"},
@@ -141,6 +146,8 @@ std::vector<std::pair<std::string, std::string>> all_settings(Front& front) {
   }
   if (const ProgramOptions* program = front.options().program.get()) {
     for (auto& option : program->all()) {
+      const auto kept = front.settings().find(option.first);
+      if (kept != front.settings().end()) option.second = kept->second;
       if (option.first != kOutputLimitName) all.push_back(std::move(option));
     }
   }
@@ -199,6 +206,54 @@ void keep(Front& front, const std::map<std::string, std::string>& kept) {
   }
 }
 
+// The part of a CONFIG SET that goes through the log.
+struct SharedSettings {
+  std::optional<uint64_t> memory_limit;  // 0: no limit
+  std::optional<std::string> event_letters;
+};
+
+// Empty: it is one.
+std::string why_no_memory_limit(std::optional<uint64_t> bytes) {
+  if (!bytes) return "argument must be a memory value, such as 512mb or 4gb";
+  if (*bytes == 0 || *bytes >= kMemoryBytesMin) return {};
+  return "argument must be at least 1mb, or 0 for no limit";
+}
+
+void set_key_events(Node& node, const std::string& letters, const WriteOptions& options,
+                    Callback<Status> done) {
+  Batch batch;
+  letters.empty() ? batch.erase(value::kSettingsTable, kEventsName)
+                  : batch.put(value::kSettingsTable, kEventsName, letters);
+  std::vector<Node::Call> commits;
+  commits.push_back({std::move(batch), [done = std::move(done)](const Result<BatchResult>& result) {
+                       done(result.ok() ? Status() : result.status());
+                     }});
+  node.commit(std::move(commits), options);
+}
+
+// The events first, and the limit only if they were set.
+void set_shared(ControlCall& call, const SharedSettings& shared) {
+  const WriteOptions options{.timeout = call.read_options().timeout};
+  const std::optional<uint64_t> limit = shared.memory_limit;
+  Front* const front = &call.front();  // outlives the reply, which is made on its thread
+  const auto answer = [front, limit, finish = call.later()](const Status& status) {
+    finish([front, limit, status](Reply& reply) {
+      if (!status.ok()) return reply.error(status);
+      if (limit) {
+        front->options().memory_bytes_max = *limit;
+        front->settings()[std::string(kMemoryOption)] = std::to_string(*limit);
+      }
+      reply.ok();
+    });
+  };
+  const auto set_limit = [&node = call.node(), limit, options, answer](const Status& so_far) {
+    if (!so_far.ok() || !limit) return answer(so_far);
+    node.set_memory_limit(*limit == 0 ? SIZE_MAX : *limit, options, answer);
+  };
+  if (!shared.event_letters) return set_limit(Status());
+  set_key_events(call.node(), *shared.event_letters, options, set_limit);
+}
+
 // All of it or nothing; but what is this node's own stays changed if the cluster cannot be reached
 // for the rest. What has the value already may be set to it, though it is fixed: so do programs
 // that make sure of what they need.
@@ -207,6 +262,7 @@ void config_set(ControlCall& call, Reply& reply) {
   std::set<std::string> named;
   std::map<std::string, std::string> kept;
   std::map<std::string, std::string> options;
+  SharedSettings shared;
   const Words pairs = call.words.subspan(2);
   for (size_t i = 0; i < pairs.size(); i += 2) {
     const std::string typed = one_word(pairs[i].substr(0, 64));
@@ -223,6 +279,12 @@ void config_set(ControlCall& call, Reply& reply) {
     const std::string option(is_option ? name : parameter->option);
     if (!named.insert(option.empty() ? name : option).second) {
       return refuse(reply, typed, "duplicate parameter");
+    }
+    if (option == kMemoryOption) {
+      shared.memory_limit = parse_redis_size(value);
+      const std::string why = why_no_memory_limit(shared.memory_limit);
+      if (!why.empty()) return refuse(reply, typed, why);
+      continue;
     }
     if (value == current && name != kEventsName) continue;
     if (value.size() > kKeptBytesMax) return refuse(reply, typed, "its value is too long");
@@ -246,18 +308,9 @@ void config_set(ControlCall& call, Reply& reply) {
   }
   const auto events = kept.extract(std::string(kEventsName));
   keep(call.front(), kept);
-  if (events.empty()) {
-    return reply.ok();
-  }
-  const std::string letters = value::KeyEvents::read(events.mapped())->letters();
-  Batch batch;
-  letters.empty() ? batch.erase(value::kSettingsTable, kEventsName)
-                  : batch.put(value::kSettingsTable, kEventsName, letters);
-  std::vector<Node::Call> commits;
-  const Finish finish = call.later();
-  commits.push_back(
-      {std::move(batch), answer_with(finish, [](const BatchResult&, Reply& done) { done.ok(); })});
-  call.node().commit(std::move(commits), {.timeout = call.read_options().timeout});
+  if (!events.empty()) shared.event_letters = value::KeyEvents::read(events.mapped())->letters();
+  if (!shared.memory_limit && !shared.event_letters) return reply.ok();
+  set_shared(call, shared);
 }
 
 void config_resetstat(ControlCall& call, Reply& reply) {
@@ -287,13 +340,12 @@ const Command kRows[] = {
         "Fails. A node writes no files, and CONFIG SET lasts until the node stops.", "error",
         config_rewrite, "0.2.0"),
     row("config|set", "name value [name value ...]", -4, kAlways, "O(n), n: options",
-        "Changes `log-level` (`loglevel`), `max-clients` (`maxclients`) and `request-timeout` of "
-        "this node, all of them or none; `client-output-buffer-limit`, "
-        "what SLOWLOG keeps, and of how many keys CLIENT TRACKING "
-        "(`tracking-table-max-keys`). `notify-keyspace-events` holds for the whole cluster: from "
-        "then on all nodes publish what is done to keys of the tables 0 to 15, on "
-        "`__keyspace@0__:KEY` and `__keyevent@0__:EVENT`, with Redis' letters and events. The rest "
-        "is fixed while a node runs, and may only be set to the value that it has.",
+        "Changes settings of this node until it stops: `loglevel`, `maxclients`, `maxmemory`, "
+        "`request-timeout`, `client-output-buffer-limit`, `slowlog-*` and "
+        "`tracking-table-max-keys`. If one value is invalid, nothing changes. The lowest "
+        "`maxmemory` of all members applies to the cluster. `notify-keyspace-events` applies to "
+        "all nodes, for the tables 0 to 15, with Redis' letters and channels. These two need a "
+        "quorum. Any other setting can only be set to its current value.",
         "OK", config_set),
 };
 

@@ -251,6 +251,15 @@ void Node::transfer(std::string_view name, WriteOptions, Callback<Status> callba
   });
 }
 
+void Node::set_memory_limit(size_t bytes, WriteOptions, Callback<Status> callback) {
+  FakeNode& fake = inside_->fake;
+  fake.add_write([&fake, bytes, callback = std::move(callback)] {
+    const Status failed = fake.write_status ? fake.write_status() : Status();
+    if (failed.ok()) fake.status.memory_bytes_max = bytes;
+    callback(failed);
+  });
+}
+
 void Node::raise(WriteOptions, Callback<Status> callback) {
   inside_->fake.add_call([callback = std::move(callback)] {
     callback(Status::invalid("nothing to raise: n2 runs 0.1.0"));
