@@ -216,7 +216,7 @@ class Refusing(FullCluster):
         self.assertEqual(memory_info(self.node)["maxmemory"], 0)
         other = self.cluster[1]
         for name, typed, size in (("maxmemory", "1G", 10**9), ("maxmemory", "1gb", 1 << 30),
-                                  ("max-memory", "5MiB", 5 * MIB), ("MAXMEMORY", "2048kb", 2 * MIB)):
+                                  ("max-memory", "5MiB", 5 * MIB), ("MAXMEMORY", "2mb", 2 * MIB)):
             other.ask("CONFIG", "SET", name, typed)
             self.assertEqual(other.ask("CONFIG", "GET", "maxmemory")[1], b"%d" % size)
             self.assertEqual(other.status()["memory_bytes_max"], size)
