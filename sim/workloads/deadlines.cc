@@ -143,7 +143,8 @@ class Deadlines final : public Workload {
 
   void attempt_write_back(const Key& key, WorldTime began) {
     const store::StoreSlot& slot = key.place->slot();
-    const ElapsedMs time = slot.time_now();
+    const bool is_old = key.place->mistakes().attempt.trusts_old_time;
+    const ElapsedMs time = is_old ? slot.time() : slot.time_now();
     const store::Reading reading(slot);
     machine::Attempt attempt(reading, {.stamp = time, .wall = slot.wall(time), .elapsed = time},
                              key.place->mistakes().attempt);

@@ -206,7 +206,9 @@ bool Executor::run_attempt(Budget budget) {
       return false;
   }
   const std::unique_ptr<Attempt> attempt = std::move(attempt_);
-  if (attempt->changes()) {
+  if (CallTime time; attempt->prepare(time)) {
+    start_worker();  // which commits what has to come first
+  } else if (attempt->changes()) {
     Batch batch = attempt->batch();
     transaction_->guard(batch);
     port_.commit(std::move(batch), transaction_->bytes);

@@ -88,10 +88,15 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
   return end;
 }
 
+void ScriptCommands::begin_portion(const ScriptJob& job) {
+  attempt_->begin_portion();
+  if (const std::shared_ptr<const Owner> writer = job.writer.lock()) attempt_->written_by(*writer);
+}
+
 ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   const auto tells = [](const Deferred& one) { return tells_revision(one.command(), one.words()); };
   if (shares_revision() && std::ranges::any_of(job.said->commands, tells)) return End::kSlow;
-  if (!job.is_row && !job.said->commands.empty()) attempt_->begin_portion();
+  if (!job.is_row && !job.said->commands.empty()) begin_portion(job);
   End end = End::kDone;
   UpdateCall call{.attempt = *attempt_,
                   .clock = clock_,
@@ -128,7 +133,7 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
 ScriptCommands::End ScriptCommands::admit(ScriptJob& job, const Deferred& next) {
   if (job.writes && tries_->pool == ScriptPool::kReading) return End::kWrites;
   if (has_slice(job) && clock_.now() > slice_end_) return End::kLate;
-  if (job.is_row) attempt_->begin_portion();
+  if (job.is_row) begin_portion(job);
   const Command& command = next.command();
   if (!command.is_data_command()) return End::kDone;
   const bool reads_whole_table = command.has(kReadonly) && !command.keys.any();

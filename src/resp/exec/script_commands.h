@@ -40,6 +40,9 @@ struct ScriptTries {
   // understand; and whether that of the last one has.
   bool may_add = true;
   bool has_added = false;
+  CallTime time = {};
+  // The node refused to remove expired keys. Scripts that only read then go on without that.
+  bool cannot_write = false;
 };
 
 // What is said to who had no time left when `now` it was its turn, or would have been.
@@ -79,6 +82,7 @@ class ScriptCommands {
   }
 
  private:
+  void begin_portion(const ScriptJob& job);
   End run_commands(ScriptJob& job);
   // Whether the next command may run here.
   End admit(ScriptJob& job, const Deferred& next);

@@ -85,6 +85,8 @@ struct ScriptJob {
   std::string user_name = {};
   // As UpdateCall. Shared: it must not end before what it writes has taken effect, or that stays.
   std::shared_ptr<const Owner> owner = nullptr;
+  // The connection's owner, if it has one: these writes are its own (Attempt::written_by).
+  std::weak_ptr<const Owner> writer = {};
   std::shared_ptr<LoopLink> loop = nullptr;  // for Control commands that need the node or front
   uint64_t client = 0;                       // who sent it
   Instant asked;

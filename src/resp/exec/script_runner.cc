@@ -216,6 +216,7 @@ void ScriptRunner::run_one_by_one(const std::shared_ptr<ScriptJob>& row) {
        .user = row->user,
        .user_name = row->user_name,
        .owner = row->owner,
+       .writer = row->writer,
        .loop = row->loop,
        .client = row->client,
        .asked = now,

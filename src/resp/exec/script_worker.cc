@@ -62,6 +62,14 @@ Reads reads_of(const ScriptWorker::Jobs& jobs) {
   return reads;
 }
 
+// As Attempt::prepare(). A stale read does not wait for anything.
+std::optional<Batch> prepare(Attempt& attempt, const ScriptWorker::Jobs& jobs, ScriptTries& tries) {
+  if (jobs.empty()) return std::nullopt;
+  if (!attempt.changes() && (tries.cannot_write || reads_of(jobs) == Reads::kStale))
+    return std::nullopt;
+  return attempt.prepare(tries.time);
+}
+
 }  // namespace
 
 ScriptWorker::ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSources& sources,
@@ -92,16 +100,22 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
     }
     if (!only_reads) turns_.give_way();
     tries.has_added = false;
+    std::optional<Batch> preparation;
     std::optional<Batch> batch;
+    bool writes = false;
     {
       Attempt attempt = node_.attempt();
       group_.run(jobs, attempt, tries, later);
-      if (attempt.changes()) {
+      writes = attempt.changes();
+      preparation = prepare(attempt, jobs, tries);
+      if (writes && !preparation) {
         if (tries.may_add) tries.has_added |= turns_.take(attempt);
         batch = batch_of(attempt, jobs);
       }
     }
-    if (batch) {
+    if (preparation) {
+      commit_preparation(jobs, *std::move(preparation), writes, tries, later);
+    } else if (batch) {
       const Instant now = clock_.now();
       const auto is_late = [&](const ScriptJob& job) { return has_no_time_to_commit(job, now); };
       if (!std::ranges::all_of(jobs, is_late) && take_effect(jobs, *std::move(batch), tries, later))
@@ -130,6 +144,10 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
     Attempt attempt = node_.attempt();
     group_.run(alone, attempt, tries, later);
     if (alone.empty()) continue;
+    if (prepare(attempt, alone, tries)) {
+      pass_on_(std::move(alone[0]), ScriptPool::kContended);
+      continue;
+    }
     if (!attempt.changes()) {
       alone[0].answer();
       continue;
@@ -154,6 +172,25 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
   }
 }
 
+// What Attempt::prepare() asked for. `writes`: that attempt had edits. The jobs that are left run
+// again.
+void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, bool writes, ScriptTries& tries,
+                                      Jobs& later) {
+  const Status done = committed(node_, std::move(batch), patience_of(jobs)).status();
+  if (done.ok()) {
+    tries.time.is_current = tries.is_fresh = true;
+  } else if (!writes) {
+    tries.cannot_write = true;
+  } else if (done.perhaps_applied()) {  // which is not true of the jobs' own writes
+    work_apart(jobs,
+               Status::unavailable("no leader confirmed the time before the deadline; not applied; "
+                                   "`ram status` shows who leads"),
+               tries, later);
+  } else {
+    work_apart(jobs, done, tries, later);
+  }
+}
+
 // False: it may in another attempt. Else there are only those left that did.
 bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later) {
   const Duration patience = patience_of(jobs);
@@ -174,7 +211,7 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
     return true;
   }
   // By now this node has what came between.
-  tries.is_fresh = true;
+  tries.time.is_current = tries.is_fresh = true;
   for (ScriptJob& job : jobs) job.is_outrun = true;
   std::this_thread::sleep_for(tries.pauses.next(patience));  // tidy: sleep: others get ahead
   turns_.on_outrun(tries.pauses.outrun());

@@ -44,6 +44,7 @@ class ScriptWorker {
 
  private:
   void sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later);
+  void commit_preparation(Jobs& jobs, Batch batch, bool writes, ScriptTries& tries, Jobs& later);
   bool take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
   void work_apart(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later);
   void read_named(Jobs& jobs, ScriptTries& tries, Jobs& later);

@@ -98,6 +98,8 @@ void Connection::cancel_blocked() {
 
 void Connection::flush() {
   if (gone_ || holds_output()) return;
+  // A reply must not suggest that it still has its keys.
+  if (owner_ && !owner_->holds()) return kill();
   if (unsent_output() > 0) {
     const bool stopped_by_it = output_bytes() >= front_.output_bytes_least();
     send_output();

@@ -128,6 +128,8 @@ class Connection final : public Subscriber {
   void look_at_rights();
 
   Client& client() { return client_; }
+  // Null: it has never sent RAM.OWN.
+  const std::shared_ptr<const Owner>& owner() const { return owner_; }
   const Client& client() const { return client_; }
   size_t output_bytes() const { return unsent_output() + wire_.unsent_bytes(); }
   size_t input_bytes() const { return input_.size(); }

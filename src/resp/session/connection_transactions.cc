@@ -170,6 +170,7 @@ void Connection::hand_over_scripts() {
   const size_t count = scripts_->commands.size();
   const bool is_tracked = queue_.back().is_tracked;
   ScriptJob job = script_job_for(front_, client_, std::exchange(scripts_, nullptr), is_tracked);
+  job.writer = owner_;
   job.is_row = true;
   job.deadline = job.asked + front_.options().patience();
   job.done = [finish = front_.finish_of(queue_.back().call), count, is_tracked, front = &front_,

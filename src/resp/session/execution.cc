@@ -74,6 +74,7 @@ void Execution::hand_to_worker(std::shared_ptr<const Transaction> transaction) {
   ScriptJob job =
       script_job_for(front_, connection_.client(), std::move(transaction), options_.is_tracked);
   job.owner = options_.owner;
+  job.writer = connection_.owner();
   job.deadline = deadline_;
   job.done = [finish = front_.finish_of(*call_), into = from_worker_](ScriptJob::Replies replies) {
     *into = std::move(replies);

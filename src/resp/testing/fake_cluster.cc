@@ -120,6 +120,7 @@ void FakeCluster::pass(std::chrono::milliseconds time) {
   wall_ = WallMs(static_cast<int64_t>(wall_) + time.count());
 }
 
+// A real node waits until the millisecond of the deadline is over, and so does `expire`.
 size_t FakeCluster::remove_due() {
   const uint64_t before = machine_.expired_keys();
   for (size_t due = 1; due > 0;) {
@@ -127,9 +128,11 @@ size_t FakeCluster::remove_due() {
     Level level{};
     due = slot_.current().due(
         elapsed_, kExpiredPerRecordMax, [&](const store::Table& table, const store::Entry& entry) {
-          level = value::encode(
-              removals,
-              {.kind = value::OperationKind::kExpire, .table = table.name(), .key = entry.key()});
+          level = value::encode(removals, {.kind = value::OperationKind::kRemove,
+                                           .why = value::Gone::kExpired,
+                                           .table = table.name(),
+                                           .key = entry.key(),
+                                           .revision = entry.revision()});
         });
     if (due > 0) RAM_CHECK(apply(value::encode_transaction(0, {}, due, removals, level)).ok());
   }
