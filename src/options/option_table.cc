@@ -51,6 +51,12 @@ constexpr ChoiceField kTlsAuthClientsField = {
     [](const ServeOptions& options) { return options.tls_auth_clients ? size_t{1} : size_t{0}; },
     [](ServeOptions& options, size_t which) { options.tls_auth_clients = which == 1; }};
 
+bool is_version_number(std::string_view text) {
+  return text.size() <= 16 && text.find_first_not_of("0123456789.") == std::string_view::npos &&
+         std::ranges::count(text, '.') == 2 && !text.starts_with('.') && !text.ends_with('.') &&
+         text.find("..") == std::string_view::npos;
+}
+
 constexpr OptionRow kRows[] = {
     {"config", "", &ServeOptions::config, kFile,
      "Read more options from this TOML file, for example\n"
@@ -67,6 +73,20 @@ constexpr OptionRow kRows[] = {
      "text, or json: one object on each line, with time, level\n"
      "and message",
      ""},
+    {"master-name", "", &ServeOptions::master_name, "NAME",
+     "The master's name in SENTINEL MASTERS and in the events\n"
+     "for Sentinel clients",
+     "1 to 128 bytes long, without spaces",
+     [](const ServeOptions& options) {
+       const std::string& name = options.master_name;
+       return !name.empty() && name.size() <= 128 &&
+              std::ranges::none_of(name, [](unsigned char byte) { return byte <= ' '; });
+     }},
+    {"redis-version", "", &ServeOptions::redis_version, "X.Y.Z",
+     "The version of Redis that INFO and HELLO report, for\n"
+     "libraries that check it. It changes nothing else",
+     "three numbers, as in 7.4.0",
+     [](const ServeOptions& options) { return is_version_number(options.redis_version); }},
 
     {"listen", kAddresses, ListenField{&ServeOptions::listen}, "", "The address for Redis clients",
      ""},

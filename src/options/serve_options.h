@@ -30,6 +30,8 @@ struct ServeOptions : NodeOptions {
   std::string password_file;
   // Connections of clients; fewer where the process may open too few files.
   size_t clients_max = kClientsMax;
+  std::string master_name = "mymaster";
+  std::string redis_version = "7.0.15";
   // In Redis' syntax (base/output_buffer_limits.h); classes that it omits keep their defaults.
   std::string client_output_buffer_limit = "pubsub 32mb 0 0";
 };

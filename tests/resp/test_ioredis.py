@@ -60,7 +60,8 @@ class Ioredis(unittest.TestCase):
         for script in ("clients.cjs", "node_redis.cjs"):
             with self.subTest(script):
                 done = subprocess.run(["node", str(SOURCE / script), *ports],
-                                      env={**os.environ, "NODE_PATH": str(self.modules)},
+                                      env={**os.environ, "NODE_PATH": str(self.modules),
+                                           "RAM_TEST_SIGNAL": signal},
                                       stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                       stderr=subprocess.STDOUT, text=True, timeout=120,
                                       check=False)
@@ -72,6 +73,12 @@ class Ioredis(unittest.TestCase):
     def test_goes_on_elsewhere_when_its_node_dies(self):
         self.each_library("sentinel.cjs", "went on elsewhere")
 
+    def test_sentinel_clients_leave_a_frozen_leader(self):
+        # The first Sentinel in the list is the one that a client listens to.
+        for leader_first in (False, True):
+            with self.subTest(leader_first=leader_first):
+                self.each_library("sentinel.cjs", "went on elsewhere", "SIGSTOP", leader_first)
+
     def test_subscriptions_come_back_when_their_node_dies(self):
         self.each_library("messages.cjs", "heard again elsewhere")
 
@@ -80,10 +87,13 @@ class Ioredis(unittest.TestCase):
         ports = [str(node.client_port) for node in nodes.cluster(3)]
         print(support.run("env", f"NODE_PATH={self.modules}", "node", SOURCE / "cache.cjs", *ports))
 
-    def each_library(self, script, in_the_end):
+    def each_library(self, script, in_the_end, signal="SIGKILL", leader_first=True):
         for library in ("ioredis", "node-redis"):
             with self.subTest(library), support.nodes.Nodes() as nodes:
-                ports = [str(node.client_port) for node in nodes.cluster(3)]
+                cluster = nodes.cluster(3)
+                leader = support.nodes.leader_of(cluster)
+                cluster.sort(key=lambda node: (node is leader) != leader_first)
+                ports = [str(node.client_port) for node in cluster]
                 done = subprocess.run(["node", str(SOURCE / script), library, *ports],
                                       env={**os.environ, "NODE_PATH": str(self.modules)},
                                       stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,

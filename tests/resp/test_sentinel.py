@@ -1,5 +1,7 @@
 """Clients that know Redis' Sentinel go on at another node when theirs dies: redis-py, redis-cli."""
 
+import pathlib
+import re
 import unittest
 
 import redis
@@ -46,6 +48,34 @@ class Sentinel(unittest.TestCase):
             leader.ask("RAM.TRANSFER", heir.name)
             self.assertEqual(client.reply()[2].split()[2], b"%d" % leader.client_port)
 
+    def test_the_user_of_the_manual_hears_of_a_frozen_leader(self):
+        manual = pathlib.Path(__file__).parents[2] / "docs/operating/deploy.md"
+        leader = nodes.leader_of(self.all)
+        for line in re.findall(r"^> (ACL SETUSER shop .*)", manual.read_text(), re.M):
+            leader.ask(*line.split())
+        with next(node for node in self.all if node is not leader).connect() as client:
+            client.call("AUTH", "shop", "shop-secret")
+            client.call("SENTINEL", "MASTER", "orders")
+            client.call("PSUBSCRIBE", "[-+]sdown")
+            client.call("PING")  # the node's first view has been asked for before this
+            leader.pause()
+            while (text := client.reply()[3]).split()[-3:-2] != [b"orders"]:
+                self.assertIn(b"mymaster", text)
+            self.assertIn(b" 127.0.0.1 %d" % leader.client_port, text)
+
+    def test_redis_py_leaves_a_frozen_leader(self):
+        client = self.sentinel.master_for("mymaster")
+        frozen = self.user(client)
+        frozen.pause()
+
+        def goes_on():
+            try:
+                return client.set("after", "2")
+            except (redis.ConnectionError, redis.TimeoutError):
+                return False
+        nodes.wait_until(goes_on, "the client found another node")
+        self.assertIsNot(self.user(client), frozen)
+
     def test_replicas_take_writes_too(self):
         replicas = self.sentinel.discover_slaves("mymaster")
         master = self.sentinel.discover_master("mymaster")
@@ -67,6 +97,21 @@ class Sentinel(unittest.TestCase):
             node.resume()
         nodes.wait_until(lambda: "127.0.0.1" in run(*asked, "get-master-addr-by-name", "any"),
                          "it names a node again")
+
+
+class Options(unittest.TestCase):
+    def test_the_name_and_the_version_are_those_given(self):
+        flags = ("--master-name", "orders", "--redis-version", "7.4.0")
+        node, = self.enterContext(nodes.Nodes()).cluster(1, flags)
+        sentinel = redis.sentinel.Sentinel([("127.0.0.1", node.client_port)])
+        self.assertEqual(sentinel.master_for("orders").info("server")["redis_version"], "7.4.0")
+        self.assertIn(b"7.4.0", node.ask("HELLO", 2))
+
+    def test_malformed_values_are_refused(self):
+        for flag, value in (("--master-name", "a b"), ("--redis-version", "7.4")):
+            code, _, error = nodes.run("serve", flag, value)
+            self.assertEqual(code, 2)
+            self.assertIn(flag.lstrip("-"), error)
 
 
 class WithTls(unittest.TestCase):
@@ -106,6 +151,18 @@ class WithTls(unittest.TestCase):
             except (redis.ConnectionError, redis.TimeoutError):
                 return False
         nodes.wait_until(goes_on, "the client found another node")
+
+    def test_a_node_offers_itself_when_another_freezes(self):
+        sentinel = self.sentinel(advertises_tls=False)
+        leader = nodes.leader_of(self.nodes.all)
+        asked = self.nodes.all.index(leader) - 1
+        events = sentinel.sentinels[asked].pubsub()
+        self.addCleanup(events.close)
+        events.subscribe("+switch-master")
+        self.assertEqual(events.get_message(timeout=nodes.PATIENCE)["type"], "subscribe")
+        leader.pause()
+        text = events.get_message(timeout=nodes.PATIENCE)["data"]
+        self.assertEqual(text.split()[3:], [b"127.0.0.1", b"%d" % self.tls[asked]])
 
     def test_status_names_the_flag_by_which_the_leader_is_reached_with_tls(self):
         self.sentinel(advertises_tls=False)

@@ -118,6 +118,8 @@ resp::ServerOptions front_of(const ServeOptions& options) {
   front.limits.memory_bytes_max = options.memory_bytes_max;
   front.limits.when_full = options.when_full;
   front.limits.reads = options.reads;
+  front.limits.master_name = options.master_name;
+  front.limits.redis_version = options.redis_version;
   front.limits.request_timeout = options.request_timeout;
   front.limits.leave_timeout = options.leave_timeout;
   front.limits.founds_from_dump = !options.found_from.empty();

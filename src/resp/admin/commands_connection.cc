@@ -137,7 +137,7 @@ void hello(ControlCall& call, Reply& reply) {
 
   reply.map(8);
   reply.field("server", "redis");
-  reply.field("version", kRedisVersion);
+  reply.field("version", call.front().options().redis_version);
   reply.field("proto", static_cast<uint64_t>(version));
   reply.field("id", client.id);
   reply.field("mode", "standalone");

@@ -34,7 +34,7 @@ void say(WriteCall& call, Reply& error) {
 bool is_servers_channel(std::string_view channel) {
   return channel.starts_with("__keyspace@") || channel.starts_with("__keyevent@") ||
          channel == kInvalidationChannel ||
-         MasterNews::is_known({ChannelKind::kPlain, std::string(channel)});
+         SentinelEvents::is_known({ChannelKind::kPlain, std::string(channel)});
 }
 
 void publish(WriteCall& call, Reply& error) {

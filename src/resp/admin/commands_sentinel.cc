@@ -26,6 +26,7 @@
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/connection.h"
+#include "resp/session/front.h"
 
 namespace ram::resp {
 namespace {
@@ -33,15 +34,6 @@ namespace sentinel_family {
 
 bool is_up(const Member& member) {
   return member.state == MemberState::kUp || member.state == MemberState::kCatchingUp;
-}
-
-// `address`, of which the host may be that of `advertised`: if it is none of its own.
-std::string with_host(const std::string& address, const std::string& advertised) {
-  if (!is_wildcard(split_host_port(address)->host)) return address;
-  const std::string_view host = split_host_port(advertised)->host;
-  const bool is_ipv6 = host.find(':') != std::string_view::npos;
-  return (is_ipv6 ? "[" + std::string(host) + "]" : std::string(host)) + ":" +
-         std::string(split_host_port(address)->port);
 }
 
 // The cluster, as the asked node sees it, of members that clients can reach.
@@ -144,22 +136,30 @@ void write_replica(const Member& member, const Member& master, Reply& reply) {
 
 // ---- commands ----
 
+// Notes the name of the master in the request, so that events are sent under it.
+void note_name(const ControlCall& call) {
+  call.front().channels().sentinel().note_name(call.words[2]);
+}
+
 void get_master_address(ControlCall& call, Reply&) {
+  note_name(call);
   look(call, [](const WatchedCluster& watched, Reply& reply) {
-    if (watched.master() == nullptr) return reply.null();
+    if (watched.master() == nullptr) return reply.null_array();
     reply.array(2);
     write_address(*watched.master(), reply);
   });
 }
 
 void masters(ControlCall& call, Reply&) {
-  look(call, [](const WatchedCluster& watched, Reply& reply) {
+  const std::string name = call.front().channels().sentinel().master_name();
+  look(call, [name](const WatchedCluster& watched, Reply& reply) {
     reply.array(watched.master() == nullptr ? 0 : 1);
-    if (watched.master() != nullptr) write_master(kMasterName, watched, reply);
+    if (watched.master() != nullptr) write_master(name, watched, reply);
   });
 }
 
 void master(ControlCall& call, Reply&) {
+  note_name(call);
   const std::string name(call.words[2]);
   look(call, [name](const WatchedCluster& watched, Reply& reply) {
     if (watched.master() == nullptr) return reply.error("ERR No such master with that name");
@@ -168,6 +168,7 @@ void master(ControlCall& call, Reply&) {
 }
 
 void replicas(ControlCall& call, Reply&) {
+  note_name(call);
   look(call, [](const WatchedCluster& watched, Reply& reply) {
     const Member* const master = watched.master();
     reply.array(master == nullptr ? 0 : watched.members().size() - 1);
@@ -179,6 +180,7 @@ void replicas(ControlCall& call, Reply&) {
 }
 
 void sentinels(ControlCall& call, Reply&) {
+  note_name(call);
   look(call, [](const WatchedCluster& watched, Reply& reply) {
     const auto& all = watched.members();
     const auto is_self = [&](const Member& member) { return watched.is_self(member); };
@@ -209,8 +211,8 @@ constexpr uint32_t kAboutUs = kLoading | kStale;
 const Command kRows[] = {
     row("sentinel", "subcommand ...", -2, kContainer, "",
         "What clients of Redis' Sentinel ask, to find a node, and another when that one dies "
-        "(docs/operating/clients.md). Any name of a master will do; `mymaster` is what it is "
-        "called.",
+        "(docs/operating/clients.md). Any name of the master is accepted; `MASTERS` lists "
+        "`--master-name`.",
         "", {}, "0.2.0"),
     row("sentinel|ckquorum", "name", 3, kAboutUs, "O(n), n: members",
         "Whether a majority of the voters is there.", "a line that begins with OK, or `NOQUORUM`",
@@ -238,13 +240,20 @@ const Command kRows[] = {
 }  // namespace sentinel_family
 }  // namespace
 
-void ask_for_master(Node& node, std::function<void(const std::string& address)> tell) {
+void ask_for_view(Node& node, std::function<void(SentinelView)> tell) {
   node.status([&node, tell = std::move(tell)](const Result<NodeStatus>& status) {
     if (!status.ok()) return;
     node.members([tell, status = *status](const Result<std::vector<Member>>& members) {
       if (!members.ok()) return;
       const sentinel_family::WatchedCluster watched(status, *members, "");
-      if (watched.master() != nullptr) tell(watched.master()->client);
+      if (watched.master() == nullptr) return;
+      SentinelView view{.self = {}, .master = watched.master()->client, .is_up = {}};
+      for (const Member& member : watched.members()) {
+        if (watched.is_self(member)) view.self = member.client;
+        // A restarted node has the address of its old incarnation.
+        view.is_up[member.client] |= sentinel_family::is_up(member);
+      }
+      tell(std::move(view));
     });
   });
 }

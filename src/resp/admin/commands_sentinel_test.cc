@@ -50,7 +50,7 @@ TEST_F(Sentinel, WhoComesTheOtherWayIsToldOfTheAskedNodeAlone) {
 
 TEST_F(Sentinel, ANodeThatDoesNotServeSendsClientsToTheNext) {
   fake_node().status.state = NodeState::kNoQuorum;
-  EXPECT_EQ(ask("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"), "$-1\r\n");
+  EXPECT_EQ(ask("SENTINEL GET-MASTER-ADDR-BY-NAME mymaster"), "*-1\r\n");
   EXPECT_EQ(ask("SENTINEL MASTERS"), "*0\r\n");
   EXPECT_EQ(ask("SENTINEL MASTER mymaster"), "-ERR No such master with that name\r\n");
   EXPECT_TRUE(ask("SENTINEL CKQUORUM mymaster").starts_with("-NOQUORUM "));
@@ -71,15 +71,35 @@ TEST_F(Sentinel, ClientsHearOfAnotherMasterOnceForEachSubscription) {
   ask(all, "PSUBSCRIBE *\r\n");
   EXPECT_EQ(look() + look(), "");
   fake_node().client = "[::1]:2";
-  EXPECT_EQ(look(),
-            "*3\r\n$7\r\nmessage\r\n$14\r\n+switch-master\r\n$29\r\n"
-            "mymaster 127.0.0.1 6379 ::1 2\r\n"
-            "*4\r\n$8\r\npmessage\r\n$17\r\n[-+]switch-master\r\n$14\r\n+switch-master\r\n$29\r\n"
-            "mymaster 127.0.0.1 6379 ::1 2\r\n");
-  EXPECT_EQ(all.replies(),
-            "*4\r\n$8\r\npmessage\r\n$1\r\n*\r\n$14\r\n+switch-master\r\n$29\r\n"
-            "mymaster 127.0.0.1 6379 ::1 2\r\n");
+  const std::string down = "master mymaster 127.0.0.1 6379";
+  const std::string moved = "mymaster 127.0.0.1 6379 ::1 2";
+  EXPECT_EQ(look(), request({"message", "+switch-master", moved}) +
+                        request({"pmessage", "[-+]sdown", "+sdown", down}) +
+                        request({"pmessage", "[-+]switch-master", "+switch-master", moved}));
+  EXPECT_EQ(all.replies(), request({"pmessage", "*", "+sdown", down}) +
+                               request({"pmessage", "*", "+odown", down}) +
+                               request({"pmessage", "*", "+switch-master", moved}));
   EXPECT_EQ(look(), "");
+}
+
+TEST_F(Sentinel, AFailoverIsAnnouncedUnderTheNamesInUse) {
+  FrontOptions options;
+  options.master_name = "orders";
+  make_front(options);
+  EXPECT_NE(ask("SENTINEL MASTERS").find("$6\r\norders\r\n"), std::string::npos);
+  std::string expected = request({"message", "+switch-master", "orders 127.0.0.1 6379 ::1 2"});
+  for (int i = 0; i < 20; ++i) {
+    const std::string name = "m" + std::to_string(i);
+    ask("SENTINEL GET-MASTER-ADDR-BY-NAME " + name);
+    if (i >= 4) expected += request({"message", "+switch-master", name + " 127.0.0.1 6379 ::1 2"});
+  }
+  ask("SENTINEL GET-MASTER-ADDR-BY-NAME \"orders 10.0.0.1 1 10.0.0.2\"");
+  TestClient& client = connect();
+  ask(client, "SUBSCRIBE +switch-master\r\n");
+  fake_node().client = "[::1]:2";
+  front_->sweep();
+  settle();
+  EXPECT_EQ(client.replies(), expected);
 }
 
 }  // namespace

@@ -195,7 +195,8 @@ constexpr Metric kMetrics[] = {
     {.section = Section::kServer, .redis = "redis_version",
      .measure = Measure::kText,
      .help = "The version of Redis whose commands and replies ram follows.",
-     .of_server = [](const MetricSource&) -> Value { return std::string(kRedisVersion); }},
+     .of_server =
+         [](const MetricSource& source) -> Value { return source.front.options().redis_version; }},
     {.name = "version", .section = Section::kServer, .redis = "ram_version",
      .measure = Measure::kText, .help = "The version of ram.",
      .of_node = field<&NodeStatus::version>},

@@ -27,11 +27,12 @@ class Counted {
 
 }  // namespace
 
-Channels::Channels(Node& node, std::shared_ptr<Completions> completions, Log& log)
+Channels::Channels(Node& node, std::shared_ptr<Completions> completions, Log& log,
+                   std::string master_name)
     : node_(node),
       completions_(std::move(completions)),
       log_(log),
-      master_news_(node, completions_) {}
+      sentinel_(node, completions_, std::move(master_name)) {}
 
 Status Channels::listen(const Topic& topic, Crowd& crowd) {
   const auto hear = [completions = completions_,
@@ -55,11 +56,11 @@ Status Channels::subscribe(Subscriber& subscriber, const Topic& topic) {
     crowd.number = ++last_number_;
     by_number_.emplace(crowd.number, place);
     ++topics_[static_cast<size_t>(topic.kind)];
-    master_news_.want(topic);
+    sentinel_.want(topic);
   }
   if (!crowd.at_node) {
     Status joined = listen(topic, crowd);
-    if (!joined.ok() && !MasterNews::is_known(topic)) {
+    if (!joined.ok() && !SentinelEvents::is_known(topic)) {
       if (is_new) drop(place);
       return joined;
     }
@@ -108,11 +109,11 @@ void Channels::on_counted(Subscriber& subscriber) {
 }
 
 bool Channels::is_local(const Topic& topic) {
-  return MasterNews::is_known(topic) || topic.name == kInvalidationChannel;
+  return SentinelEvents::is_known(topic) || topic.name == kInvalidationChannel;
 }
 
 void Channels::drop(Crowds::iterator place) {
-  master_news_.forget(place->first);
+  sentinel_.forget(place->first);
   by_number_.erase(place->second.number);
   --topics_[static_cast<size_t>(place->first.kind)];
   crowds_.erase(place);
@@ -141,8 +142,6 @@ SharedBytes Channels::share(std::string bytes) const {
 void Channels::tell(const Topic& topic, const Crowd& crowd, const Completed::Heard& heard) {
   std::array<SharedBytes, 2> bytes;
   for (const auto& [id, subscriber] : crowd.clients) {
-    // Its master is this node, and stays it.
-    if (heard.topic == MasterNews::kNumber && !subscriber->state().own_way.empty()) continue;
     const Version version = subscriber->state().version;
     SharedBytes& mine = bytes[version == Version::k3 ? 1 : 0];
     if (mine.empty()) mine = encode(topic, heard, version);
@@ -150,12 +149,26 @@ void Channels::tell(const Topic& topic, const Crowd& crowd, const Completed::Hea
   }
 }
 
+void Channels::tell_sentinel_events() {
+  std::map<std::string, std::vector<SentinelEvent>> by_own_way;
+  for (const Topic& topic : sentinel_.topics()) {
+    for (const auto& [id, subscriber] : crowds_.at(topic).clients) {
+      const SubscriberState& state = subscriber->state();
+      const auto [events, is_new] = by_own_way.try_emplace(state.own_way);
+      if (is_new) events->second = sentinel_.events(state.own_way);
+      for (const SentinelEvent& event : events->second) {
+        if (!event.is_for(topic)) continue;
+        const Completed::Heard heard{
+            SentinelEvents::kNumber, std::string(event.channel), event.text, {}};
+        subscriber->tell(encode(topic, heard, state.version));
+      }
+    }
+  }
+}
+
 void Channels::deliver(const Completed::Heard& heard) {
-  if (heard.topic == MasterNews::kNumber) {
-    if (!heard.ended.ok()) return;  // the next look repeats what was dropped
-    const auto news = master_news_.news(heard.text);
-    if (!news) return;
-    for (const Topic& topic : master_news_.topics()) tell(topic, crowds_.at(topic), *news);
+  if (heard.topic == SentinelEvents::kNumber) {
+    if (sentinel_.update()) tell_sentinel_events();
     return;
   }
   const auto found = by_number_.find(heard.topic);
@@ -163,7 +176,7 @@ void Channels::deliver(const Completed::Heard& heard) {
   auto& [topic, crowd] = *found->second;
   if (heard.ended.ok()) return tell(topic, crowd, heard);
   crowd.at_node.reset();
-  if (MasterNews::is_known(topic)) {
+  if (SentinelEvents::is_known(topic)) {
     some_wait_ = true;
   } else {
     dismiss(crowd, heard.ended.message());
@@ -199,10 +212,10 @@ void Channels::dismiss_all(std::string_view why) {
 }
 
 void Channels::sweep() {
-  master_news_.look();
+  sentinel_.poll();
   if (std::exchange(some_wait_, false)) {
     for (auto& [topic, crowd] : crowds_) {
-      if (crowd.at_node || !MasterNews::is_known(topic)) continue;
+      if (crowd.at_node || !SentinelEvents::is_known(topic)) continue;
       some_wait_ |= !listen(topic, crowd).ok();
       count(crowd);
     }

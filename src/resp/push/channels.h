@@ -39,7 +39,9 @@ inline constexpr std::string_view kInvalidationChannel = "__redis__:invalidate";
 class Channels {
  public:
   // `node` and `log` outlive this.
-  Channels(Node& node, std::shared_ptr<Completions> completions, Log& log);
+  Channels(Node& node, std::shared_ptr<Completions> completions, Log& log, std::string master_name);
+
+  SentinelEvents& sentinel() { return sentinel_; }
 
   // Not OK: the node takes no subscription now, and says why. Both may be said again.
   Status subscribe(Subscriber& subscriber, const Topic& topic);
@@ -82,6 +84,7 @@ class Channels {
   void drop(Crowds::iterator crowd);
   static void count(Crowd& crowd);
   void tell(const Topic& topic, const Crowd& crowd, const Completed::Heard& heard);
+  void tell_sentinel_events();
   SharedBytes encode(const Topic& topic, const Completed::Heard& heard, Version version) const;
   void hold_until_counted(Subscriber& subscriber, const Crowd& crowd);
   void dismiss(const Crowd& crowd, std::string_view why);
@@ -89,10 +92,10 @@ class Channels {
   Node& node_;
   const std::shared_ptr<Completions> completions_;
   Log& log_;
-  MasterNews master_news_;
+  SentinelEvents sentinel_;
   Crowds crowds_;
   std::map<uint64_t, Crowds::iterator> by_number_;
-  uint64_t last_number_ = MasterNews::kNumber;
+  uint64_t last_number_ = SentinelEvents::kNumber;
   std::array<size_t, 3> topics_{};
   bool some_wait_ = false;  // of Sentinel's topics, to be taken by the node
   // Shared: with the messages, which may outlive this.

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <iterator>
+#include <mutex>
+#include <optional>
 #include <utility>
 
 #include "base/glob.h"
@@ -10,7 +12,16 @@
 namespace ram::resp {
 namespace {
 
-constexpr std::string_view kChannel = "+switch-master";
+constexpr std::string_view kSwitchMaster = "+switch-master";
+constexpr std::string_view kSdown = "+sdown";
+constexpr std::string_view kSdownEnds = "-sdown";
+constexpr std::string_view kOdown = "+odown";
+constexpr std::string_view kReplica = "+slave";
+constexpr std::string_view kSentEvents[] = {kSwitchMaster, kSdown, kSdownEnds, kOdown, kReplica};
+
+// Of the master's names that clients have used.
+constexpr size_t kOtherNamesMax = 16;
+constexpr size_t kOtherNameBytesMax = 128;
 
 // What Sentinel tells of, behind a sign. (Some libraries say replica for slave.) All else that
 // begins with one is a channel like others: a telephone number.
@@ -42,9 +53,88 @@ std::string in_two_words(std::string_view address) {
   return std::string(parts.host) + " " + std::string(parts.port);
 }
 
+bool is_up_in(const SentinelView& view, const std::string& address) {
+  const auto found = view.is_up.find(address);
+  return found != view.is_up.end() && found->second;
+}
+
+// Writes the events between two views under one name of the master.
+struct SentinelDiff {
+  const SentinelView& before;
+  const SentinelView& now;
+  const std::string& name;
+  std::vector<SentinelEvent>& events;
+
+  void add_master_down(const std::string& address) const {
+    for (const std::string_view channel : {kSdown, kOdown}) {
+      events.push_back({channel, "master " + name + " " + in_two_words(address)});
+    }
+  }
+  void add_switch(const std::string& from, const std::string& to) const {
+    events.push_back({kSwitchMaster, name + " " + in_two_words(from) + " " + in_two_words(to)});
+  }
+  void add_replica(std::string_view channel, const std::string& address) const {
+    events.push_back({channel, "slave " + address + " " + in_two_words(address) + " @ " + name +
+                                   " " + in_two_words(now.master)});
+  }
+
+  void add_all() const {
+    const bool switched = before.master != now.master;
+    for (const auto& [address, was_up] : before.is_up) {
+      if (!was_up || is_up_in(now, address)) continue;
+      address == before.master ? add_master_down(address) : add_replica(kSdown, address);
+    }
+    if (switched) add_switch(before.master, now.master);
+    for (const auto& [address, is_up] : now.is_up) {
+      if (address == now.master) continue;
+      if (switched || !before.is_up.contains(address)) {
+        add_replica(kReplica, address);
+      } else if (is_up && !is_up_in(before, address)) {
+        add_replica(kSdownEnds, address);
+      }
+    }
+  }
+
+  // To a client that can use no advertised address, each node names itself as the master. So any
+  // node that fails may have been that client's master, and this one takes its place.
+  void add_all_for(const std::string& own_way) const {
+    for (const auto& [address, was_up] : before.is_up) {
+      if (!was_up || is_up_in(now, address)) continue;
+      add_master_down(address);
+      add_switch(address, with_host(own_way, now.self));
+    }
+  }
+};
+
 }  // namespace
 
-bool MasterNews::is_known(const Topic& topic) {
+std::string with_host(const std::string& address, const std::string& advertised) {
+  const std::optional<HostPort> other = split_host_port(advertised);
+  if (!other || !is_wildcard(split_host_port(address)->host)) return address;
+  const std::string host(other->host);
+  return (host.find(':') != std::string::npos ? "[" + host + "]" : host) + ":" +
+         std::string(split_host_port(address)->port);
+}
+
+bool SentinelEvent::is_for(const Topic& topic) const {
+  return topic.kind == ChannelKind::kPattern
+             ? glob_match(topic.name, channel)
+             : topic.kind == ChannelKind::kPlain && topic.name == channel;
+}
+
+struct SentinelEvents::Inbox {
+  std::mutex mutex;
+  SentinelView view;
+};
+
+SentinelEvents::SentinelEvents(Node& node, std::shared_ptr<Completions> completions,
+                               std::string master_name)
+    : node_(node),
+      completions_(std::move(completions)),
+      inbox_(std::make_shared<Inbox>()),
+      master_name_(std::move(master_name)) {}
+
+bool SentinelEvents::is_known(const Topic& topic) {
   if (topic.kind == ChannelKind::kSharded) return false;
   const std::string_view name = topic.name;
   if (name == "switch-master") return true;  // node-redis forgets the sign, of this one
@@ -55,35 +145,59 @@ bool MasterNews::is_known(const Topic& topic) {
   return false;
 }
 
-void MasterNews::want(const Topic& topic) {
-  const bool hears = topic.kind == ChannelKind::kPattern
-                         ? glob_match(topic.name, kChannel)
-                         : topic.kind == ChannelKind::kPlain && topic.name == kChannel;
-  if (!hears) return;
+void SentinelEvents::want(const Topic& topic) {
+  const auto is_for_topic = [&](std::string_view channel) {
+    return SentinelEvent{channel, {}}.is_for(topic);
+  };
+  if (std::ranges::none_of(kSentEvents, is_for_topic)) return;
   topics_.insert(topic);
-  // At once: a master that has gone by the next look would never be known as the one before.
-  if (master_.empty()) look();
+  // At once: a master that is gone by the next poll would never be known as the one before.
+  if (now_.master.empty()) poll();
 }
 
-void MasterNews::forget(const Topic& topic) {
-  if (topics_.erase(topic) != 0 && topics_.empty()) master_.clear();
+void SentinelEvents::forget(const Topic& topic) {
+  if (topics_.erase(topic) != 0 && topics_.empty()) now_ = {};
 }
 
-void MasterNews::look() {
+void SentinelEvents::note_name(std::string_view name) {
+  // Clients split events at blanks.
+  const auto splits = [](unsigned char byte) { return byte <= ' '; };
+  if (name == master_name_ || name.empty() || name.size() > kOtherNameBytesMax ||
+      std::ranges::any_of(name, splits)) {
+    return;
+  }
+  std::erase(other_names_, name);
+  if (other_names_.size() == kOtherNamesMax) other_names_.erase(other_names_.begin());
+  other_names_.emplace_back(name);
+}
+
+void SentinelEvents::poll() {
   if (topics_.empty()) return;
-  ask_for_master(node_, [completions = completions_](const std::string& address) {
-    completions->push_heard(kNumber, Message{.channel = {}, .text = address});
+  ask_for_view(node_, [completions = completions_, inbox = inbox_](SentinelView view) {
+    {
+      const std::lock_guard lock(inbox->mutex);
+      inbox->view = std::move(view);
+    }
+    completions->push_heard(kNumber, Message{});
   });
 }
 
-std::optional<Completed::Heard> MasterNews::news(const std::string& address) {
-  const std::string before = std::exchange(master_, address);
-  if (before.empty() || before == address) return std::nullopt;
-  return Completed::Heard{
-      .topic = kNumber,
-      .channel = std::string(kChannel),
-      .text = std::string(kMasterName) + " " + in_two_words(before) + " " + in_two_words(address),
-      .ended = {}};
+bool SentinelEvents::update() {
+  if (topics_.empty()) return false;
+  const std::lock_guard lock(inbox_->mutex);
+  before_ = std::exchange(now_, inbox_->view);
+  return !before_.master.empty() && before_ != now_;
+}
+
+std::vector<SentinelEvent> SentinelEvents::events(const std::string& own_way) const {
+  std::vector<SentinelEvent> events;
+  const auto add_under = [&](const std::string& name) {
+    const SentinelDiff diff{before_, now_, name, events};
+    own_way.empty() ? diff.add_all() : diff.add_all_for(own_way);
+  };
+  add_under(master_name_);
+  for (const std::string& name : other_names_) add_under(name);
+  return events;
 }
 
 }  // namespace ram::resp

@@ -1,21 +1,21 @@
-// What clients of Redis' Sentinel subscribe to: that another node is the master now.
+// The events that clients of Redis Sentinel subscribe to, such as +switch-master and +sdown.
 //
-// A client that cannot have it may take the whole of Sentinel for broken; one that has it goes on
-// at the new master before the old one refuses it. No node publishes it: each server looks for
-// itself, also while its node is part of no cluster, and tells its own clients (channels.h).
-// Whoever subscribes to everything hears it, too: Lettuce does so at Sentinels.
+// A leader that freezes closes no connection, so these events are all that tells a client to move.
+// They are not published through the log. Each server compares its node's view of the cluster with
+// the one before, also while it has no quorum, and tells its own subscribers (channels.h).
 //
+// Source: redis.io, "High availability with Redis Sentinel", section "Pub/Sub messages".
 // Loop thread only.
 #pragma once
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
-#include <utility>
+#include <vector>
 
 #include "resp/push/completions.h"
 #include "resp/push/topic.h"
@@ -26,42 +26,68 @@ class Node;
 
 namespace ram::resp {
 
-// What the master is called where nobody chose: clients list masters to find theirs by its name.
-inline constexpr std::string_view kMasterName = "mymaster";
+// The cluster as one node sees it. Members go by their client addresses.
+struct SentinelView {
+  std::string self;
+  std::string master;
+  std::map<std::string, bool> is_up;
 
-class MasterNews {
+  bool operator==(const SentinelView&) const = default;
+};
+
+struct SentinelEvent {
+  std::string_view channel;
+  std::string text;
+
+  bool is_for(const Topic& topic) const;
+};
+
+class SentinelEvents {
  public:
   // Stands for the number of a subscription (Completed::Heard).
   static constexpr uint64_t kNumber = 0;
 
   // `node` outlives this.
-  MasterNews(Node& node, std::shared_ptr<Completions> completions)
-      : node_(node), completions_(std::move(completions)) {}
+  SentinelEvents(Node& node, std::shared_ptr<Completions> completions, std::string master_name);
 
-  // Whether `topic` is one of Sentinel's channels, or a pattern of them: who subscribes to it may
-  // do so, and stays, whatever becomes of the node.
+  // Whether `topic` is one of Sentinel's channels, or a pattern of them. Such a subscription is
+  // accepted and kept whatever the state of the node.
   static bool is_known(const Topic& topic);
 
-  // Somebody subscribes to `topic`; nobody does any more. Others than those that hear the news are
-  // let be.
+  // A topic has its first subscriber, or has lost its last.
   void want(const Topic& topic);
   void forget(const Topic& topic);
+  // The topics with subscribers that some event is for.
   const std::set<Topic>& topics() const { return topics_; }
 
-  // Each second or so. The address of the master comes as what kNumber heard.
-  void look();
-  // Takes it; returns what is to be told to topics(), if it is another one.
-  std::optional<Completed::Heard> news(const std::string& address);
+  const std::string& master_name() const { return master_name_; }
+  // A client has asked for the master by this name, and will ignore events under any other.
+  void note_name(std::string_view name);
+
+  // Asks the node for its view. A Completed::Heard with kNumber says that it has come.
+  void poll();
+  // Takes the view that has come. True if it differs from the one before.
+  bool update();
+  // What the last update changed. `own_way`: see SubscriberState.
+  std::vector<SentinelEvent> events(const std::string& own_way) const;
 
  private:
+  struct Inbox;
+
   Node& node_;
   const std::shared_ptr<Completions> completions_;
+  const std::shared_ptr<Inbox> inbox_;  // shared: the node may answer when this is gone
+  const std::string master_name_;
+  std::vector<std::string> other_names_;  // the most recently used last
   std::set<Topic> topics_;
-  std::string master_;  // its address; empty: not known
+  SentinelView before_;
+  SentinelView now_;  // without a master: not known
 };
 
-// Has `node` look who the master is, and calls `tell` with its address, in the node's thread, if
-// there is one (commands_sentinel.cc).
-void ask_for_master(Node& node, std::function<void(const std::string& address)> tell);
+// `address`, with the host of `advertised` if its own is a wildcard.
+std::string with_host(const std::string& address, const std::string& advertised);
+
+// Calls `tell` in the node's thread, if the node can name a master (commands_sentinel.cc).
+void ask_for_view(Node& node, std::function<void(SentinelView)> tell);
 
 }  // namespace ram::resp

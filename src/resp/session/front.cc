@@ -51,7 +51,7 @@ Front::Front(Node& node, const Clock& clock, Log& log, FrontOptions options,
       loop_link_(std::make_shared<LoopLink>(*this, node, wake_)),
       scripts_(std::make_unique<ScriptRunner>(node, clock, log)),
       completions_(Completions::create(wake_)),
-      channels_(std::make_unique<Channels>(node, completions_, log)),
+      channels_(std::make_unique<Channels>(node, completions_, log, options_.master_name)),
       watchers_(std::make_unique<Watchers>(node, *channels_, log, wake_)),
       tracking_(std::make_unique<Tracking>(
           node, *channels_, [this](uint64_t client) { return find(client); }, wake_)) {}

@@ -16,6 +16,7 @@
 #include "ram/status.h"
 #include "ram/table.h"
 #include "resp/protocol/parser.h"
+#include "resp/protocol/words.h"
 #include "resp/session/program_options.h"
 
 namespace ram::access {
@@ -91,6 +92,11 @@ struct FrontOptions {
 
   // Later clients count up from it.
   uint64_t first_client_id = 1;
+
+  // What SENTINEL MASTERS calls the master.
+  std::string master_name = "mymaster";
+  // The version of Redis that INFO and HELLO report.
+  std::string redis_version = std::string(kRedisVersion);
 
   // Shown by INFO.
   std::string allocator = "libc";

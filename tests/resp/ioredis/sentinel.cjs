@@ -1,7 +1,9 @@
-// A client that knows Redis' Sentinel, unchanged: it finds a node, the node is killed, and it goes
-// on at another. Run by test_ioredis.py:
+// A client that knows Redis' Sentinel, unchanged: it finds a node, the node is killed or frozen,
+// and it goes on at another. Run by test_ioredis.py:
 //
 //   NODE_PATH=.../node_modules node sentinel.cjs ioredis|node-redis PORT PORT PORT
+//
+// RAM_TEST_SIGNAL is what the node gets. The options are those of docs/operating/clients.md.
 
 'use strict';
 
@@ -10,17 +12,23 @@ const { setTimeout: pause } = require('node:timers/promises');
 
 const [library, ...ports] = process.argv.slice(2);
 const sentinels = ports.map((port) => ({ host: '127.0.0.1', port: Number(port) }));
-const name = 'mymaster';
+const name = 'orders';
+const signal = process.env.RAM_TEST_SIGNAL ?? 'SIGKILL';
 
 async function connect() {
   if (library === 'ioredis') {
     const Redis = require('ioredis');
-    const client = new Redis({ sentinels, name, failoverDetector: true });
+    const client = new Redis({ sentinels, name, failoverDetector: true,
+                               sentinelCommandTimeout: 2000 });
     client.on('error', (error) => console.log(`ioredis: ${error.message}`));
     return client;
   }
   const { createSentinel } = require('@redis/client');
-  const client = createSentinel({ name, sentinelRootNodes: sentinels });
+  const client = createSentinel({
+    name,
+    sentinelRootNodes: sentinels,
+    sentinelClientOptions: { pingInterval: 1000, socket: { socketTimeout: 3000 } },
+  });
   client.on('error', (error) => console.log(`node-redis: ${error}`));
   await client.connect();
   return client;
@@ -46,7 +54,7 @@ async function until(call) {
   const client = await connect();
   assert.equal(await client.set('before', '1'), 'OK');
   const killed = await processOf(client);
-  process.kill(killed, 'SIGKILL');
+  process.kill(killed, signal);
   assert.equal(await until(() => client.set('after', '2')), 'OK');
   assert.equal(await until(() => client.get('before')), '1');
   assert.notEqual(await until(() => processOf(client)), killed);
