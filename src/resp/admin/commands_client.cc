@@ -26,7 +26,8 @@ void client_getname(ControlCall& call, Reply& reply) {
 }
 
 void client_setname(ControlCall& call, Reply& reply) {
-  if (!is_client_name(call.words[2])) return reply.error(kBadClientName);
+  const std::string error = client_name_error(call.words[2]);
+  if (!error.empty()) return reply.error(error);
   call.connection().client().name = call.words[2];
   reply.ok();
 }
@@ -37,10 +38,8 @@ void client_setinfo(ControlCall& call, Reply& reply) {
   if (!is_name && !is_word(call.words[2], "LIB-VER")) {
     return reply.error("ERR Unrecognized option '" + one_word(call.words[2].substr(0, 64)) + "'");
   }
-  if (!is_client_name(call.words[3])) {
-    return reply.error(std::string("ERR ") + (is_name ? "lib-name" : "lib-ver") +
-                       " cannot contain spaces, newlines or special characters.");
-  }
+  const std::string error = client_name_error(call.words[3], is_name ? "lib-name" : "lib-ver");
+  if (!error.empty()) return reply.error(error);
   (is_name ? client.library_name : client.library_version) = call.words[3];
   reply.ok();
 }

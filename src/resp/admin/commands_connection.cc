@@ -121,7 +121,8 @@ void hello(ControlCall& call, Reply& reply) {
       i += 2;
     } else if (is_word(words[i], "SETNAME") && i + 1 < words.size()) {
       name = words[++i];
-      if (!is_client_name(*name)) return reply.error(kBadClientName);
+      const std::string error = client_name_error(*name);
+      if (!error.empty()) return reply.error(error);
     } else {
       return reply.error("ERR Syntax error in HELLO option '" + one_word(words[i].substr(0, 64)) +
                          "'");

@@ -228,6 +228,11 @@ TEST_F(Commands, Client) {
   EXPECT_EQ(ask("CLIENT ID"), ":1\r\n");
   EXPECT_EQ(ask("CLIENT GETNAME"), "$-1\r\n");
   EXPECT_EQ(ask("CLIENT SETNAME me"), "+OK\r\n");
+  for (const std::string line :
+       {"CLIENT SETNAME ", "HELLO 2 SETNAME ", "CLIENT SETINFO LIB-VER "}) {
+    EXPECT_TRUE(
+        ask(line + std::string(256, 'x')).ends_with(" cannot be longer than 255 bytes.\r\n"));
+  }
   EXPECT_EQ(ask("CLIENT SETNAME \"a b\""),
             "-ERR Client names cannot contain spaces, newlines or special characters.\r\n");
   EXPECT_EQ(ask("CLIENT SETINFO LIB-NAME lib"), "+OK\r\n");

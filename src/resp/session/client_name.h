@@ -1,20 +1,25 @@
 // What a client may call itself, and its library: HELLO, CLIENT SETNAME, CLIENT SETINFO.
 #pragma once
 
+#include <algorithm>
+#include <string>
 #include <string_view>
 
 #include "base/limits.h"
 
 namespace ram::resp {
 
-inline bool is_client_name(std::string_view name) {
-  for (const char c : name) {
-    if (c < '!' || c > '~') return false;
+// The error for an invalid `name`; empty if it is valid. `subject` begins the sentence.
+inline std::string client_name_error(std::string_view name,
+                                     std::string_view subject = "Client names") {
+  const auto error = [subject](const std::string& why) {
+    return "ERR " + std::string(subject) + " cannot " + why + ".";
+  };
+  if (std::ranges::any_of(name, [](char c) { return c < '!' || c > '~'; })) {
+    return error("contain spaces, newlines or special characters");
   }
-  return name.size() <= kClientNameBytesMax;
+  if (name.size() <= kClientNameBytesMax) return "";
+  return error("be longer than " + std::to_string(kClientNameBytesMax) + " bytes");
 }
-
-inline constexpr std::string_view kBadClientName =
-    "ERR Client names cannot contain spaces, newlines or special characters.";
 
 }  // namespace ram::resp
