@@ -259,7 +259,10 @@ void NodeCore::Inside::apply_up_to(LogIndex visible) {
           ephemeral_.begin_record(header.origin, listeners_.begin(record, node_.machine())));
       listeners_.end();
       ephemeral_.losses().end();
-      silence_marks_.on_applied(header, node_.clock());
+      const bool keeps_marks = node_.options().mistakes.ignores_silence_mark;
+      if (!keeps_marks || header.kind == machine::RecordKind::kSilence) {
+        silence_marks_.on_applied(header, node_.clock());
+      }
     } else {
       node_.machine().apply_barrier(index);
     }
