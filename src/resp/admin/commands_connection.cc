@@ -42,8 +42,20 @@ void ping(ControlCall& call, Reply& now) {
   if (call.words.size() > 1) message = call.words[1];
   if (call.in_script()) return pong(message, /*listens=*/false, now);
   const bool listens = call.connection().client().only_listens();
-  if (call.node().may_read_all(call.read_options())) {
+  const bool owns = call.connection().owner() != nullptr;
+  ReadOptions options = call.read_options();
+  if (owns && options.reads == Reads::kStale) options.reads = Reads::kLocal;
+  if (call.node().may_read_all(options)) {
     pong(message, listens, now);
+    return;
+  }
+  if (owns) {
+    // After a read barrier, a connection that has lost a key is closed instead of answered.
+    call.node().fence(options, [finish = call.later(), message, listens](const Status& fenced) {
+      finish([fenced, message, listens](Reply& reply) {
+        fenced.ok() ? pong(message, listens, reply) : reply.error(fenced);
+      });
+    });
     return;
   }
   call.node().status(answer_with(call.later(), [message = std::move(message), listens](

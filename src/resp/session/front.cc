@@ -104,7 +104,10 @@ void Front::stop() {
 }
 
 Result<Owner> Front::owner(uint64_t client) {
-  return node_.owner([completions = completions_, client] { completions->push_lost(client); });
+  Result<Owner> owner =
+      node_.owner([completions = completions_, client] { completions->push_lost(client); });
+  if (owner.ok()) owner->require_written_by();  // all connections write through one node
+  return owner;
 }
 
 void Front::mark(Connection& connection) {
@@ -460,6 +463,7 @@ uint32_t Front::commit(Connection& connection, Batch batch, size_t bytes) {
   const uint32_t index = new_call(connection);
   calls_[index].bytes = bytes;
   writing_bytes_ += bytes;
+  if (connection.owner()) batch.written_by(*connection.owner());
   commits_.push_back(
       {std::move(batch), [completions = completions_.get(), index](Result<BatchResult> result) {
          completions->push(index, std::move(result));
