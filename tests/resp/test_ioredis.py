@@ -60,8 +60,7 @@ class Ioredis(unittest.TestCase):
         for script in ("clients.cjs", "node_redis.cjs"):
             with self.subTest(script):
                 done = subprocess.run(["node", str(SOURCE / script), *ports],
-                                      env={**os.environ, "NODE_PATH": str(self.modules),
-                                           "RAM_TEST_SIGNAL": signal},
+                                      env={**os.environ, "NODE_PATH": str(self.modules)},
                                       stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                       stderr=subprocess.STDOUT, text=True, timeout=120,
                                       check=False)
@@ -95,7 +94,8 @@ class Ioredis(unittest.TestCase):
                 cluster.sort(key=lambda node: (node is leader) != leader_first)
                 ports = [str(node.client_port) for node in cluster]
                 done = subprocess.run(["node", str(SOURCE / script), library, *ports],
-                                      env={**os.environ, "NODE_PATH": str(self.modules)},
+                                      env={**os.environ, "NODE_PATH": str(self.modules),
+                                           "RAM_TEST_SIGNAL": signal},
                                       stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                                       stderr=subprocess.STDOUT, text=True, timeout=100,
                                       check=False)
