@@ -75,7 +75,7 @@ void NodeCore::Inside::install_snapshot(Instant now) {
     node_.leases().follow(now, node_.replica());
     answer_from_sessions();
     listeners_.on_state(node_.cluster(), node_.machine().revision());
-    node_.log().info("caught up with a state as of log index " +
+    node_.log().info("caught up with a snapshot as of log index " +
                      std::to_string(node_.applied().value));
     return;
   }
@@ -84,10 +84,9 @@ void NodeCore::Inside::install_snapshot(Instant now) {
   forget_above(node_.applied());  // of a life before this one
   node_.leader_watch().restart(now);
   node_.replica().resume(now, token);
-  node_.log().info("received the cluster's state as of log index " +
-                   std::to_string(node_.applied().value));
+  node_.log().info("received a snapshot as of log index " + std::to_string(node_.applied().value));
   if (const size_t bytes = node_.state_bytes(); bytes > node_.options().memory_bytes_max) {
-    node_.log().warning("the state takes " + std::to_string(bytes >> 20) +
+    node_.log().warning("the data takes " + std::to_string(bytes >> 20) +
                         " MiB, more than --max-memory lets this node have (" +
                         std::to_string(node_.options().memory_bytes_max >> 20) +
                         " MiB): writes that need more are refused; give all nodes the same");

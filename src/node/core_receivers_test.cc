@@ -81,13 +81,13 @@ TEST_F(Receiver, GoesOnFromTheStateBeforeWhenAllOthersAreDead) {
   hamlet.kill(other);
   let_all_pass();
   ASSERT_TRUE(hamlet.until([&] { return hamlet.lost(receiver); }));
-  for (const char* words : {"was receiving a newer state", "`ram recover`"}) {
+  for (const char* words : {"was receiving a snapshot", "`ram recover`"}) {
     const std::string line = hamlet.status(receiver).waiting_for;
     EXPECT_NE(line.find(words), std::string::npos) << line;
   }
   const std::string report = hamlet.recover(receiver);
   EXPECT_EQ(report.substr(0, 9), "recovered") << report;
-  EXPECT_NE(report.find("nor the newer state"), std::string::npos) << report;
+  EXPECT_NE(report.find("nor the snapshot"), std::string::npos) << report;
   ASSERT_TRUE(hamlet.until([&] { return hamlet.all_ok(); }));
   EXPECT_EQ(hamlet.value(receiver, "early"), "v");
   EXPECT_EQ(hamlet.value(receiver, "late"), "(absent)");

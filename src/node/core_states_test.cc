@@ -263,7 +263,7 @@ TEST(NodeCoreStates, ABrokenLinkDoesNotMakeOneBeginAgain) {
   while (scene.village.now() - scene.begun < 700ms) scene.act();
   const NodeStatus status = scene.village.core(scene.joiner).status(scene.village.now());
   ASSERT_NE(status.state, NodeState::kOk);
-  EXPECT_THAT(status.waiting_for, testing::StartsWith("the state, from the member at n"));
+  EXPECT_THAT(status.waiting_for, testing::StartsWith("a snapshot, from the member at n"));
   scene.village.cut_off(scene.joiner, true);
   for (int i = 0; i < 550; ++i) scene.act();
   scene.village.cut_off(scene.joiner, false);

@@ -50,8 +50,8 @@ class BigState(clients.Checks, unittest.TestCase):
 
     def states_at(self, node):
         """How many it received, to join with, and to catch up with as a member."""
-        return (node.log().count("received the cluster's state as of log index")
-                + node.log().count("caught up with a state as of log index"))
+        return (node.log().count("received a snapshot as of log index")
+                + node.log().count("caught up with a snapshot as of log index"))
 
     def wait_whole(self, victim, figures, what):
         since = time.monotonic()

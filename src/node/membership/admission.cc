@@ -176,7 +176,7 @@ std::vector<Admission::Candidate> Admission::candidates(const Replica& replica) 
                           find_name(replica.latest(), name) != nullptr
                               ? "the former incarnation of " + name + " to be removed"
                           : joiner.have ? "its turn: members change one at a time"
-                                        : "the state, from another member"});
+                                        : "a snapshot, from another member"});
   }
   return candidates;
 }

@@ -258,15 +258,15 @@ TEST_F(AdmissionTest, WhoAsksIsACandidateUntilItIsAMember) {
   (void)ask(8, description_of("n8"));
   EXPECT_EQ(candidates(),
             "7 0ms the former incarnation of n2 to be removed; "
-            "8 0ms the state, from another member; ");
+            "8 0ms a snapshot, from another member; ");
   EXPECT_EQ(change(), "n1 n3");
   pass(20ms, {3});
   (void)ask(7, description_of("n2"), leader().commit());
   EXPECT_EQ(candidates(),
             "7 20ms its turn: members change one at a time; "
-            "8 20ms the state, from another member; ");
+            "8 20ms a snapshot, from another member; ");
   EXPECT_EQ(change(), "n1 n3 n2-");
-  EXPECT_EQ(candidates(), "8 20ms the state, from another member; ");
+  EXPECT_EQ(candidates(), "8 20ms a snapshot, from another member; ");
   pass(4 * kSilence + 1ms, {3});
   (void)change();
   EXPECT_EQ(candidates(), "");

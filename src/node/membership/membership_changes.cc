@@ -73,7 +73,7 @@ std::string Membership::what_changes(Instant now, const consensus::Configuration
     if (then != nullptr && then->role != server.role) return who(server) + " gets a vote";
     if (then != nullptr) continue;
     if (admission_.leaving(server.id)) return who(server) + " leaves";
-    return who(server) + " is taken out, silent for " +
+    return who(server) + " is removed, unreachable for " +
            std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(
                               now - std::min(admission_.last_heard(server.id),
                                              silence_marks_.since(server.id)))

@@ -148,7 +148,7 @@ void QuorumRecovery::continue_alone(Instant now, const Recovery::Self& self) {
       text_of(node_.machine().parameters().ancestors.front()) + ", from revision " +
       std::to_string(node_.machine().revision().value) + " on; without " +
       recovery_->missing(self) +
-      (self.was_receiving ? ", nor the newer state that " + self.name + " was receiving" : "") +
+      (self.was_receiving ? ", nor the snapshot that " + self.name + " was receiving" : "") +
       (self.complete_until.empty() ? "" : "; complete until " + self.complete_until);
   node_.log().warning(report);
   end_recovery(report);

@@ -132,7 +132,7 @@ NodeStatus Reporter::status(Instant now) const {
     status.waiting_for = "a leader";
   } else if (node_.replica().installing()) {
     status.waiting_for =
-        snapshots_.is_fetching() ? snapshots_.describe_fetch() : "the state, from another member";
+        snapshots_.is_fetching() ? snapshots_.describe_fetch() : "a snapshot, from another member";
   } else if (!node_.leads() && node_.applied() < node_.leader_watch().missed_up_to()) {
     status.waiting_for = "what it missed, " +
                          std::to_string(node_.leader_watch().missed_up_to() - node_.applied()) +
@@ -256,7 +256,7 @@ std::string Reporter::why_no_quorum(Instant now) const {
                   : "no majority of the " + std::to_string(voters) + " voters can be reached";
   if (!missing.empty()) line += ", no answer from " + missing;
   if (node_.replica().installing()) {
-    line += "; this node was receiving a newer state, and has but the one before";
+    line += "; this node was receiving a snapshot, and has only its older data";
   }
   if (const WallMs complete = node_.complete_until(now); complete != WallMs(0)) {
     line += "; this node has every write that was acknowledged until " + text_of(complete);

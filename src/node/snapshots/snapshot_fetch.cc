@@ -29,7 +29,7 @@ bool SnapshotFetch::on_piece(Instant now, const Peer& from, const StatePiece& pi
     if (status.ok()) status = fetch_->loader->add(bytes);
   });
   if (!status.ok()) {
-    log_.error("the state from " + from.address + " is bad: " + status.message());
+    log_.error("the snapshot from " + from.address + " is bad: " + status.message());
     return false;
   }
   if (ask || complete()) {
@@ -57,7 +57,7 @@ bool SnapshotFetch::beat(Instant now, Duration failover_after) {
           : 2 * carried + std::clamp<Duration>(receiver.heard() - receiver.begun(),
                                                4 * failover_after, 16 * failover_after);
   if (now - receiver.heard() >= patience) {
-    log_.info("the state from " + fetch_->source + " does not come; asking elsewhere");
+    log_.info("the snapshot from " + fetch_->source + " has stalled; asking another node");
     peers_.post(fetch_->source, NodeId(), StateRefusal{receiver.nonce(), "it did not come"});
     return false;
   }
@@ -71,7 +71,7 @@ bool SnapshotFetch::beat(Instant now, Duration failover_after) {
 // ---- its end ----
 
 std::string SnapshotFetch::describe() const {
-  return "the state, from the member at " + fetch_->source + ": " +
+  return "a snapshot, from the member at " + fetch_->source + ": " +
          std::to_string(fetch_->store->memory_bytes() >> 20) + " MiB of memory so far";
 }
 

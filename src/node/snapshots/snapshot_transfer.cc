@@ -176,7 +176,8 @@ std::optional<SnapshotTransfer::Snapshot> SnapshotTransfer::take(bool wanted) {
   consensus::SnapshotToken token{origin.index, origin.term, origin.configuration,
                                  origin.configuration_index};
   if (!consensus::is_valid(token)) {
-    node_.log().error("the state from " + fetch_.source() + " is bad: it has no place in the log");
+    node_.log().error("the snapshot from " + fetch_.source() +
+                      " is bad: it has no place in the log");
     give_up_fetching();
     return std::nullopt;
   }

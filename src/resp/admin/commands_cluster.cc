@@ -74,10 +74,9 @@ const Command kRows[] = {
         "The error names a member that runs an older version or holds the level.",
         "OK, once the level is raised", raise, "0.2.0"),
     row("ram.recover", "[OTHERS-ARE-DEAD]", -1, kByOperators, {}, "O(1)",
-        "Goes on from what the asked node has, as a cluster of one, when the majority is lost for "
-        "good. Refused while it may not be; without OTHERS-ARE-DEAD the refusal says who is "
-        "missing "
-        "and what this node has.",
+        "Recovers from a permanent loss of quorum: the survivor with the most data continues as a "
+        "cluster of one, whichever survivor is asked. Without OTHERS-ARE-DEAD it changes nothing, "
+        "and the error lists the missing nodes and the survivors.",
         "bulk: what was done", recover),
     row("ram.transfer", "[name]", -1, kByOperators | kAsksOthers, {}, "O(1)",
         "Transfers leadership to the named voter, or to any voter that is ready.",
