@@ -153,26 +153,28 @@ function showNodes({status, members}) {
   each($('nodes'), members, (member) => `${member.id} ${hrefOf(member)}`, (member) => {
     const name = make(hrefOf(member) ? 'a' : 'span', '', member.name);
     if (hrefOf(member)) name.href = hrefOf(member);
-    const cells = ['text', 'text', 'text wide', 'medium', 'medium', 'wide', 'wide', 'wide where'];
+    const cells = ['text', 'text', 'text wide', 'medium', 'medium', 'wide', 'wide', 'wide where',
+      'wide where'];
     return make('tr', '', rowHead(make('span'), name), ...cells.map((kind) => make('td', kind)));
   }, (row, member) => {
-    const [head, role, state, reads, commands, clients, lag, delay, where] = row.children;
+    const [head, role, state, reads, commands, clients, lag, delay, where, version] = row.children;
     const answers = member.state !== 'silent' && member.state !== 'joining';
     const figure = (value) => answers && value >= 0 ? amount(value) : '–';
     head.firstChild.className = markOf(member);
-    put(role, `${member.leader ? 'leader' : member.role}${member.id === status.id ? ', this node' : ''}`);
+    put(role, member.leader ? 'leader' : member.role);
     put(state, stateOf(member));
     state.classList.toggle('bad', member.state === 'silent');
     state.classList.toggle('care', member.delaying_ms > 0 || member.state === 'catching-up');
-    put(reads, readsOf(member) || '–');
+    put(reads, (status.leader && readsOf(member)) || '–');
     put(commands, figure(member.commands_per_second));
     put(clients, figure(member.clients));
     put(lag, figure(status.leader ? member.lag : -1));
     put(delay, member.delayed_ms > 0 ? waited(1000 * member.delayed_ms) : '–');
-    put(where, `${member.client || member.address}, ${member.version || '?'}`);
+    put(where, member.client || member.address);
+    put(version, member.version || '?');
   });
   put($('nodes-note'), members.length === 0 ? 'This node is not in a cluster yet.'
-      : 'Total write delay: how long writes have waited for a node under the current leader.');
+      : 'Lag is in log entries. Delay is the total time that writes have waited for a node under this leader.');
 }
 
 // ---- the rest ----

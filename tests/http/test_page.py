@@ -96,7 +96,7 @@ class Page(unittest.TestCase):
         for node in self.nodes.all:
             if node is not follower:
                 node.kill()
-        page.wait_for("#headline", "Down: no quorum")
+        page.wait_for("#headline", "Down: no quorum; voters")
         self.assertEqual(page.text("#detail code"), "ram recover")
         self.save("no-quorum")
 
