@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <future>
 #include <mutex>
@@ -287,6 +288,41 @@ TEST(Cluster, ListenersHearWhatHappens) {
   cluster.restart(victim);
   EXPECT_TRUE(has("member-left " + lost));
   cluster.kill(leader);
+}
+
+TEST(Cluster, AFollowersListenerHearsOfEachDeadLeaderOnceAndThenOfTheLostQuorum) {
+  std::mutex mutex;
+  std::array<std::vector<Event>, 3> heard;
+  TestCluster cluster(3);
+  std::array<Listening, 3> listeners;
+  for (size_t at = 0; at < 3; ++at) {
+    Result<Listening> listening = cluster[at].listen([&, at](const Event& event) {
+      const std::lock_guard lock(mutex);
+      heard.at(at).push_back(event);
+    });
+    ASSERT_TRUE(listening.ok());
+    listeners.at(at) = std::move(*listening);
+  }
+  // Without what an extra election on a busy machine would add.
+  const auto about = [&](size_t at, size_t member) {
+    const std::lock_guard lock(mutex);
+    std::string kinds;
+    for (const Event& event : heard.at(at)) {
+      const std::string kind(event_name(event.kind));
+      const bool counts = kind.starts_with("member") || kind.starts_with("quorum");
+      if (counts && event.member == "n" + std::to_string(member + 1)) kinds += kind + " ";
+    }
+    return kinds;
+  };
+  const size_t first = cluster.leader();
+  cluster.kill(first);
+  const size_t second = cluster.leader();
+  const size_t last = 3 - first - second;
+  ASSERT_TRUE(cluster[last].table("t").put("a", "1").ok());
+  cluster.kill(second);
+  ASSERT_TRUE(eventually([&] { return about(last, last).ends_with("quorum-lost "); }));
+  EXPECT_EQ(about(last, first), "member-joined member-lost ");
+  EXPECT_EQ(about(last, second), "member-joined member-lost ");
 }
 
 }  // namespace
