@@ -185,17 +185,19 @@ const Command kRows[] = {
     row("ram.members", "", 1, kAlways, {}, "O(n), n: members",
         "The members of the cluster, as this node knows them. `role` is voter or standby. `state` "
         "is up, silent, catching-up or leaving. The leader also lists nodes that have asked to "
-        "join: their role and state are joining, and `waiting_for` says what they need. At the "
-        "leader, `lease_reason` says why another member has no read lease: silent, not-asked, "
+        "join: their role and state are joining, and `waiting_for` says what they need. "
+        "`lease_reason` says why another member has no read lease: silent, not-asked, "
         "leader-has-none, lags, readmission (in `readmit_ms`), behind, not-granted or off. "
         "`delayed_ms` is the total time for which committed writes have waited for that member, "
         "and `delaying_ms` the current wait. `level` is the cluster level that a member supports, "
         "0 for version 0.1. `holds_level` means that it reports less than it could "
         "(`--hold-level`). `own_order` means that its scan cursors are valid on no other node "
-        "until it restarts.",
+        "until it restarts. `http` is the address of the member's web page, or empty. "
+        "`commands_per_second` and `clients` are its load; -1 if it reports none. A follower has "
+        "the other members' state, lag and lease from its leader's last report.",
         "array of maps: name id address client role state leader lag lease version since_ms "
         "lease_ms lease_reason readmit_ms delayed_ms delaying_ms waiting_for level holds_level "
-        "own_order",
+        "own_order http commands_per_second clients",
         members),
     row("ram.own", "key value [NX|XX]", -3, kWrite | kDenyOom | kFast | kOwns | kRepliesRevision,
         one_key(use::kModify), "O(1)",
