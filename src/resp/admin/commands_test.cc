@@ -531,18 +531,25 @@ TEST_F(Commands, Ram) {
 TEST_F(Commands, RamMembersHasAllFieldsOfTheContract) {
   ask("HELLO 3");
   const std::string members = ask("RAM.MEMBERS");
-  EXPECT_EQ(members.substr(0, 9), "*2\r\n%20\r\n");
-  for (const char* field :
-       {"name",        "id",          "address",      "client",      "role",
-        "state",       "leader",      "lag",          "lease",       "version",
-        "since_ms",    "lease_ms",    "lease_reason", "readmit_ms",  "delayed_ms",
-        "delaying_ms", "waiting_for", "level",        "holds_level", "own_order"}) {
+  EXPECT_EQ(members.substr(0, 9), "*2\r\n%23\r\n");
+  for (const char* field : {"name",         "id",
+                            "address",      "client",
+                            "role",         "state",
+                            "leader",       "lag",
+                            "lease",        "version",
+                            "since_ms",     "lease_ms",
+                            "lease_reason", "readmit_ms",
+                            "delayed_ms",   "delaying_ms",
+                            "waiting_for",  "level",
+                            "holds_level",  "own_order",
+                            "http",         "commands_per_second",
+                            "clients"}) {
     std::string encoded;
     Reply(encoded, Version::k3).bulk(field);
     EXPECT_NE(members.find("\n" + encoded), std::string::npos) << field;
   }
   // n1 is a voter and up, n2 wants to be let in.
-  const std::string second = members.substr(members.find("%20", 9));
+  const std::string second = members.substr(members.find("%23", 9));
   EXPECT_NE(members.find("$4\r\nrole\r\n$5\r\nvoter\r\n$5\r\nstate\r\n$2\r\nup\r\n"),
             std::string::npos);
   EXPECT_NE(second.find("$4\r\nrole\r\n$7\r\njoining\r\n$5\r\nstate\r\n$7\r\njoining\r\n"),
