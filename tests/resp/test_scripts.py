@@ -259,7 +259,7 @@ class Scripts(unittest.TestCase):
                              rb"\(request-timeout\); nothing was applied")
             self.assertEqual(hasty.ask("EXISTS", "a"), b":0\r\n")
         self.assertRegex(self.ours.ask("EVAL", "return string.rep('x', 1e9)", "0"),
-                         rb"^-ERR the script wanted more than \d+ MiB of memory, its limit")
+                         rb"^-ERR the script needed more than \d+ MiB of memory, its limit")
 
     def test_scripts_have_the_rights_of_their_user(self):
         self.assertEqual(self.ours.ask("ACL", "SETUSER", "bob", "on", ">pw", "~b*", "+@all",

@@ -2,6 +2,13 @@
 
 namespace ram::resp {
 
+void CommandReplies::reset(size_t commands) {
+  each.clear();
+  each.resize(commands);
+  unwritten.clear();
+  pieces.clear();
+}
+
 void CommandReplies::write_unwritten(uint64_t revision, Version version) {
   for (auto& [index, written] : unwritten) {
     Reply reply(each[index], version);
@@ -24,10 +31,7 @@ AttemptRun::AttemptRun(const Transaction& transaction, CommandReplies& replies, 
       version_(version),
       limits_(limits),
       owner_(owner) {
-  replies_.each.clear();
-  replies_.each.resize(transaction.commands.size());
-  replies_.unwritten.clear();
-  replies_.pieces.clear();
+  replies_.reset(transaction.commands.size());
 }
 
 AttemptRun::End AttemptRun::run(UpdateCall& call, MayRun may_run, RunOther run_other) {

@@ -24,6 +24,8 @@ struct CommandReplies {
   // The elements that follow the header of a long reply, in the order of the commands.
   std::vector<std::pair<size_t, std::vector<std::string>>> pieces;
 
+  // Leaves `commands` empty replies.
+  void reset(size_t commands);
   void write_unwritten(uint64_t revision, Version version);
   // Appends the pieces to their replies.
   void join_pieces();

@@ -93,11 +93,11 @@ const Command* command_of(Words words, bool may_run_scripts, Reply& reply) {
   } else if (!arity_fits(*command, words)) {
     reply.error(wrong_arity(*command));
   } else if (!runs_here(*command)) {
-    reply.error("ERR RAM.ONCE runs commands of keys and scripts, one at a time");
+    reply.error("ERR RAM.ONCE runs only one write command or one script");
   } else if (command->has(kRepliesRevision) && !command->has(kOwns)) {
     reply.error("ERR RAM.CAS needs no RAM.ONCE: RAM.GETREV says whether it took effect");
   } else if (command->has(kReadonly)) {
-    reply.error("ERR what only reads needs no RAM.ONCE: it may be sent again as it is");
+    reply.error("ERR a read needs no RAM.ONCE: it is always safe to retry");
   } else {
     return command;
   }
@@ -117,7 +117,8 @@ void once(UpdateCall& call, Reply& reply) {
   const ReplyRow place = find_reply(call, token);
   if (const std::optional<Found>& before = place.found) {
     if (!before->value.starts_with(kept)) {
-      return reply.error("ERR this token came with another command; each command has its own");
+      return reply.error(
+          "ERR this token was used with another command; use a new token for each command");
     }
     if (before->value.size() > kept.size()) return reply.raw(before->value.substr(kept.size()));
     return reply.error("ERR the command took effect; its reply was too large to be kept");

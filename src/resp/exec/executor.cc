@@ -27,7 +27,7 @@ void Executor::start() {
     uses_log |= !command.has(kReadonly);
   }
   if (!has_data) {
-    replies_.each.resize(transaction_->commands.size());
+    replies_.reset(transaction_->commands.size());
     stage_ = Stage::kControl;
   } else if (!writes || context_.reports_misses || !try_logged()) {
     start_optimistic(uses_log);
@@ -94,7 +94,7 @@ bool Executor::try_logged() {
     return !one.command().is<UpdateHandler>();
   });
   if (!fits) return false;
-  replies_ = {.each = std::vector<std::string>(commands.size())};
+  replies_.reset(commands.size());
   steps_.clear();
   steps_.reserve(commands.size());
   Batch batch;
@@ -269,7 +269,7 @@ void Executor::finish_attempt(uint64_t revision) {
 void Executor::start_worker() {
   attempt_.reset();
   run_.reset();
-  replies_ = {};
+  replies_.reset(0);
   port_.release();
   port_.hand_to_worker(transaction_);
   stage_ = Stage::kWorker;

@@ -48,12 +48,12 @@ ScriptCommands::End refuse(ScriptJob& job, std::string why) {
 
 std::string why_late(const ScriptJob& job, Instant now) {
   if (job.is_outrun) {
-    return "TRYAGAIN other writes came between, each time; nothing was applied";
+    return "TRYAGAIN the transaction kept conflicting with other writes; nothing was applied";
   }
   const Duration patience = job.deadline - job.asked;
   const Duration waited = now - job.asked - job.ran;
   if (waited > patience / 2) {
-    return "TRYAGAIN others kept it waiting until its time was over; nothing was applied";
+    return "TRYAGAIN timed out while waiting for other transactions; nothing was applied";
   }
   const auto limit = std::chrono::duration_cast<std::chrono::milliseconds>(patience);
   return "ERR the script took longer than " + std::to_string(limit.count()) +
@@ -248,7 +248,7 @@ ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
   }
   if (host_.is_too_much()) {
     return refuse(job,
-                  "ERR the script did more than one transaction can hold; nothing was applied");
+                  "ERR the script exceeds the size limit of a transaction; nothing was applied");
   }
   // What is remembered is forgotten with a flush before it.
   if (tries_->may_add && (has_flushed_ || sources_.is_wanted(sha))) keep(run.program, job);
@@ -264,7 +264,7 @@ std::string ScriptCommands::why_ended(script::Ending ending, const ScriptJob& jo
                                       const std::string& sha) const {
   std::string why;
   if (ending == script::Ending::kMemory) {
-    why = "the script wanted more than " + std::to_string(kScriptBytesMax >> 20U) +
+    why = "the script needed more than " + std::to_string(kScriptBytesMax >> 20U) +
           " MiB of memory, its limit";
   } else if (ending == script::Ending::kTime) {
     return why_late(job, began_) + ". script: " + sha;

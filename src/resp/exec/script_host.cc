@@ -115,7 +115,7 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   // Of what is read only the names are kept, and once.
   is_too_much_ |= written_bytes_ > kTransactionBytesMax || read_bytes_ > 4 * kTransactionBytesMax;
   if (is_too_much_) {
-    return to.error("ERR the script does more than one transaction can hold");
+    return to.error("ERR the script exceeds the size limit of a transaction");
   }
   UpdateCall call{.attempt = *attempt_,
                   .table = table_,

@@ -109,7 +109,7 @@ void ScriptRunner::run(ScriptJob job) {
       return;
     }
   }
-  job.refuse("TRYAGAIN too much waits for scripts to end at this node; nothing was applied");
+  job.refuse("TRYAGAIN too many scripts are waiting at this node; nothing was applied");
   job.answer();
 }
 
@@ -197,8 +197,8 @@ void ScriptRunner::run_one_by_one(const std::shared_ptr<ScriptJob>& row) {
   for (const std::string& reply : replies) bytes += reply.size();
   while (bytes > kClientOutputBytesMax && replies.size() < count) {
     Reply(replies.emplace_back(), row->version)
-        .error("ERR the replies before are larger than " + std::to_string(kClientOutputBytesMax) +
-               " bytes; nothing was applied");
+        .error("ERR the replies to earlier pipelined scripts exceed " +
+               std::to_string(kClientOutputBytesMax) + " bytes; nothing was applied");
   }
   if (replies.size() == count) return row->answer();
   const Deferred& next = row->said->commands[replies.size()];

@@ -186,7 +186,8 @@ TEST_F(ScriptWorking, WhoIsAlwaysOutrunIsTold) {
   add({"EVAL", kAdd, "1", "k"}, std::chrono::milliseconds(2));
   jobs_ = work().contended;
   work(std::chrono::hours(1), ScriptPool::kContended);
-  EXPECT_EQ(replies_[0], "-TRYAGAIN other writes came between, each time; nothing was applied");
+  EXPECT_EQ(replies_[0],
+            "-TRYAGAIN the transaction kept conflicting with other writes; nothing was applied");
 }
 
 TEST_F(ScriptWorking, NoLastAttemptIsSentTooLateForItsAnswer) {
@@ -200,7 +201,8 @@ TEST_F(ScriptWorking, NoLastAttemptIsSentTooLateForItsAnswer) {
   };
   add({"EVAL", kAdd, "1", "k"}, std::chrono::milliseconds(110));
   work(std::chrono::hours(1), ScriptPool::kContended);
-  EXPECT_EQ(replies_[0], "-TRYAGAIN other writes came between, each time; nothing was applied");
+  EXPECT_EQ(replies_[0],
+            "-TRYAGAIN the transaction kept conflicting with other writes; nothing was applied");
 }
 
 TEST_F(ScriptWorking, WhoIsOutrunAgainAndAgainHoldsUpNoOther) {
@@ -246,7 +248,7 @@ TEST_F(ScriptWorking, OneThatEndsAtALimitLeavesNothing) {
   add_script(kAdd);
   work();
   EXPECT_EQ(replies_[0], ":1\r\n");
-  EXPECT_TRUE(replies_[1].starts_with("-ERR the script wanted more than 128 MiB of memory"));
+  EXPECT_TRUE(replies_[1].starts_with("-ERR the script needed more than 128 MiB of memory"));
   EXPECT_EQ(replies_[2], ":2\r\n");
   EXPECT_EQ(value("k"), "2");
 }
@@ -391,7 +393,7 @@ TEST_F(ScriptWorking, WhoHadNoTurnIsNotToldThatItTookLong) {
   add({"EVAL", "while true do end", "0"}, std::chrono::milliseconds(50));
   jobs_[0].asked = clock_.now() - std::chrono::seconds(5);
   work();
-  EXPECT_TRUE(replies_[0].starts_with("-TRYAGAIN others kept it waiting")) << replies_[0];
+  EXPECT_TRUE(replies_[0].starts_with("-TRYAGAIN timed out while waiting")) << replies_[0];
   add({"EVAL", "while true do end", "0"}, std::chrono::milliseconds(50));
   work();
   EXPECT_TRUE(replies_[1].starts_with("-ERR the script took longer than 50 ms")) << replies_[1];
@@ -422,7 +424,7 @@ TEST_F(ScriptWorking, CommandsThatOnlyCameTogetherDoNotFailTogether) {
       {"EVAL", kAdd, "1", "k"}, {"EVAL", "return string.rep('x', 1e9)", "0"}};
   add_exec(commands);
   work();
-  EXPECT_TRUE(replies_[0].starts_with("-ERR the script wanted more than 128 MiB of memory"));
+  EXPECT_TRUE(replies_[0].starts_with("-ERR the script needed more than 128 MiB of memory"));
   add_exec(commands);
   jobs_.back().is_row = true;
   EXPECT_EQ(work().rows.size(), 1U);
@@ -509,7 +511,7 @@ TEST_F(ScriptWorking, WhoHadNoTurnMayYetRead) {
   EXPECT_EQ(replies_[0], "$-1\r\n");
   jobs_[0].deadline = clock_.now();
   work();
-  EXPECT_TRUE(replies_[1].starts_with("-TRYAGAIN others kept it waiting")) << replies_[1];
+  EXPECT_TRUE(replies_[1].starts_with("-TRYAGAIN timed out while waiting")) << replies_[1];
   EXPECT_EQ(fake_node().commits, 0U);
 }
 

@@ -2,15 +2,15 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <string>
-#include <cstdlib>
-#include <vector>
 #include <algorithm>
+#include <cstdlib>
+#include <string>
+#include <vector>
 
 #include "base/limits.h"
+#include "resp/registry/command_table.h"
 #include "resp/testing/fake_cluster.h"
 #include "resp/testing/test_support.h"
-#include "resp/registry/command_table.h"
 
 namespace ram::resp {
 namespace {
@@ -307,7 +307,8 @@ TEST_F(Transactions, WhatRunsOnceIsAnsweredAgain) {
   EXPECT_EQ(ask("RAM.ONCE t1 INCR a"), ":1\r\n");
   EXPECT_EQ(ask(connect(), "RAM.ONCE t1 INCR a\r\n"), ":1\r\n");
   EXPECT_EQ(ask("RAM.ONCE t2 INCR a"), ":2\r\n");
-  EXPECT_THAT(ask("RAM.ONCE t2 INCR b"), StartsWith("-ERR this token came with another command"));
+  EXPECT_THAT(ask("RAM.ONCE t2 INCR b"),
+              StartsWith("-ERR this token was used with another command"));
   ask("SET word x");
   EXPECT_THAT(ask("RAM.ONCE t3 INCR word"), StartsWith("-ERR value is not an integer"));
   ask("SET word 7");
@@ -318,11 +319,11 @@ TEST_F(Transactions, WhatRunsOnceIsAnsweredAgain) {
 }
 
 TEST_F(Transactions, WhatRunsOnceIsACommandOfKeys) {
-  EXPECT_THAT(ask("RAM.ONCE t SCRIPT FLUSH"), StartsWith("-ERR RAM.ONCE runs commands of keys"));
-  EXPECT_THAT(ask("RAM.ONCE t PING"), StartsWith("-ERR RAM.ONCE runs commands of keys"));
+  EXPECT_THAT(ask("RAM.ONCE t SCRIPT FLUSH"), StartsWith("-ERR RAM.ONCE runs only one write"));
+  EXPECT_THAT(ask("RAM.ONCE t PING"), StartsWith("-ERR RAM.ONCE runs only one write"));
   EXPECT_THAT(ask("RAM.ONCE t RAM.ONCE u INCR a"), StartsWith("-ERR RAM.ONCE runs"));
   EXPECT_THAT(ask("RAM.ONCE t GET"), HasSubstr("wrong number of arguments for 'get'"));
-  EXPECT_THAT(ask("RAM.ONCE t KEYS *"), StartsWith("-ERR what only reads needs no RAM.ONCE"));
+  EXPECT_THAT(ask("RAM.ONCE t KEYS *"), StartsWith("-ERR a read needs no RAM.ONCE"));
   EXPECT_THAT(ask("RAM.ONCE t NONSENSE a"), StartsWith("-ERR unknown command"));
   ask("SETRANGE long 69999 x");
   EXPECT_THAT(ask("RAM.ONCE t GETDEL long"), StartsWith("$70000\r\n"));

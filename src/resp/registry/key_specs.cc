@@ -4,6 +4,7 @@
 
 #include "base/ascii.h"
 #include "resp/protocol/numbers.h"
+#include "resp/registry/key_words.h"
 
 namespace ram::resp {
 
@@ -24,6 +25,13 @@ KeySpec::Positions KeySpec::find(Words words) const {
   const size_t count = last >= 0 ? std::min(left, static_cast<size_t>(last) + 1)
                                  : available - std::min(available, static_cast<size_t>(-last - 1));
   return {.begin = begin, .end = begin + count, .step = static_cast<size_t>(step)};
+}
+
+void for_each_scattered_key(const Command& command, Words words,
+                            FunctionRef<void(std::string_view)> each) {
+  for_each_named_key(command, words, [each](std::string_view key, KeyUse how) {
+    if ((how & use::kDeclared) == 0) each(key);
+  });
 }
 
 }  // namespace ram::resp

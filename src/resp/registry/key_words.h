@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/function_ref.h"
 #include "resp/registry/command.h"
 
 namespace ram::resp {
@@ -23,15 +24,16 @@ void for_each_named_key(const Command& command, Words words, Each each) {
   }
 }
 
+// The slow path of for_each_key(). It is not inline, which keeps the fast path small.
+void for_each_scattered_key(const Command& command, Words words,
+                            FunctionRef<void(std::string_view)> each);
+
 // Calls each(key) for the keys that the command itself reads or writes.
 template <class Each>
 void for_each_key(const Command& command, Words words, Each each) {
   const KeySpecs& keys = command.keys;
-  if (keys.are_scattered) [[unlikely]] {
-    return for_each_named_key(command, words, [&each](std::string_view key, KeyUse how) {
-      if ((how & use::kDeclared) == 0) each(key);
-    });
-  }
+  if (keys.are_scattered) [[unlikely]]
+    return for_each_scattered_key(command, words, each);
   if (keys.first == 0) return;
   const auto count = static_cast<int>(words.size());
   const int last = keys.last < 0 ? count + keys.last : keys.last;
@@ -40,7 +42,10 @@ void for_each_key(const Command& command, Words words, Each each) {
   }
 }
 
+// Requires: the words fit the arity.
 inline size_t count_keys(const Command& command, Words words) {
+  const KeySpecs& keys = command.keys;
+  if (keys.first == keys.last && !keys.are_scattered) return keys.first == 0 ? 0 : 1;
   size_t count = 0;
   for_each_key(command, words, [&](std::string_view) { ++count; });
   return count;

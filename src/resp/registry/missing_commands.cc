@@ -37,11 +37,11 @@ constexpr MissingCommands kMissing[] = {
      .names = "DEBUG FCALL FCALL_RO FUNCTION|DELETE FUNCTION|KILL "
               "FUNCTION|LOAD FUNCTION|RESTORE "
               "LOLWUT MONITOR RAM.CREATE RAM.RANGE SORT SORT_RO"},
-    {.why = "(not supported by ram yet: only WAIT blocks, no longer than it was told to)",
+    {.why = "(not supported by ram yet: only WAIT blocks; give it a timeout)",
      .names = "CLIENT|UNBLOCK"},
-    {.why = "(not supported by ram: a node may leave, and another lead, while clients write)",
+    {.why = "(not supported by ram: nodes can leave and leadership can move while clients write)",
      .names = "CLIENT|PAUSE CLIENT|UNPAUSE"},
-    {.why = "(not supported by ram: users are part of the data, on every node)",
+    {.why = "(not supported by ram: users are replicated with the data)",
      .names = "ACL|LOAD ACL|SAVE"},
     {.why = "(not supported by ram: there are no modules)",
      .names = "MODULE|LOAD MODULE|LOADEX MODULE|UNLOAD"},
