@@ -16,7 +16,8 @@ all() ->
      updates_survive_a_kill, updates_survive_a_pause, updates_survive_a_partition,
      a_node_that_is_cut_off_serves_nothing_stale, a_node_that_was_paused_serves_nothing_stale,
      a_holder_is_told_before_its_name_is_taken, a_killed_nodes_names_and_locks_are_freed,
-     a_split_of_erlang_distribution_changes_nothing, a_node_comes_back_under_a_new_name].
+     a_split_of_erlang_distribution_changes_nothing, an_evicted_node_rejoins_by_itself,
+     a_node_comes_back_under_a_new_name].
 
 %% The cases share a cluster, and replace the VMs that they kill.
 init_per_suite(Config) ->
@@ -170,24 +171,15 @@ a_node_that_is_cut_off_serves_nothing_stale(_) ->
           ?assertEqual(new, patiently(Victim, fun() -> ram:get(key) end))
       end, [1, 2]).
 
-%% The request waits in the paused VM's socket, so the read is among the first things that it does.
+%% The leader wakes up with a lease that has run out, and nobody can tell it so.
 a_node_that_was_paused_serves_nothing_stale(_) ->
     [Leader, Other, _] = leader_first(vms()),
-    ok = call(Leader, ram, put, [key, old]),
-    Paused = name(Leader),
-    with_fault(pause, Leader, fun() ->
-        ok = patiently(Other, fun() -> ram:put(key, new) end),
-        call(Other, fun() ->
-            Reader = spawn(fun() ->
-                Get = fun() -> catch ram:get(key, none, ?PATIENT) end,
-                Request = erpc:send_request(Paused, Get),
-                receive {report, To} -> To ! erpc:receive_response(Request) end
-            end),
-            register(reader, Reader)
-        end)
+    ok = patiently(Leader, fun() -> ram:put(key, old) end),
+    with_fault(partition, Leader, fun() ->
+        with_fault(pause, Leader, fun() -> patiently(Other, fun() -> ram:put(key, new) end) end),
+        ?assertError({timeout, _}, call(Leader, ram, get, [key, none, #{timeout => 200}]))
     end),
-    Read = call(Other, fun() -> reader ! {report, self()}, ram_test:next_message() end),
-    ?assert(Read =:= new orelse is_tuple(Read), Read).
+    ?assertEqual(new, patiently(Leader, fun() -> ram:get(key) end)).
 
 %% Names and locks
 
@@ -232,6 +224,28 @@ a_split_of_erlang_distribution_changes_nothing(_) ->
     ok = call(A, ram, put, [split, value, ?PATIENT]),
     ?assertEqual(value, call(B, ram, get, [split])),
     eventually(fun() -> ram_test_vm:connect(vms()) end).
+
+%% As after a partition that lasts longer than evict_after.
+an_evicted_node_rejoins_by_itself(_) ->
+    [Leader, Victim, _] = leader_first(vms()),
+    Watcher = call(Victim, fun() ->
+        Caller = self(),
+        spawn(fun() ->
+            {ok, Ref} = ram:watch(missed),
+            Caller ! self(),
+            receive {ram, Ref, Event} -> receive {report, To} -> To ! Event end end
+        end),
+        ram_test:next_message()
+    end),
+    Evict = fun(Ref) -> ram_nif:evict(Ref, 5000, atom_to_binary(name(Victim))) end,
+    with_fault(partition, Victim, fun() ->
+        eventually(fun() -> call(Leader, ram_node, ask, [Evict]) =:= ok end),
+        ok = patiently(Leader, fun() -> ram:put(missed, value) end)
+    end),
+    await_members(vms()),
+    ?assertEqual(value, call(Victim, ram, get, [missed])),
+    ?assertEqual({ended, unavailable},
+                 call(Victim, fun() -> Watcher ! {report, self()}, ram_test:next_message() end)).
 
 a_node_comes_back_under_a_new_name(_) ->
     [_, Victim, _] = leader_first(vms()),

@@ -22,6 +22,17 @@ step_process() {
   end
 }
 
+step_beam() {
+  local part
+  if build_preset release ram ram_nif; then
+    run_command beam/build --from build/release
+    for part in dialyzer elixir $(basename -s .erl beam/test/*_SUITE.erl); do
+      run_command beam/test/run "$part"
+    done
+  fi
+  end suites
+}
+
 step_seeds() {
   local seeds=250 short_seeds=2000 nodes
   [[ $mode != quick ]] || seeds=20 short_seeds=20
