@@ -60,7 +60,7 @@ catch_injected_bugs() {
   # Read leases (src/lease/faults.h), optimistic transactions (src/machine/attempt.h), and
   # ephemeral keys (src/node/node_core.h, sim/run.h).
   for bug in applycommit nopending dropslow sinel attempt-unguarded attempt-apart attempt-unsure \
-    owner-early owner-unaware owner-late owner-robbed ttl-drift overdue-seen; do
+    owner-early owner-unaware owner-late owner-robbed ttl-drift ttl-old-time overdue-seen; do
     expect_caught "$bug" 200 --seconds 10
   done
   # Pub/sub, watches and recovery (src/node/node_core.h).
