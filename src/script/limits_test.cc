@@ -233,7 +233,7 @@ TEST_F(Limits, AScriptEndsWhileATableGrows) {
 }
 
 TEST(StringHash, DependsOnEveryByte) {
-  for (const size_t size : {size_t{31}, size_t{40}, size_t{128}, size_t{460}, size_t{5'000}}) {
+  for (const size_t size : {size_t{31}, size_t{40}, size_t{64}, size_t{460}, size_t{5'000}}) {
     std::string text(size, 'a');
     const unsigned int before = hash_string(text.data(), size);
     for (char& byte : text) {

@@ -8,7 +8,7 @@
 namespace ram::script {
 
 unsigned int hash_string(const char* bytes, size_t size) {
-  constexpr size_t kShortBytes = 128;
+  constexpr size_t kShortBytes = 64;
   if (size > kShortBytes) return static_cast<unsigned int>(XXH3_64bits(bytes, size));
   // Slower, but the function that Redis uses: `pairs` and cjson list keys in the same order.
   auto hash = static_cast<unsigned int>(size);
