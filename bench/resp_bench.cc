@@ -92,11 +92,12 @@ void run_pipeline(benchmark::State& state, Make make, const std::string& first =
   const std::unique_ptr<Node> node = std::move(*Node::start({.name = "n1"}));
   const StoppedClock clock;
   NoLog log;
-  Front front(*node, clock, log, {}, [] {});
+  ServerState server(*node, clock, log, {});
+  Front front(server, [] {});
   Sink sink;
   {
     Client client;
-    client.id = front.next_client_id();
+    client.id = server.next_client_id();
     Connection connection(front, sink, std::move(client));
     const auto send = [&](const std::string& bytes) {
       const std::span<char> space = connection.space();

@@ -87,9 +87,10 @@ void StatusCollector::ask_front() {
   next_->keys = keys_;
   next_->largest_tables = largest_tables_;
   front_.inspect([this](const resp::Front& front) {
-    next_->node = front.as_served(std::move(next_->node));
+    next_->node = front.server().as_served(std::move(next_->node));
+    const resp::FrontReport clients = front.report();
     for (const resp::Metric& metric : resp::all_metrics()) {
-      next_->metrics.push_back({&metric, metric.get({front, next_->node})});
+      next_->metrics.push_back({&metric, metric.get({front, clients, next_->node})});
     }
     for (const resp::Command& command : resp::command_table()) {
       const resp::CommandCounts& counts = front.command_stats().of(command);

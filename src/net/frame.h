@@ -90,8 +90,6 @@ class FrameReader {
 
   // The first error, for ever: kInvalid, one line that goes on from "it".
   const Status& status() const { return status_; }
-  // Of a body that was begun.
-  size_t bytes_held() const { return block_ != nullptr ? size_ - missing_ : 0; }
 
  private:
   struct Head;

@@ -100,6 +100,7 @@ struct Server::Inside {
   net::StrangerLog strangers;
 
   net::Loop loop;
+  std::unique_ptr<ServerState> state;
   std::unique_ptr<Front> front;
   std::unique_ptr<net::Listener> listener, tls_listener;
   std::string local_address, tls_address;
@@ -155,7 +156,7 @@ class Server::Inside::Peer final : public Wire {
                           connection_.kill();
                           server_.bury(id_);
                         }},
-                   // Of what it may leave unread at least: front.h.
+                   // Of what it may leave unread at least: output_budget.h.
                    {.drained_below =
                         std::min(server.limits.output_bytes_max, server.limits.turn_bytes_max) / 2},
                    std::move(tls));
@@ -198,7 +199,7 @@ class Server::Inside::Peer final : public Wire {
   // Once the client has proved that it is its own: with the first that it says.
   void look_at_certificate() {
     const std::string& name = stream_->proof().certificate_name;
-    if (!std::exchange(has_spoken_, true) && !name.empty()) connection_.vouch_for(name);
+    if (!std::exchange(has_spoken_, true) && !name.empty()) connection_.login().certify(name);
   }
 
   Inside& server_;
@@ -211,13 +212,13 @@ class Server::Inside::Peer final : public Wire {
 };
 
 void Server::Inside::accept(std::unique_ptr<net::Stream> stream, bool with_tls) {
-  if (peers.size() >= front->options().clients_max) return reject(std::move(stream));
+  if (state->client_count() >= front->options().clients_max) return reject(std::move(stream));
   Client client;
-  client.id = front->next_client_id();
+  client.id = state->next_client_id();
   client.address = stream->peer().text();
   client.local_address = with_tls ? tls_address : local_address;
   if (with_tls != advertises_tls) client.own_way = client.local_address;
-  client.identity.is_near = insecure || stream->peer().is_loopback();
+  client.is_trusted = insecure || stream->peer().is_loopback();
   const uint64_t id = client.id;
   peers.emplace(id, std::make_unique<Peer>(*this, std::move(stream), std::move(client),
                                            with_tls ? tls_context->now().accept() : nullptr));
@@ -266,10 +267,10 @@ void Server::Inside::look_at_memory() {
 
 // The others wait for this node, and who started it looks here first.
 void Server::Inside::look_at_founding() {
-  if (told_of_dump || front->serves()) return;
+  if (told_of_dump || state->serves()) return;
   NodeStatus status;
   status.state = NodeState::kOk;
-  told_of_dump = front->as_served(std::move(status)).waiting_for == kDumpIsMissing;
+  told_of_dump = state->as_served(std::move(status)).waiting_for == kDumpIsMissing;
   if (told_of_dump) log.warning("waiting for " + std::string(kDumpIsMissing));
 }
 
@@ -278,16 +279,21 @@ void Server::Inside::look_at_certificates() {
   if (!tls_context) return;
   const WallMs now = loop.clock().wall();
   tls_context->look(now);
-  front->options().certificate_until_ms =
-      static_cast<uint64_t>(tls_context->now().validity().until);
-  front->options().certificate_trouble = tls_context->trouble();
+  const auto until_ms = static_cast<uint64_t>(tls_context->now().validity().until);
+  if (until_ms != front->options().certificate_until_ms ||
+      tls_context->trouble() != front->options().certificate_trouble) {
+    front->change_options([&](FrontOptions& options) {
+      options.certificate_until_ms = until_ms;
+      options.certificate_trouble = tls_context->trouble();
+    });
+  }
   for (const auto& [id, peer] : peers) peer->look_at_end(now);
 }
 
 // While `default` has no password. `address`: what was made of `listen`.
 void Server::Inside::warn_of_strangers(const std::string& listen, const std::string& address) {
   if (net::Address::parse(listen)->is_loopback()) return;
-  if (!front->guard().users().lets_anybody_in()) return;
+  if (!state->users()->lets_anybody_in()) return;
   log.warning(insecure ? "--insecure: whoever reaches " + address +
                              " may read and change everything; --password-file asks for a password"
                        : "no password: clients of other machines are refused at " + address +
@@ -362,8 +368,8 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, ServerOptions options)
     in->tls_listener = std::move(*sealed);
     in->tls_address = in->tls_listener->endpoints().front().text();
   }
-  in->front = std::make_unique<Front>(node, in->loop.clock(), in->log, in->limits,
-                                      [in] { in->loop.wake(); });
+  in->state = std::make_unique<ServerState>(node, in->loop.clock(), in->log, in->limits);
+  in->front = std::make_unique<Front>(*in->state, [in] { in->loop.wake(); });
   in->loop.on_pass([in] { in->pass(); });
   in->sweep_timer.start(kSweepEvery, [in] { in->sweep(); });
   in->log.info("clients at " + in->local_address +
@@ -387,6 +393,7 @@ void Server::stop(Duration patience) {
     inside_->peers.clear();
     inside_->rejected.clear();
     inside_->front.reset();
+    inside_->state.reset();
   });
 }
 
@@ -396,7 +403,7 @@ void Server::inspect(std::function<void(const Front&)> look) {
 
 void Server::on_wrong_password(std::string user, std::string address) {
   inside_->loop.post([in = inside_.get(), user = std::move(user), address = std::move(address)] {
-    in->front->denials().on_wrong_password(user, address, "addr=" + address + " cmd=http",
+    in->state->acl_log().on_wrong_password(user, address, "addr=" + address + " cmd=http",
                                            in->front->clock().now());
   });
 }

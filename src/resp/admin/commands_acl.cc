@@ -180,7 +180,8 @@ void end_attempt(const std::shared_ptr<Change>& change, const Result<BatchResult
   int64_t sum = 0;
   for (const Answer& one : done->answers) sum += one.number;
   change->finish([sum, front = change->front, answer = change->answer](Reply& reply) {
-    front->look_at_listeners();
+    front->recheck_rights();
+    front->server().post_to_other_fronts(front, [](Front& other) { other.recheck_rights(); });
     answer(sum, reply);
   });
 }
@@ -208,7 +209,7 @@ void setuser(ControlCall& call, Reply& error) {
   const Words rules = call.words.subspan(3);
   attempt(std::make_shared<Change>(Change{.front = &call.front(),
                                           .node = call.node(),
-                                          .users = call.front().guard().shared_users(),
+                                          .users = call.front().acl().shared_users(),
                                           .finish = call.later(),
                                           .options = call.read_options(),
                                           .names = {std::string(name)},
@@ -225,7 +226,7 @@ void deluser(ControlCall& call, Reply& error) {
   attempt(std::make_shared<Change>(
       Change{.front = &call.front(),
              .node = call.node(),
-             .users = call.front().guard().shared_users(),
+             .users = call.front().acl().shared_users(),
              .finish = call.later(),
              .options = call.read_options(),
              .names = {names.begin(), names.end()},
@@ -238,7 +239,7 @@ void deluser(ControlCall& call, Reply& error) {
 
 // All users, by their names.
 std::map<std::string, Account> all_users(Front& front) {
-  const access::Users& users = front.guard().users();
+  const access::Users& users = front.acl().users();
   const Moment moment = front.node().moment();
   std::map<std::string, Account> all;
   all.emplace(kDefaultUser, *users.account(moment, kDefaultUser));
@@ -299,7 +300,7 @@ void write_user(const access::Rules& rules, Reply& reply) {
 void getuser(ControlCall& call, Reply&) {
   reply_when_current(call, [name = std::string(call.words[2])](Front& front, Reply& reply) {
     const Moment moment = front.node().moment();
-    const std::optional<Account> found = front.guard().users().account(moment, name);
+    const std::optional<Account> found = front.acl().users().account(moment, name);
     found ? write_user(found->rules, reply) : reply.null();
   });
 }
@@ -325,14 +326,13 @@ std::string told(const access::Verdict& verdict, const Command& command) {
 void write_dry_run(Front& front, const std::vector<std::string>& asked, string_view table,
                    Reply& reply) {
   const std::vector<string_view> words(asked.begin() + 1, asked.end());
-  const std::optional<Account> found =
-      front.guard().users().account(front.node().moment(), asked[0]);
+  const std::optional<Account> found = front.acl().users().account(front.node().moment(), asked[0]);
   if (!found) return reply.error("ERR User '" + asked[0] + "' not found");
   const Command* const command = find_command(words);
   if (command == nullptr) return reply.error("ERR Command '" + asked[1] + "' not found");
   if (!arity_fits(*command, words)) return reply.error(wrong_arity(*command));
   const access::Rights rights(found->rules, catalogue());
-  const access::Verdict verdict = front.guard().request().check(rights, *command, words, table);
+  const access::Verdict verdict = front.acl().request().check(rights, *command, words, table);
   verdict.denial == access::Denial::kNone || command->has(kNoAuth)
       ? reply.ok()
       : reply.bulk(told(verdict, *command));
@@ -349,7 +349,7 @@ void dryrun(ControlCall& call, Reply&) {
 // ---- about this connection, and this node ----
 
 void whoami(ControlCall& call, Reply& reply) {
-  reply.bulk(call.connection().client().identity.visitor->name);
+  reply.bulk(call.connection().login().claimed().name);
 }
 
 void cat(ControlCall& call, Reply& reply) {
@@ -385,7 +385,7 @@ void genpass(ControlCall& call, Reply& reply) {
   reply.bulk(access::random_digits(static_cast<size_t>(*bits + 3) / 4));
 }
 
-void write_denied(const Denied& denied, Instant now, Reply& reply) {
+void write_denied(const AclLogEntry& denied, Instant now, Reply& reply) {
   const std::chrono::duration<double> age = now - denied.at;
   reply.map(7);
   reply.field("count", denied.count);
@@ -399,19 +399,17 @@ void write_denied(const Denied& denied, Instant now, Reply& reply) {
 
 void log(ControlCall& call, Reply& reply) {
   if (call.words.size() > 3) return reply.error(wrong_arity(*find_command(call.words)));
-  Denials& denials = call.front().denials();
+  AclLog& acl_log = call.server().acl_log();
   if (call.words.size() == 3 && is_word(call.words[2], "RESET")) {
-    denials.clear();
+    acl_log.clear();
     return reply.ok();
   }
   const std::optional<int64_t> wanted = call.words.size() == 2 ? 10 : parse_i64(call.words[2]);
   if (!wanted) return reply.error(kNotAnInteger);
-  const size_t count =
-      std::min(static_cast<size_t>(std::max<int64_t>(*wanted, 0)), denials.all().size());
-  reply.array(count);
-  for (size_t i = 0; i < count; ++i) {
-    write_denied(denials.all()[i], call.front().clock().now(), reply);
-  }
+  const std::vector<AclLogEntry> entries =
+      acl_log.latest(static_cast<size_t>(std::max<int64_t>(*wanted, 0)));
+  reply.array(entries.size());
+  for (const AclLogEntry& entry : entries) write_denied(entry, call.front().clock().now(), reply);
 }
 
 constexpr uint32_t kAboutUs = kLoading | kStale;

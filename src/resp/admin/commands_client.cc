@@ -1,6 +1,10 @@
 // CLIENT: about this connection, and the others of this server.
 #include <algorithm>
+#include <map>
+#include <numeric>
 #include <optional>
+#include <string>
+#include <vector>
 
 #include "base/ascii.h"
 #include "resp/protocol/numbers.h"
@@ -10,6 +14,7 @@
 #include "resp/session/client_line.h"
 #include "resp/session/client_name.h"
 #include "resp/session/connection.h"
+#include "resp/session/every_front.h"
 #include "resp/session/front.h"
 
 namespace ram::resp {
@@ -115,7 +120,7 @@ std::string client_line(const Connection& connection, Instant now) {
   line += " tot-mem=" + std::to_string(connection.input_bytes() + connection.output_bytes());
   line += " events=r cmd=";
   line += client.last_command == nullptr ? "NULL" : client.last_command->name;
-  line += " user=" + one_word(client.identity.visitor->name) +
+  line += " user=" + one_word(connection.login().claimed().name) +
           " redir=" + (tracked == nullptr ? "-1" : std::to_string(tracked->redirect)) +
           " resp=" + std::to_string(static_cast<int>(client.version));
   line += " lib-name=" + client.library_name + " lib-ver=" + client.library_version;
@@ -140,53 +145,76 @@ bool is_of_type(const Client& client, std::string_view type) {
   return type.empty() || is_word(type, client.topics.empty() ? "NORMAL" : "PUBSUB");
 }
 
+using ClientLines = std::map<uint64_t, std::string>;  // by id
+
+// Of the clients with these ids; if there are no ids, of all clients of this type.
+ClientLines lines_of(Front& front, const std::vector<uint64_t>& ids, std::string_view type) {
+  const Instant now = front.clock().now();
+  ClientLines lines;
+  const auto add = [&](const Connection& connection) {
+    if (connection.gone() || !is_of_type(connection.client(), type)) return;
+    lines.emplace(connection.client().id, client_line(connection, now));
+  };
+  if (ids.empty()) front.for_each_connection(add);
+  for (const uint64_t id : ids) {
+    if (const Connection* const connection = front.find(id)) add(*connection);
+  }
+  return lines;
+}
+
+void write_lines(const std::vector<ClientLines>& fronts, const std::vector<uint64_t>& ids,
+                 Reply& reply) {
+  std::map<uint64_t, std::string_view> all;
+  for (const ClientLines& lines : fronts) all.insert(lines.begin(), lines.end());
+  std::string text;
+  if (ids.empty()) {
+    for (const auto& [id, line] : all) text.append(line).append("\n");
+  }
+  for (const uint64_t id : ids) {
+    if (all.contains(id)) text.append(all[id]).append("\n");
+  }
+  reply.text(text);
+}
+
 void client_list(ControlCall& call, Reply& reply) {
   const Words words = call.words;
-  bool all = true;
-  std::string_view type;
+  std::vector<uint64_t> ids;
+  std::string type;
   if (words.size() == 4 && is_word(words[2], "TYPE")) {
     if (!is_client_type(words[3])) {
       return reply.error("ERR Unknown client type '" + one_word(words[3].substr(0, 64)) + "'");
     }
     type = words[3];
   } else if (words.size() >= 4 && is_word(words[2], "ID")) {
-    all = false;
+    for (const std::string_view word : words.subspan(3)) {
+      const std::optional<int64_t> id = parse_i64(word);
+      if (!id) return reply.error("ERR Invalid client ID");
+      ids.push_back(static_cast<uint64_t>(*id));
+    }
   } else if (words.size() != 2) {
     return reply.error(kSyntaxError);
   }
-
-  const Instant now = call.front().clock().now();
-  std::string lines;
-  const auto add = [&](const Connection& connection) {
-    if (!connection.gone()) lines += client_line(connection, now) + "\n";
-  };
-  for (const auto& [id, connection] : call.front().connections()) {
-    if (all && is_of_type(connection->client(), type)) add(*connection);
-  }
-  for (size_t i = 3; !all && i < words.size(); ++i) {
-    const std::optional<int64_t> id = parse_i64(words[i]);
-    if (!id) return reply.error("ERR Invalid client ID");
-    const auto found = call.front().connections().find(static_cast<uint64_t>(*id));
-    if (found != call.front().connections().end()) add(*found->second);
-  }
-  reply.text(lines);
+  ask_every_front(
+      call, reply, [ids, type](Front& front) { return lines_of(front, ids, type); },
+      [ids](const std::vector<ClientLines>& fronts, Reply& to) { write_lines(fronts, ids, to); });
 }
 
 // Which clients CLIENT KILL means: all that are set must match.
 struct KillFilter {
   std::optional<uint64_t> id;
-  std::optional<std::string_view> address;
-  std::optional<std::string_view> local_address;
-  std::string_view type;
-  std::optional<std::string_view> user;
+  std::optional<std::string> address;
+  std::optional<std::string> local_address;
+  std::string type;
+  std::optional<std::string> user;
   bool skip_me = true;
 
-  bool matches(const Client& client, bool is_me) const {
-    if (is_me && skip_me) return false;
+  bool matches(const Connection& connection) const {
+    const Client& client = connection.client();
+    if (connection.gone()) return false;
     if (id && client.id != *id) return false;
     if (address && client.address != *address) return false;
     if (local_address && client.local_address != *local_address) return false;
-    if (user && client.identity.visitor->name != *user) return false;
+    if (user && connection.login().claimed().name != *user) return false;
     return is_of_type(client, type);
   }
 };
@@ -229,15 +257,23 @@ void client_kill(ControlCall& call, Reply& reply) {
   } else if (const auto error = parse_kill(call.words.subspan(2), filter)) {
     return reply.error(*error);
   }
-  uint64_t killed = 0;
-  for (const auto& [id, connection] : call.front().connections()) {
-    const bool is_me = connection == &call.connection();
-    if (connection->gone() || !filter.matches(connection->client(), is_me)) continue;
-    ++killed;
-    is_me ? connection->close_after_reply() : connection->kill();
-  }
-  if (!by_address) return reply.integer(killed);
-  killed > 0 ? reply.ok() : reply.error("ERR No such client");
+  Connection* const self = &call.connection();  // exists when its reply is written
+  const bool kills_self = !filter.skip_me && filter.matches(*self);
+  const auto kill_others = [filter, own_id = self->client().id](Front& front) {
+    uint64_t killed = 0;
+    front.for_each_connection([&](Connection& connection) {
+      if (connection.client().id == own_id || !filter.matches(connection)) return;
+      connection.kill();
+      ++killed;
+    });
+    return killed;
+  };
+  ask_every_front(call, reply, kill_others, [=](const std::vector<uint64_t>& fronts, Reply& to) {
+    if (kills_self) self->close_after_reply();
+    const uint64_t killed = std::accumulate(fronts.begin(), fronts.end(), uint64_t{kills_self});
+    if (!by_address) return to.integer(killed);
+    killed > 0 ? to.ok() : to.error("ERR No such client");
+  });
 }
 
 constexpr uint32_t kAboutUs = kLoading | kStale | kKeepsCaching;

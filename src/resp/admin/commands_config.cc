@@ -34,9 +34,8 @@ constexpr std::pair<std::string_view, std::string_view> kLogLevels[] = {
     {"debug", "debug"}, {"notice", "info"}, {"verbose", "debug"}, {"warning", "warning"}};
 
 std::string log_level(const Front& front) {
-  const ProgramOptions* const program = front.options().program.get();
-  if (program == nullptr) return "notice";
-  for (const auto& [option, value] : program->all()) {
+  if (front.options().program == nullptr) return "notice";
+  for (const auto& [option, value] : front.server().program_options()) {
     if (option != "log-level") continue;
     for (const auto& [redis, ram] : kLogLevels) {
       if (ram == value) return std::string(redis);
@@ -58,7 +57,8 @@ std::string patience(const Front& front) {
 }
 
 constexpr std::string_view kNoDisk = "nothing is written to disk; `ram dump` makes a backup";
-constexpr std::string_view kScriptsEnd = "a script ends after request-timeout, and nobody waits";
+constexpr std::string_view kScriptsEnd =
+    "a script is stopped after request-timeout, and blocks no other client";
 
 // What Redis has, and programs ask for or set when they connect.
 struct Parameter {
@@ -70,7 +70,7 @@ struct Parameter {
   std::string_view option = {};
   std::string (*to_option)(std::string_view value) = nullptr;
   // Of what is kept: it is a number, at least `least`, and does this.
-  void (*apply)(Front& front, int64_t number) = nullptr;
+  void (*apply)(SlowLog& slow_log, FrontOptions& options, int64_t number) = nullptr;
   int64_t least = 0;
 };
 
@@ -95,7 +95,7 @@ constexpr Parameter kParameters[] = {
      .fixed = "SELECT takes any name"},
     {.name = "latency-monitor-threshold",
      .value = [](const Front&) { return std::string("0"); },
-     .fixed = "no events are watched; SLOWLOG and LATENCY HISTOGRAM have what took long"},
+     .fixed = "ram has no latency monitor; use SLOWLOG and LATENCY HISTOGRAM"},
     {.name = "loglevel", .value = log_level, .option = "log-level", .to_option = to_log_level},
     {.name = "lua-time-limit", .value = patience, .fixed = kScriptsEnd},
     {.name = "maxclients",
@@ -114,42 +114,41 @@ constexpr Parameter kParameters[] = {
     {.name = "proto-max-bulk-len",
      .value =
          [](const Front& front) { return std::to_string(front.options().parser.bulk_bytes_max); },
-     .fixed = "values have no more"},
+     .fixed = "this is the largest size of a value"},
     {.name = "save", .value = [](const Front&) { return std::string(); }, .fixed = kNoDisk},
     {.name = "slowlog-log-slower-than",
      .value = [](const Front&) { return std::string("10000"); },
-     .apply = [](Front& front, int64_t number) { front.slow_log().set_slower_than(number); },
+     .apply = [](SlowLog& log, FrontOptions&, int64_t number) { log.set_slower_than(number); },
      .least = -1},
     {.name = "slowlog-max-len",
      .value = [](const Front&) { return std::string("128"); },
-     .apply = [](Front& front,
-                 int64_t number) { front.slow_log().set_max(static_cast<size_t>(number)); }},
+     .apply = [](SlowLog& log, FrontOptions&,
+                 int64_t number) { log.set_max(static_cast<size_t>(number)); }},
     {.name = "stop-writes-on-bgsave-error",
      .value = [](const Front&) { return std::string("no"); },
      .fixed = kNoDisk},
     {.name = "timeout",
      .value = [](const Front&) { return std::string("0"); },
-     .fixed = "who is idle stays connected"},
+     .fixed = "idle clients stay connected"},
     {.name = "tracking-table-max-keys",
      .value = [](const Front&) { return std::to_string(CachedKeys::kKeysMax); },
-     .apply = [](Front& front,
-                 int64_t number) { front.tracking().keys().set_max(static_cast<size_t>(number)); }},
+     .apply = [](SlowLog&, FrontOptions& options,
+                 int64_t number) { options.tracked_keys_max = static_cast<size_t>(number); }},
 };
 
 // All that there is, in the order in which it is told.
 std::vector<std::pair<std::string, std::string>> all_settings(Front& front) {
   std::vector<std::pair<std::string, std::string>> all;
   for (const Parameter& parameter : kParameters) {
-    const auto kept = front.settings().find(parameter.name);
-    all.emplace_back(parameter.name,
-                     kept != front.settings().end() ? kept->second : parameter.value(front));
+    const auto kept = front.options().settings.find(parameter.name);
+    all.emplace_back(parameter.name, kept != front.options().settings.end()
+                                         ? kept->second
+                                         : parameter.value(front));
   }
-  if (const ProgramOptions* program = front.options().program.get()) {
-    for (auto& option : program->all()) {
-      const auto kept = front.settings().find(option.first);
-      if (kept != front.settings().end()) option.second = kept->second;
-      if (option.first != kOutputLimitName) all.push_back(std::move(option));
-    }
+  for (auto& option : front.server().program_options()) {
+    const auto kept = front.options().settings.find(option.first);
+    if (kept != front.options().settings.end()) option.second = kept->second;
+    if (option.first != kOutputLimitName) all.push_back(std::move(option));
   }
   return all;
 }
@@ -194,15 +193,16 @@ std::string why_wrong(const Parameter& parameter, std::string_view value) {
          " and 9223372036854775807 inclusive";
 }
 
-void keep(Front& front, const std::map<std::string, std::string>& kept) {
+void keep(const std::map<std::string, std::string>& kept, SlowLog& slow_log,
+          FrontOptions& options) {
   for (const auto& [name, value] : kept) {
     if (name == kOutputLimitName) {
-      front.options().output_limits = *front.options().output_limits.with(value);
+      options.output_limits = *options.output_limits.with(value);
       continue;
     }
     const Parameter& parameter = *std::ranges::find(kParameters, name, &Parameter::name);
-    if (parameter.apply != nullptr) parameter.apply(front, *parse_i64(value));
-    front.settings()[name] = value;
+    if (parameter.apply != nullptr) parameter.apply(slow_log, options, *parse_i64(value));
+    options.settings[name] = value;
   }
 }
 
@@ -240,8 +240,10 @@ void set_shared(ControlCall& call, const SharedSettings& shared) {
     finish([front, limit, status](Reply& reply) {
       if (!status.ok()) return reply.error(status);
       if (limit) {
-        front->options().memory_bytes_max = *limit;
-        front->settings()[std::string(kMemoryOption)] = std::to_string(*limit);
+        front->change_options([limit](FrontOptions& next) {
+          next.memory_bytes_max = *limit;
+          next.settings[std::string(kMemoryOption)] = std::to_string(*limit);
+        });
       }
       reply.ok();
     });
@@ -294,20 +296,20 @@ void config_set(ControlCall& call, Reply& reply) {
     std::string& next = option.empty() ? kept[name] : options[option];
     next = has_own_words ? parameter->to_option(value) : value;
   }
-  if (!options.empty()) {
-    ProgramOptions* const program = call.front().options().program.get();
-    if (program == nullptr) {
-      return refuse(reply, options.begin()->first, "can't set immutable config");
-    }
-    const Status changed = program->change(options, call.front().options());
-    if (!changed.ok()) {
-      const std::string_view why = changed.message();  // "NAME: why"
-      const size_t name = std::min(why.find(": "), why.size());
-      return refuse(reply, why.substr(0, name), why.substr(std::min(name + 2, why.size())));
-    }
+  if (!options.empty() && call.front().options().program == nullptr) {
+    return refuse(reply, options.begin()->first, "can't set immutable config");
   }
   const auto events = kept.extract(std::string(kEventsName));
-  keep(call.front(), kept);
+  Status changed;
+  call.front().change_options([&](FrontOptions& next) {
+    if (!options.empty()) changed = next.program->change(options, next);
+    if (changed.ok()) keep(kept, call.server().slow_log(), next);
+  });
+  if (!changed.ok()) {
+    const std::string_view why = changed.message();  // "NAME: why"
+    const size_t name = std::min(why.find(": "), why.size());
+    return refuse(reply, why.substr(0, name), why.substr(std::min(name + 2, why.size())));
+  }
   if (!events.empty()) shared.event_letters = value::KeyEvents::read(events.mapped())->letters();
   if (!shared.memory_limit && !shared.event_letters) return reply.ok();
   set_shared(call, shared);
@@ -315,6 +317,7 @@ void config_set(ControlCall& call, Reply& reply) {
 
 void config_resetstat(ControlCall& call, Reply& reply) {
   call.front().reset_stats();
+  call.server().post_to_other_fronts(&call.front(), [](Front& other) { other.reset_stats(); });
   reply.ok();
 }
 

@@ -101,13 +101,13 @@ constexpr std::string_view kFirstAuthenticate =
 void auth(ControlCall& call, Reply& reply) {
   if (call.words.size() > 3) return reply.error(kSyntaxError);
   const bool is_named = call.words.size() == 3;
-  if (!is_named && call.front().guard().lets_anybody_in()) {
+  if (!is_named && call.front().acl().lets_anybody_in()) {
     return reply.error(
         "ERR AUTH <password> called without any password configured for the default user. Are you "
         "sure your configuration is correct?");
   }
   const std::string_view name = is_named ? call.words[1] : access::kDefaultUser;
-  const std::string_view refused = call.connection().log_in(name, call.words.back());
+  const std::string_view refused = call.connection().login().log_in(name, call.words.back());
   refused.empty() ? reply.ok() : reply.error(refused);
 }
 
@@ -128,7 +128,7 @@ void hello(ControlCall& call, Reply& reply) {
   }
   for (size_t i = 2; i < words.size(); ++i) {
     if (is_word(words[i], "AUTH") && i + 2 < words.size()) {
-      const std::string_view refused = call.connection().log_in(words[i + 1], words[i + 2]);
+      const std::string_view refused = call.connection().login().log_in(words[i + 1], words[i + 2]);
       if (!refused.empty()) return reply.error(refused);
       i += 2;
     } else if (is_word(words[i], "SETNAME") && i + 1 < words.size()) {
@@ -140,8 +140,8 @@ void hello(ControlCall& call, Reply& reply) {
                          "'");
     }
   }
-  if (call.connection().user() == nullptr) {
-    const std::string_view why = call.connection().why_strange();
+  if (call.connection().login().user() == nullptr) {
+    const std::string_view why = call.connection().login().why_unauthenticated();
     return reply.error(why.starts_with("NOAUTH") ? kFirstAuthenticate : why);
   }
   if (name) client.name = *name;

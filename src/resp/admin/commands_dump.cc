@@ -1,8 +1,8 @@
 // RAM.DUMP: all tables as of one moment, as commands, for `ram dump`. RAM.IN: a write in a table by
 // its name, which dumps are made of.
-#include <algorithm>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 
 #include "resp/admin/health.h"
@@ -23,37 +23,31 @@ constexpr size_t kPieceBytes = size_t{512} << 10;
 
 // The connection that asked is there when its answer is made.
 Client& client_of(Front& front, uint64_t id) {
-  return front.connections().at(id)->client();
+  return front.find(id)->client();
 }
 
 // A dump shows what ACL LIST shows, so it takes the same right.
 bool may_list_users(Front& front, uint64_t client) {
-  const access::User* const user = front.connections().at(client)->user();
+  const access::User* const user = front.find(client)->login().user();
   return user != nullptr && user->may_run("acl|list", catalogue());
-}
-
-bool another_dumps(const Front& front, uint64_t client) {
-  return std::ranges::any_of(front.connections(), [client](const auto& each) {
-    const DumpStream* const dump = each.second->client().dump.get();
-    return each.first != client && dump != nullptr && !dump->is_over();
-  });
 }
 
 void begin_dump(Front& front, uint64_t client, const NodeStatus& node, Reply& reply) {
   // A stale read passes whatever the node has. What it has before it has any state would look like
   // the whole dump of an empty cluster, and a later one than any other.
-  if (node.cluster.empty() || !front.serves()) {
-    const Status unwell = why_unwell(front.as_served(node));
+  if (node.cluster.empty() || !front.server().serves()) {
+    const Status unwell = why_unwell(front.server().as_served(node));
     return reply.error(Status::joining("this node has no cluster's state to dump" +
                                        (unwell.ok() ? "" : ": " + unwell.message())));
   }
-  if (another_dumps(front, client)) {
+  ServerState::DumpPermit permit = front.server().permit_dump(client);
+  if (permit == nullptr) {
     return reply.error("TRYAGAIN another client dumps at this node; ask another node, or wait");
   }
   const DumpStream::Options options{.with_users = may_list_users(front, client),
-                                    .has_password_file = front.guard().users().has_passwords()};
+                                    .has_password_file = front.acl().users().has_passwords()};
   client_of(front, client).dump =
-      std::make_unique<DumpStream>(front.node(), front.clock(), options);
+      std::make_unique<DumpStream>(front.node(), front.clock(), options, std::move(permit));
   reply.ok();
 }
 

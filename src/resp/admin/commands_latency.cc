@@ -6,6 +6,7 @@
 #include "resp/protocol/words.h"
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
+#include "resp/session/every_front.h"
 #include "resp/session/front.h"
 #include "resp/stats/command_stats.h"
 
@@ -31,13 +32,12 @@ void write(const Command& command, const Latencies& latencies, Reply& reply) {
   });
 }
 
-void histogram(ControlCall& call, Reply& reply) {
-  const CommandStats& stats = call.front().command_stats();
+void write_histograms(const CommandStats& stats, const std::vector<std::string>& names,
+                      Reply& reply) {
   std::vector<const Command*> wanted;
   const auto want = [&](const Command& command) {
     if (stats.of(command).latencies.count() > 0) wanted.push_back(&command);
   };
-  const Words names = call.words.subspan(2);
   if (names.empty()) {
     for (const Command& command : command_table()) want(command);
   }
@@ -49,6 +49,17 @@ void histogram(ControlCall& call, Reply& reply) {
   }
   reply.map(wanted.size());
   for (const Command* command : wanted) write(*command, stats.of(*command).latencies, reply);
+}
+
+void histogram(ControlCall& call, Reply& reply) {
+  const std::vector<std::string> names(call.words.begin() + 2, call.words.end());
+  ask_every_front(
+      call, reply, [](Front& front) { return front.command_stats(); },
+      [names](const std::vector<CommandStats>& fronts, Reply& to) {
+        CommandStats sum = fronts.front();
+        for (size_t i = 1; i < fronts.size(); ++i) sum += fronts[i];
+        write_histograms(sum, names, to);
+      });
 }
 
 // ---- events, of which there are none ----

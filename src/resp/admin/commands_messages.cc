@@ -45,7 +45,7 @@ void publish(WriteCall& call, Reply& error) {
 void list(ControlCall& call, ChannelKind kind, Reply& reply) {
   if (call.words.size() > 3) return reply.error(wrong_arity(*find_command(call.words)));
   std::vector<std::string> names;
-  call.front().node().subscribed(kind, [&](std::string_view name, uint64_t) {
+  call.node().subscribed(kind, [&](std::string_view name, uint64_t) {
     if (call.words.size() == 2 || glob_match(call.words[2], name)) names.emplace_back(name);
   });
   reply.array(names.size());
@@ -57,7 +57,7 @@ void count(ControlCall& call, ChannelKind kind, Reply& reply) {
   reply.array(2 * names.size());
   for (const std::string_view name : names) {
     reply.bulk(name);
-    reply.integer(call.front().node().subscribers(name, kind));
+    reply.integer(call.node().subscribers(name, kind));
   }
 }
 
@@ -76,8 +76,7 @@ void shard_numsub(ControlCall& call, Reply& reply) {
 
 void numpat(ControlCall& call, Reply& reply) {
   uint64_t patterns = 0;
-  call.front().node().subscribed(ChannelKind::kPattern,
-                                 [&](std::string_view, uint64_t) { ++patterns; });
+  call.node().subscribed(ChannelKind::kPattern, [&](std::string_view, uint64_t) { ++patterns; });
   reply.integer(patterns);
 }
 

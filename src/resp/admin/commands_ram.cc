@@ -16,6 +16,7 @@
 #include "resp/push/completions.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/connection.h"
+#include "resp/session/every_front.h"
 #include "resp/session/front.h"
 
 namespace ram::resp {
@@ -69,9 +70,13 @@ void write_tables(const std::vector<TableInfo>& all, Reply& reply) {
 
 void status(ControlCall& call, Reply&) {
   const Front* const front = &call.front();  // outlives the reply, which is made on its thread
-  call.node().status(answer_with(call.later(), [front](const NodeStatus& node, Reply& reply) {
-    write_status({*front, front->as_served(node)}, reply);
-  }));
+  collect_reports(
+      call, FrontReport::Detail::kTotals,
+      [front, node = &call.node(), finish = call.later()](const ServerReport& report) {
+        node->status(answer_with(finish, [front, report](const NodeStatus& now, Reply& reply) {
+          write_status({*front, report(), front->server().as_served(now)}, reply);
+        }));
+      });
 }
 
 void members(ControlCall& call, Reply&) {

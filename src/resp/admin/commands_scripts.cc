@@ -8,15 +8,15 @@
 #include "resp/protocol/redis_string.h"
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
-#include "resp/session/front.h"
+#include "resp/session/server_state.h"
 
 namespace ram::resp {
 namespace {
 namespace scripts_family {
 
 void kill(ControlCall& call, Reply& reply) {
-  call.front().scripts().kill() ? reply.ok()
-                                : reply.error("NOTBUSY No scripts in execution right now.");
+  call.server().scripts().kill() ? reply.ok()
+                                 : reply.error("NOTBUSY No scripts in execution right now.");
 }
 
 void script_debug(ControlCall& call, Reply& reply) {

@@ -38,7 +38,7 @@ TEST_F(Sentinel, WhoComesTheOtherWayIsToldOfTheAskedNodeAlone) {
   for (const auto& [way, host] :
        {std::pair("10.0.0.1:6380", "10.0.0.1"), std::pair("0.0.0.0:6380", "127.0.0.1")}) {
     Client client;
-    client.id = front_->next_client_id();
+    client.id = server_->next_client_id();
     client.own_way = way;
     clients_.push_back(std::make_unique<TestClient>(*front_, std::move(client)));
     EXPECT_EQ(ask(*clients_.back(), "SENTINEL get-master-addr-by-name mymaster\r\n"),

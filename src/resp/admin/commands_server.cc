@@ -14,6 +14,7 @@
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/connection.h"
+#include "resp/session/every_front.h"
 #include "resp/session/front.h"
 
 namespace ram::resp {
@@ -33,17 +34,19 @@ void info(ControlCall& call, Reply&) {
   Front* const front = &call.front();  // outlives the reply, which is made on its thread
   const std::shared_ptr<const access::User> user = call.user();
   Node* const node = &call.node();
-  std::vector<std::string> names(call.words.begin() + 1, call.words.end());
+  const std::vector<std::string> names(call.words.begin() + 1, call.words.end());
   const Finish finish = call.later();
-  node->status([front, node, user, finish,
-                names = std::move(names)](const Result<NodeStatus>& status) {
-    if (!status.ok()) {
-      return finish([why = status.status()](Reply& reply) { reply.error(why); });
-    }
-    node->tables(answer_with(
-        finish, [=, status = *status](const std::vector<TableInfo>& tables, Reply& reply) {
-          reply.text(info_text(*front, front->as_served(status), tables_for(user, tables), names));
-        }));
+  collect_reports(call, info_detail(names), [=](const ServerReport& report) {
+    node->status([=](const Result<NodeStatus>& status) {
+      if (!status.ok()) {
+        return finish([why = status.status()](Reply& reply) { reply.error(why); });
+      }
+      node->tables(answer_with(
+          finish, [=, status = *status](const std::vector<TableInfo>& tables, Reply& reply) {
+            reply.text(info_text({*front, report(), front->server().as_served(status)},
+                                 tables_for(user, tables), names));
+          }));
+    });
   });
 }
 
@@ -92,7 +95,7 @@ void wait(ControlCall& call, Reply& error) {
       call.later());
   waiting->start();
   if (call.may_wait()) {
-    call.connection().block(
+    call.connection().pipeline().block(
         std::make_unique<BlockedCommand>(most, [waiting] { waiting->cancel(); }));
   }
 }

@@ -1,11 +1,12 @@
 // SLOWLOG.
-#include <algorithm>
+#include <cstdint>
 #include <optional>
+#include <vector>
 
 #include "resp/protocol/numbers.h"
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
-#include "resp/session/front.h"
+#include "resp/session/server_state.h"
 #include "resp/stats/slow_log.h"
 
 namespace ram::resp {
@@ -24,25 +25,25 @@ void write(const SlowLog::Entry& entry, Reply& reply) {
 }
 
 void get(ControlCall& call, Reply& reply) {
-  const auto& entries = call.front().slow_log().entries();
-  size_t count = std::min<size_t>(entries.size(), 10);
+  size_t count = 10;
   if (call.words.size() > 2) {
     const std::optional<int64_t> wanted = parse_i64(call.words[2]);
     if (!wanted || *wanted < -1 || call.words.size() > 3) {
       return reply.error("ERR count should be greater than or equal to -1");
     }
-    count = *wanted == -1 ? entries.size() : std::min(entries.size(), static_cast<size_t>(*wanted));
+    count = *wanted == -1 ? SIZE_MAX : static_cast<size_t>(*wanted);
   }
-  reply.array(count);
-  for (size_t i = 0; i < count; ++i) write(entries[i], reply);
+  const std::vector<SlowLog::Entry> entries = call.server().slow_log().latest(count);
+  reply.array(entries.size());
+  for (const SlowLog::Entry& entry : entries) write(entry, reply);
 }
 
 void len(ControlCall& call, Reply& reply) {
-  reply.integer(uint64_t{call.front().slow_log().entries().size()});
+  reply.integer(uint64_t{call.server().slow_log().size()});
 }
 
 void reset(ControlCall& call, Reply& reply) {
-  call.front().slow_log().clear();
+  call.server().slow_log().clear();
   reply.ok();
 }
 

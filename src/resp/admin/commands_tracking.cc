@@ -47,7 +47,7 @@ std::optional<std::string> parse(const Front& front, Words options, Tracked& tra
       const std::optional<int64_t> id = parse_i64(options[++i]);
       if (!id) return std::string(kNotAnInteger);
       tracked.redirect = static_cast<uint64_t>(*id);
-      if (!front.connections().contains(tracked.redirect)) {
+      if (!front.server().has_client(tracked.redirect)) {
         return "ERR The client ID you want redirect to does not exist";
       }
     } else if (is_word(options[i], "PREFIX") && has_more) {

@@ -69,7 +69,7 @@ void watch(ControlCall& call, Reply& now) {
   call.node().fence(call.read_options(), [=](const Status& fenced) {
     finish([=](Reply& reply) {
       if (!fenced.ok()) return reply.error(fenced);
-      Connection& connection = *front->connections().at(id);
+      Connection& connection = *front->find(id);
       answer_watch(front->watchers().begin(connection, watched, after, wants_progress), reply);
     });
   });

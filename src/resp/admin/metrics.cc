@@ -7,7 +7,6 @@
 #include "resp/admin/health.h"
 #include "resp/admin/server_info.h"
 #include "resp/protocol/words.h"
-#include "resp/push/tracking.h"
 #include "resp/session/front.h"
 #include "resp/stats/process_memory.h"
 
@@ -50,43 +49,17 @@ Value field(const NodeStatus& node) {
 
 template <auto kField>
 Value counted(const MetricSource& source) {
-  return source.front.stats().*kField;
+  return source.clients.stats.*kField;
 }
 
-// Of all connections, added up or compared.
-template <class Join>
-Value over_connections(const MetricSource& source, Join join) {
-  uint64_t result = 0;
-  for (const auto& [id, connection] : source.front.connections())
-    result = join(result, *connection);
-  return result;
-}
-
-Value largest_input(const MetricSource& source) {
-  return over_connections(source, [](uint64_t most, const Connection& connection) {
-    return std::max<uint64_t>(most, connection.input_bytes());
-  });
-}
-Value largest_output(const MetricSource& source) {
-  return over_connections(source, [](uint64_t most, const Connection& connection) {
-    return std::max<uint64_t>(most, connection.output_bytes());
-  });
-}
-Value buffered(const MetricSource& source) {
-  return over_connections(source, [](uint64_t sum, const Connection& connection) {
-    return sum + connection.input_bytes() + connection.output_bytes();
-  });
-}
-Value blocked(const MetricSource& source) {
-  return over_connections(source, [](uint64_t count, const Connection& connection) {
-    const Command* const last = connection.client().last_command;
-    return count + (last != nullptr && last->has(kBlocks) && connection.queued() > 0 ? 1 : 0);
-  });
+template <auto kField>
+Value reported(const MetricSource& source) {
+  return source.clients.*kField;
 }
 
 template <ChannelKind kind>
 Value topics(const MetricSource& source) {
-  return uint64_t{source.front.channels().topics(kind)};
+  return source.clients.topics[static_cast<size_t>(kind)];
 }
 
 Value leave_timeout(const MetricSource& source) {
@@ -96,14 +69,14 @@ Value leave_timeout(const MetricSource& source) {
 }
 
 Value memory_peak(const MetricSource& source) {
-  return std::max(source.front.memory_peak_bytes(), source.node.memory_bytes);
+  return std::max(source.front.server().memory_peak_bytes(), source.node.memory_bytes);
 }
 
 // As Redis writes it. The data and their index are what counts as used. The program, the log and
 // replies under way are in the rss alone; without the program an empty table would look fragmented
 // beyond all measure.
 Value fragmentation(const MetricSource& source) {
-  const uint64_t used = source.node.memory_bytes + source.front.resident_at_start();
+  const uint64_t used = source.node.memory_bytes + source.front.server().resident_at_start();
   char text[32];
   const double ratio =
       used == 0 ? 0 : static_cast<double>(resident_bytes()) / static_cast<double>(used);
@@ -259,7 +232,7 @@ constexpr Metric kMetrics[] = {
      .of_server = fragmentation},
     {.section = Section::kMemory, .redis = "mem_clients_normal",
      .help = "Bytes in the input and output buffers of clients.",
-     .of_server = buffered},
+     .of_server = reported<&FrontReport::buffered_bytes>},
     {.section = Section::kMemory, .redis = "mem_allocator",
      .measure = Measure::kText, .help = "The allocator's name and version.",
      .of_server =
@@ -328,10 +301,7 @@ constexpr Metric kMetrics[] = {
     // ---- clients ----
     {.section = Section::kClients, .redis = "connected_clients",
      .prometheus = "clients", .help = "Client connections.",
-     .of_server =
-         [](const MetricSource& source) -> Value {
-           return uint64_t{source.front.connections().size()};
-         }},
+     .of_server = reported<&FrontReport::clients>},
     {.section = Section::kClients, .redis = "maxclients", .prometheus = "clients_max",
      .help = "The limit on client connections.",
      .of_server =
@@ -340,27 +310,20 @@ constexpr Metric kMetrics[] = {
          }},
     {.section = Section::kClients, .redis = "client_recent_max_input_buffer",
      .help = "The largest input buffer of a client, in bytes.",
-     .of_server = largest_input},
+     .of_server = reported<&FrontReport::input_bytes_max>},
     {.section = Section::kClients, .redis = "client_recent_max_output_buffer",
      .help = "The largest output buffer of a client, in bytes.",
-     .of_server = largest_output},
+     .of_server = reported<&FrontReport::output_bytes_max>},
     {.section = Section::kClients, .redis = "blocked_clients", .prometheus = "clients_blocked",
      .help = "Connections blocked in WAIT.",
-     .of_server = blocked},
+     .of_server = reported<&FrontReport::blocked_clients>},
     {.section = Section::kClients, .redis = "tracking_clients",
      .help = "Connections that use client-side caching (CLIENT TRACKING).",
-     .of_server =
-         [](const MetricSource& source) -> Value {
-           return uint64_t{source.front.tracking().clients()};
-         }},
+     .of_server = reported<&FrontReport::tracking_clients>},
     {.name = "waiting_commands", .help = "Commands that wait for the node.",
-     .of_server =
-         [](const MetricSource& source) -> Value {
-           return uint64_t{source.front.waiting_commands()};
-         }},
+     .of_server = reported<&FrontReport::waiting_commands>},
     {.name = "unread_bytes", .help = "Bytes of replies that clients have not read.",
-     .of_server =
-         [](const MetricSource& source) -> Value { return uint64_t{source.front.unread_bytes()}; }},
+     .of_server = reported<&FrontReport::unread_bytes>},
 
     // ---- counters ----
     {.section = Section::kStats, .redis = "total_connections_received",
@@ -384,10 +347,7 @@ constexpr Metric kMetrics[] = {
      .of_server = counted<&FrontStats::output_bytes>},
     {.section = Section::kStats, .redis = "tracking_total_keys",
      .help = "Keys tracked for client-side caching.",
-     .of_server =
-         [](const MetricSource& source) -> Value {
-           return uint64_t{source.front.tracking().keys().size()};
-         }},
+     .of_server = reported<&FrontReport::tracked_keys>},
     {.section = Section::kStats, .redis = "rejected_connections",
      .prometheus = "connections_rejected", .measure = Measure::kCount,
      .help = "Connections rejected because of `--max-clients`.",
@@ -423,12 +383,12 @@ constexpr Metric kMetrics[] = {
      .prometheus = "keyspace_hits", .measure = Measure::kCount,
      .help = "Lookups that found their key.",
      .of_server =
-         [](const MetricSource& source) -> Value { return source.front.stats().lookups.hits; }},
+         [](const MetricSource& source) -> Value { return source.clients.stats.lookups.hits; }},
     {.section = Section::kStats, .redis = "keyspace_misses",
      .prometheus = "keyspace_misses", .measure = Measure::kCount,
      .help = "Lookups that did not find their key.",
      .of_server =
-         [](const MetricSource& source) -> Value { return source.front.stats().lookups.misses; }},
+         [](const MetricSource& source) -> Value { return source.clients.stats.lookups.misses; }},
     {.section = Section::kStats, .redis = "total_error_replies",
      .prometheus = "errors_replied", .measure = Measure::kCount,
      .help = "Commands that failed.", .of_server = counted<&FrontStats::errors_replied>},

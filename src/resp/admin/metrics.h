@@ -21,10 +21,12 @@
 namespace ram::resp {
 
 class Front;
+struct FrontReport;
 
 // What metrics are read from.
 struct MetricSource {
-  const Front& front;
+  const Front& front;          // for the configuration and the ServerState
+  const FrontReport& clients;  // of all fronts
   const NodeStatus& node;
 };
 

@@ -72,7 +72,7 @@ TEST_F(MetricTable, AreMetricsIfTheyAreNumbers) {
   std::set<std::string> names;
   for (const Metric& metric : all_metrics()) {
     const std::string name = metric_name(metric);
-    const Value value = metric.get({*front_, fake_node().status});
+    const Value value = metric.get({*front_, front_->report(), fake_node().status});
     EXPECT_EQ(metric.measure == Measure::kText, std::holds_alternative<std::string>(value))
         << info_name(metric);
     if (name.empty()) continue;
@@ -150,7 +150,8 @@ TEST_F(MetricTable, KeyspaceListsTheLargestNamedTablesAndSumsTheRest) {
   std::vector<TableInfo> tables = {{"0", 1, 0}, {"a:b,c=\r\n%\xff", 9, 2}, {"empty", 0, 0}};
   for (int i = 0; i < 1'001; ++i) tables.push_back({"t" + std::to_string(i), 2, 1});
   const std::vector<std::string> section = {"keyspace"};
-  const std::string info = info_text(*front_, fake_node().status, tables, section);
+  const std::string info =
+      info_text({*front_, front_->report(), fake_node().status}, tables, section);
   EXPECT_TRUE(
       info.starts_with("# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\n"
                        "table_a%3Ab%2Cc%3D%0D%0A%25%FF:keys=9,expires=2,avg_ttl=0\r\n"

@@ -105,17 +105,17 @@ void cpu(const Told&, Lines lines) {
 }
 
 void commandstats(const Told& told, Lines lines) {
-  lines.add(commandstats_text(told.source.front.command_stats()));
+  lines.add(commandstats_text(told.source.clients.commands.value()));
 }
 
 void errorstats(const Told& told, Lines lines) {
-  for (const auto& [word, count] : told.source.front.stats().errors) {
+  for (const auto& [word, count] : told.source.clients.stats.errors) {
     lines.add("errorstat_" + word, "count=" + std::to_string(count));
   }
 }
 
 void latencystats(const Told& told, Lines lines) {
-  lines.add(latencystats_text(told.source.front.command_stats()));
+  lines.add(latencystats_text(told.source.clients.commands.value()));
 }
 
 void cluster(const Told&, Lines lines) {
@@ -214,6 +214,14 @@ constexpr Part kParts[] = {
     {Section::kRam, "Ram"},
 };
 
+bool is_wanted(const Part& part, std::span<const std::string> names) {
+  if (names.empty()) return part.always;
+  return std::any_of(names.begin(), names.end(), [&](const std::string& name) {
+    return is_word(name, part.title) || is_word(name, "all") || is_word(name, "everything") ||
+           (is_word(name, "default") && part.always);
+  });
+}
+
 }  // namespace
 
 std::string_view policy_of(const FrontOptions& options) {
@@ -230,19 +238,20 @@ std::string human_bytes(uint64_t bytes) {
   return text;
 }
 
-std::string info_text(const Front& front, const NodeStatus& status,
-                      const std::vector<TableInfo>& tables, std::span<const std::string> names) {
-  const Told told{{front, status}, tables};
-  const auto wanted = [&](const Part& part) {
-    if (names.empty()) return part.always;
-    return std::any_of(names.begin(), names.end(), [&](const std::string& name) {
-      return is_word(name, part.title) || is_word(name, "all") || is_word(name, "everything") ||
-             (is_word(name, "default") && part.always);
-    });
-  };
+FrontReport::Detail info_detail(std::span<const std::string> names) {
+  const bool has_commands = std::ranges::any_of(kParts, [names](const Part& part) {
+    return (part.section == Section::kCommandstats || part.section == Section::kLatencystats) &&
+           is_wanted(part, names);
+  });
+  return has_commands ? FrontReport::Detail::kWithCommands : FrontReport::Detail::kTotals;
+}
+
+std::string info_text(const MetricSource& source, const std::vector<TableInfo>& tables,
+                      std::span<const std::string> names) {
+  const Told told{source, tables};
   std::string text;
   for (const Part& part : kParts) {
-    if (!wanted(part)) continue;
+    if (!is_wanted(part, names)) continue;
     if (!text.empty()) text += "\r\n";
     text.append("# ").append(part.title).append("\r\n");
     for (const Metric& metric : all_metrics()) {

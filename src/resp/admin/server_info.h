@@ -9,19 +9,21 @@
 #include <vector>
 
 #include "ram/node.h"
+#include "resp/admin/metrics.h"
 #include "resp/registry/command.h"
 #include "resp/session/options.h"
+#include "resp/stats/front_report.h"
 
 namespace ram::resp {
-
-class Front;
 
 // For a node that reaches none there is no master to name; clients must not take this for a host.
 inline constexpr std::string_view kNoMaster = "?";
 
 // The sections that `names` ask for (none: all), as "# Section\r\nfield:value\r\n...".
-std::string info_text(const Front& front, const NodeStatus& status,
-                      const std::vector<TableInfo>& tables, std::span<const std::string> names);
+// Requires: the source has the info_detail() of `names`.
+std::string info_text(const MetricSource& source, const std::vector<TableInfo>& tables,
+                      std::span<const std::string> names);
+FrontReport::Detail info_detail(std::span<const std::string> names);
 
 // What Redis calls it: "noeviction", "volatile-ttl".
 std::string_view policy_of(const FrontOptions& options);

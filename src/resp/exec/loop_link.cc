@@ -32,8 +32,8 @@ class LoopLink::Pending final : public AnswerSink {
   std::promise<std::optional<std::string>> promise_;
 };
 
-LoopLink::LoopLink(Front& front, Node& node, std::function<void()> wake)
-    : front_(front), node_(node), wake_(std::move(wake)) {}
+LoopLink::LoopLink(Front& front, ServerState& server, Node& node, std::function<void()> wake)
+    : front_(front), server_(server), node_(node), wake_(std::move(wake)) {}
 
 LoopLink::~LoopLink() = default;
 

@@ -21,14 +21,17 @@
 namespace ram::resp {
 
 class Front;
+class ServerState;
 
 class LoopLink : public std::enable_shared_from_this<LoopLink> {
  public:
-  // `wake` must cause a run() soon. `front` and `node` outlive every script.
-  LoopLink(Front& front, Node& node, std::function<void()> wake);
+  // `wake` must cause a run() soon. `server` and `node` outlive every script; `front` exists until
+  // close().
+  LoopLink(Front& front, ServerState& server, Node& node, std::function<void()> wake);
   ~LoopLink();
 
   Front& front() const { return front_; }
+  ServerState& server() const { return server_; }
   Node& node() const { return node_; }
 
   struct Expected {
@@ -51,6 +54,7 @@ class LoopLink : public std::enable_shared_from_this<LoopLink> {
   void write_arrived();
 
   Front& front_;
+  ServerState& server_;
   Node& node_;
   std::atomic<bool> has_arrived_ = false;
   std::mutex mutex_;

@@ -29,6 +29,7 @@ class ScriptCall final : public ControlCall {
 
   bool in_script() const override { return true; }
   Node& node() const override { return job_.loop->node(); }
+  ServerState& server() const override { return job_.loop->server(); }
   Front& front() const override { return job_.loop->front(); }
   Connection& connection() const override { RAM_CHECK(false); }
   std::shared_ptr<const access::User> user() const override { return job_.user; }

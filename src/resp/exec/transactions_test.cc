@@ -366,7 +366,7 @@ TEST_F(Transactions, AConnectionMayGoWhileItsTransactionIsUnderWay) {
     clients_.pop_back();
     settle();
   }
-  EXPECT_EQ(front_->waiting_commands(), 0u);
+  EXPECT_EQ(front_->report().waiting_commands, 0u);
 }
 
 // ---- WATCH ----

@@ -29,6 +29,8 @@ class AbsentKeys {
   // holds the last revision that may have written the key. Null: the node keeps no history.
   std::shared_ptr<const uint64_t> follow(std::string_view table, std::string_view key,
                                          uint64_t revision);
+  // Whether catch_up() may have work.
+  bool is_active() const { return feed_.is_open(); }
   // Reads the latest changes, and returns the revision up to which all keys have been followed.
   uint64_t catch_up();
   // Each second or so: forgets the keys that no client watches.

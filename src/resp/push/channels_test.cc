@@ -113,7 +113,8 @@ TEST_F(ChannelsTest, PubsubTellsWhoSubscribes) {
 }
 
 TEST_F(ChannelsTest, WhoDoesNotReadIsClosedAndNobodyElse) {
-  front_->options().output_limits.pubsub.hard_bytes = 1'000;
+  front_->change_options(
+      [](FrontOptions& options) { options.output_limits.pubsub.hard_bytes = 1'000; });
   say(one, "SUBSCRIBE a");
   TestClient& other = connect();
   say(other, "SUBSCRIBE a");
@@ -130,7 +131,7 @@ TEST_F(ChannelsTest, WhoDoesNotReadIsClosedAndNobodyElse) {
 }
 
 TEST_F(ChannelsTest, WhatManyHaveNotReadCountsOnceForAllTogether) {
-  front_->options().all_unread_bytes_max = 10'000;
+  front_->change_options([](FrontOptions& options) { options.all_unread_bytes_max = 10'000; });
   std::vector<TestClient*> deaf;
   for (int i = 0; i < 5; ++i) {
     deaf.push_back(&connect());
@@ -142,12 +143,12 @@ TEST_F(ChannelsTest, WhatManyHaveNotReadCountsOnceForAllTogether) {
   };
   say(two, "PUBLISH a " + std::string(4'000, 'x'));
   say(two, "PUBLISH a " + std::string(4'000, 'x'));
-  EXPECT_GT(front_->unread_bytes(), 8'000U);
-  EXPECT_LT(front_->unread_bytes(), 9'000U);
+  EXPECT_GT(front_->report().unread_bytes, 8'000U);
+  EXPECT_LT(front_->report().unread_bytes, 9'000U);
   EXPECT_EQ(closed(), 0);
   say(two, "PUBLISH a " + std::string(4'000, 'x'));
   EXPECT_EQ(closed(), 5) << "nothing is given back before the last of them is gone";
-  EXPECT_EQ(front_->unread_bytes(), 0U);
+  EXPECT_EQ(front_->report().unread_bytes, 0U);
 }
 
 TEST_F(ChannelsTest, WhoWantsNoRepliesIsToldWhatItSubscribesTo) {
@@ -159,7 +160,7 @@ TEST_F(ChannelsTest, WhoWantsNoRepliesIsToldWhatItSubscribesTo) {
 }
 
 TEST_F(ChannelsTest, ManyMessagesTakeTurnsWithOtherClients) {
-  front_->options().turn_bytes_max = 200;
+  front_->change_options([](FrontOptions& options) { options.turn_bytes_max = 200; });
   say(one, "SUBSCRIBE a");
   std::string all;
   std::string wanted;
@@ -225,7 +226,7 @@ TEST_F(ChannelsTest, ARightThatIsTakenAwayEndsWhatItAllowed) {
 // As another node did.
 TEST_F(ChannelsTest, ARightThatIsTakenAwayElsewhereIsMissedWithinASecond) {
   say(one, "SUBSCRIBE news");
-  front_->guard().users().set_passwords({std::string(64, '0')});
+  front_->acl().users().set_passwords({std::string(64, '0')});
   front_->sweep();
   EXPECT_TRUE(one.wire.closed);
   EXPECT_FALSE(two.wire.closed) << "it listens to nothing";

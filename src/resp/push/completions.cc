@@ -37,6 +37,7 @@ void Completions::push_one(Add add) {
   if (closed_) return;
   const bool was_empty = waiting_.empty();
   add(waiting_);
+  has_any_.store(true, std::memory_order_release);
   if (was_empty) wake_();
 }
 
@@ -58,6 +59,7 @@ void Completions::push_unasked(Add add) {
   if (closed_) return;
   const bool was_empty = waiting_.empty();
   add(waiting_);
+  has_any_.store(true, std::memory_order_release);
   if (was_empty) wake_();
 }
 
@@ -107,6 +109,7 @@ void Completions::take(Completed& out) {
   std::swap(waiting_.fences, out.fences);
   std::swap(waiting_.lost, out.lost);
   std::swap(waiting_.counted, out.counted);
+  has_any_.store(!out.heard.empty() && !waiting_.heard.empty(), std::memory_order_relaxed);
   if (!out.heard.empty()) return;
   std::swap(waiting_.heard, out.heard);
   heard_bytes_ = 0;

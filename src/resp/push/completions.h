@@ -11,6 +11,7 @@
 // The pushes are thread-safe, the rest is for the loop thread.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -82,6 +83,8 @@ class Completions final : public AnswerSink {
   // ends when it has used it up: a flood on one channel does not end the others.
   void push_heard(uint64_t topic, const Result<Message>& heard);
 
+  // False: take() would find nothing. It becomes true before `wake` is called.
+  bool has_any() const { return has_any_.load(std::memory_order_acquire); }
   // Moves all to `out`, which has no answers; what was heard only if it has nothing of that left.
   void take(Completed& out);
 
@@ -97,6 +100,7 @@ class Completions final : public AnswerSink {
   template <class Add>
   void push_unasked(Add add);
 
+  std::atomic<bool> has_any_ = false;  // written under mutex_
   std::mutex mutex_;
   // Under mutex_, wake_ while it is called as well: so that it is not called after close().
   std::function<void()> wake_;

@@ -44,10 +44,11 @@ bool has_written_all(const Tracked& tracked, uint64_t first, uint64_t last) {
 
 }  // namespace
 
-Tracking::Tracking(Node& node, const Channels& channels, Find find, std::function<void()> wake)
+Tracking::Tracking(Node& node, const Channels& channels, Clients directory,
+                   std::function<void()> wake)
     : node_(node),
       channels_(channels),
-      find_(std::move(find)),
+      directory_(std::move(directory)),
       wake_(wake),
       keys_(std::make_shared<CachedKeys>(std::move(wake))) {}
 
@@ -146,7 +147,7 @@ void Tracking::follow(Subscriber& subscriber, std::span<const Looked> known) {
 // ---- what they are told ----
 
 Subscriber* Tracking::find(uint64_t client) const {
-  Subscriber* const found = find_(client);
+  Subscriber* const found = directory_.find(client);
   return found != nullptr && found->is_open() ? found : nullptr;
 }
 
@@ -255,6 +256,7 @@ void Tracking::send(Subscriber& subscriber, Outdated& what) {
   if (is_unasked && !subscriber.may_read(what.stale.table, what.stale.key)) return;
   Subscriber* const to = tracked.redirect == 0 ? &subscriber : find(tracked.redirect);
   if (to == nullptr) {
+    if (forward(tracked.redirect, what)) return;
     tracked.is_broken = true;
     if (subscriber.state().version == Version::k2) return;
     std::string bytes;
@@ -264,10 +266,28 @@ void Tracking::send(Subscriber& subscriber, Outdated& what) {
     reply.integer(tracked.redirect);
     return subscriber.tell(channels_.share(std::move(bytes)));
   }
-  // RESP2 has no word for what nobody asked for, but messages.
-  const Version version = to->state().version;
+  if (to != &subscriber || to->state().version != Version::k2) write(*to, what);
+}
+
+// Whether the client belongs to another front, which will send it the invalidation.
+bool Tracking::forward(uint64_t client, const Outdated& what) const {
+  return directory_.find(client) == nullptr &&
+         directory_.forward(client, what.is_all ? std::nullopt : std::optional(what.stale.key));
+}
+
+void Tracking::deliver(Subscriber& to, const std::optional<std::string>& key) {
+  if (!to.is_open()) return;
+  Outdated what;
+  what.is_all = !key;
+  what.stale.key = key.value_or("");
+  write(to, what);
+}
+
+void Tracking::write(Subscriber& to, Outdated& what) {
+  // RESP2 has no pushes, so an invalidation is a pub/sub message to another connection.
+  const Version version = to.state().version;
   const bool by_message = version == Version::k2;
-  if (by_message && (to == &subscriber || to->state().topics.empty())) return;
+  if (by_message && to.state().topics.empty()) return;
   SharedBytes& mine = what.bytes[by_message ? 0 : 1];
   if (mine.empty()) {
     std::string bytes;
@@ -283,7 +303,7 @@ void Tracking::send(Subscriber& subscriber, Outdated& what) {
     }
     mine = channels_.share(std::move(bytes));
   }
-  to->tell(mine);
+  to.tell(mine);
 }
 
 }  // namespace ram::resp

@@ -41,12 +41,16 @@ class Tracking {
     bool goes_on_deaf = false;  // when something was missed
   };
 
-  // Finds a client by its id; null: there is none.
-  using Find = std::function<Subscriber*(uint64_t client)>;
+  struct Clients {
+    // A client of this front; null: there is none.
+    std::function<Subscriber*(uint64_t client)> find;
+    // Has the front of any other client call deliver(). Returns false if no front has the client.
+    std::function<bool(uint64_t client, std::optional<std::string> key)> forward;
+  };
 
   // The references outlive this. `wake` is called from any thread, when there is something to do in
   // a turn().
-  Tracking(Node& node, const Channels& channels, Find find, std::function<void()> wake);
+  Tracking(Node& node, const Channels& channels, Clients directory, std::function<void()> wake);
   ~Tracking();
   Tracking(const Tracking&) = delete;
   Tracking& operator=(const Tracking&) = delete;
@@ -61,6 +65,11 @@ class Tracking {
   // they change.
   void follow(Subscriber& subscriber, std::span<const Looked> known);
 
+  // Sends an invalidation that a client of another front has redirected to `to`. No key: all keys.
+  void deliver(Subscriber& to, const std::optional<std::string>& key);
+
+  // Whether turn() or settle() may have work.
+  bool is_active() const { return watch_ || !clients_.empty() || !late_.empty(); }
   // Tells what was heard, a turn's worth at a time.
   void turn();
   // Tells who has the replies now that it waited for.
@@ -82,11 +91,13 @@ class Tracking {
   bool settle(uint64_t client);
   void pass_on(Subscriber& subscriber, Outdated& what);
   void send(Subscriber& subscriber, Outdated& what);
+  bool forward(uint64_t client, const Outdated& what) const;
+  void write(Subscriber& to, Outdated& what);
   Subscriber* find(uint64_t client) const;
 
   Node& node_;
   const Channels& channels_;
-  const Find find_;
+  const Clients directory_;
   const std::function<void()> wake_;
   std::set<uint64_t> clients_;
   std::map<std::string, std::set<uint64_t>, std::less<>> broadcasts_;  // to whom, by prefix

@@ -59,7 +59,7 @@ TEST_F(TrackingTest, ReadsOfATransactionAreFollowed) {
 }
 
 TEST_F(TrackingTest, WhatTakesTurnsIsToldAfterwards) {
-  front_->options().keys_per_turn = 2;
+  front_->change_options([](FrontOptions& options) { options.keys_per_turn = 2; });
   std::string keys;
   for (int i = 0; i < 100; ++i) keys += " k" + std::to_string(i);
   begin("");
@@ -195,7 +195,7 @@ TEST_F(TrackingTest, WhatIsNotFollowedAnyMoreIsTold) {
 }
 
 TEST_F(TrackingTest, SettingItAnewForgetsNoNews) {
-  front_->options().keys_per_turn = 2;
+  front_->change_options([](FrontOptions& options) { options.keys_per_turn = 2; });
   begin("");
   one.type("MGET a b c d e f\r\nCLIENT TRACKING ON NOLOOP\r\n");
   front_->turn();
@@ -213,7 +213,7 @@ TEST_F(TrackingTest, WhoHasTooMuchToForgetForgetsAll) {
     read.push_back("k" + std::to_string(i));
     write.insert(write.end(), {read.back(), "new"});
   }
-  front_->options().keys_per_turn = 100;
+  front_->change_options([](FrontOptions& options) { options.keys_per_turn = 100; });
   begin("");
   one.type(request(read));
   front_->turn();

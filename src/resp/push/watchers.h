@@ -68,6 +68,8 @@ class Watchers {
   // Sends all clients their last place and `why`, and closes them.
   void dismiss_all(std::string_view why);
 
+  // Whether turn() may have work.
+  bool is_active() const { return feed_.is_open(); }
   // Sends about `bytes` to the live cohort, and as much to one other.
   void turn(size_t bytes);
   // Each second or so: sends progress, and closes clients that have fallen too far behind.

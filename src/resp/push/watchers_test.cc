@@ -103,7 +103,8 @@ size_t changes_in(std::string_view output) {
 }
 
 TEST_F(WatchersTest, ASlowClientGetsEveryChangeInOrderAtItsOwnPace) {
-  front_->options().output_limits.pubsub.hard_bytes = 1'000;
+  front_->change_options(
+      [](FrontOptions& options) { options.output_limits.pubsub.hard_bytes = 1'000; });
   TestClient& quick = connect();
   for (TestClient* const each : {&one, &quick}) {
     say(*each, "RAM.WATCH a");
@@ -123,7 +124,8 @@ TEST_F(WatchersTest, ASlowClientGetsEveryChangeInOrderAtItsOwnPace) {
 }
 
 TEST_F(WatchersTest, AClientThatFallsBehindTheHistoryIsClosedAlone) {
-  front_->options().output_limits.pubsub.hard_bytes = 1'000;
+  front_->change_options(
+      [](FrontOptions& options) { options.output_limits.pubsub.hard_bytes = 1'000; });
   TestClient& quick = connect();
   say(one, "RAM.WATCH a");
   say(quick, "RAM.WATCH a");
@@ -139,7 +141,7 @@ TEST_F(WatchersTest, AClientThatFallsBehindTheHistoryIsClosedAlone) {
 }
 
 TEST_F(WatchersTest, ABurstDoesNotDelayWatchersOfOtherKeys) {
-  front_->options().turn_bytes_max = 2'000;
+  front_->change_options([](FrontOptions& options) { options.turn_bytes_max = 2'000; });
   std::vector<TestClient*> crowd;
   for (int i = 0; i < 20; ++i) say(*crowd.emplace_back(&connect()), "RAM.WATCH cfg: PREFIX");
   say(one, "RAM.WATCH quiet");
@@ -192,8 +194,8 @@ TEST_F(WatchersTest, AChangeCountsOnceForAllWhoWatchIt) {
   for (TestClient* const each : crowd) {
     ASSERT_TRUE(heard(*each) == "*3 ram.change a *5 1 put 0 a " + value);
   }
-  EXPECT_GT(front_->unread_bytes(), value.size());
-  EXPECT_LT(front_->unread_bytes(), 2 * value.size());
+  EXPECT_GT(front_->report().unread_bytes, value.size());
+  EXPECT_LT(front_->report().unread_bytes, 2 * value.size());
   EXPECT_FALSE(one.wire.closed);
 }
 

@@ -1,6 +1,6 @@
 // Where it stands that a cluster is being founded from a dump: a key of a table of the system's
 // own, from the first write of the cluster until it has all. While it is there, no node answers
-// clients (Front::serves).
+// clients (ServerState::serves).
 #pragma once
 
 #include <string_view>

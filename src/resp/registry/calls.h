@@ -45,6 +45,7 @@ struct Client;
 struct Command;
 class Connection;
 class Front;
+class ServerState;
 
 // ---- Read ----
 
@@ -206,6 +207,7 @@ class ControlCall {
 
   virtual bool in_script() const = 0;
   virtual Node& node() const = 0;
+  virtual ServerState& server() const = 0;
   virtual Front& front() const = 0;
   virtual Connection& connection() const = 0;
   // Null if the user is disabled or deleted.

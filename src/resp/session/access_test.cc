@@ -28,12 +28,12 @@ class AccessTest : public FrontTest {
 
   // As --password-file does.
   void set_password(std::string_view password) {
-    front_->guard().users().set_passwords({access::hash_of(password)});
+    front_->acl().users().set_passwords({access::hash_of(password)});
   }
   // By somebody with all rights.
   void set_user(const std::string& rules) {
     TestClient& admin = connect();
-    if (!front_->guard().users().lets_anybody_in()) ask(admin, "AUTH secret\r\n");
+    if (!front_->acl().users().lets_anybody_in()) ask(admin, "AUTH secret\r\n");
     EXPECT_EQ(ask(admin, "ACL SETUSER " + rules + "\r\n"), "+OK\r\n") << rules;
   }
   TestClient& connect_as(const std::string& user_and_password) {
@@ -219,11 +219,11 @@ TEST_F(AccessTest, ACertificateNamesItsUser) {
   set_password("secret");
   set_user("bob on ~* +@all");
   TestClient& bob = connect();
-  bob.connection.vouch_for("bob");
+  bob.connection.login().certify("bob");
   EXPECT_EQ(ask(bob, "ACL WHOAMI\r\nRESET\r\nACL WHOAMI\r\n"),
             "$3\r\nbob\r\n+RESET\r\n$3\r\nbob\r\n");
   TestClient& nobody = connect();
-  nobody.connection.vouch_for("nobody");
+  nobody.connection.login().certify("nobody");
   EXPECT_EQ(ask(nobody, "GET a\r\n"), kNoAuthentication);
   EXPECT_EQ(ask(nobody, "AUTH secret\r\nACL WHOAMI\r\n"), "+OK\r\n$7\r\ndefault\r\n");
 }
@@ -335,9 +335,9 @@ TEST_F(AccessTest, WithoutUsersNothingIsAskedFor) {
 
 TEST_F(AccessTest, WithoutAPasswordOnlyThisMachineIsServed) {
   Client far;
-  far.id = front_->next_client_id();
+  far.id = server_->next_client_id();
   far.address = "192.0.2.1:1000";
-  far.identity.is_near = false;
+  far.is_trusted = false;
   clients_.push_back(std::make_unique<TestClient>(*front_, std::move(far)));
   TestClient& client = *clients_.back();
   EXPECT_EQ(ask(client, "GET a\r\n").substr(0, 34), "-DENIED this node has no password,");

@@ -10,71 +10,71 @@ constexpr ReadOptions kFromMemory{.reads = Reads::kLocal, .timeout = std::nullop
 
 }  // namespace
 
-Guard::Guard(const Node& node, std::shared_ptr<access::Users> users)
-    : node_(node), users_(std::move(users)), anybody_(std::make_shared<Visitor>()) {
-  anybody_->name = access::kDefaultUser;
-  visitors_.emplace(anybody_->name, anybody_);
+AclCache::AclCache(const Node& node, std::shared_ptr<access::Users> users)
+    : node_(node), users_(std::move(users)), default_user_(std::make_shared<CachedUser>()) {
+  default_user_->name = access::kDefaultUser;
+  cached_users_.emplace(default_user_->name, default_user_);
 }
 
-void Guard::look(Visitor& visitor) {
-  visitor.turn = turn_;
+void AclCache::look(CachedUser& cached) {
+  cached.turn = turn_;
   // Before the moment: what was acknowledged by now is in it.
-  visitor.is_current = is_current(visitor.name);
+  cached.is_current = is_current(cached.name);
   const Moment moment = node_.moment();
   // The first state may have come since `default` was looked for in this turn.
-  if (revision_ == 0 && &visitor != anybody_.get()) anybody_->turn = 0;
+  if (revision_ == 0 && &cached != default_user_.get()) default_user_->turn = 0;
   revision_ = moment.revision();
-  const std::optional<Found> found = moment.get(access::kUsersTable, visitor.name);
+  const std::optional<Found> found = moment.get(access::kUsersTable, cached.name);
   const uint64_t revision = found ? found->revision : 0;
   const uint64_t passwords = users_->passwords_version();
-  if (visitor.changes != 0 && visitor.revision == revision && visitor.passwords == passwords) {
+  if (cached.changes != 0 && cached.revision == revision && cached.passwords == passwords) {
     return;
   }
-  visitor.revision = revision;
-  visitor.passwords = passwords;
-  visitor.user = users_->user(visitor.name, users_->account(visitor.name, found));
-  ++visitor.changes;
+  cached.revision = revision;
+  cached.passwords = passwords;
+  cached.user = users_->user(cached.name, users_->account(cached.name, found));
+  ++cached.changes;
 }
 
-std::shared_ptr<Visitor> Guard::find(std::string_view name) {
-  const auto known = visitors_.find(name);
-  std::shared_ptr<Visitor> visitor;
-  if (known != visitors_.end()) {
-    visitor = known->second;
+std::shared_ptr<CachedUser> AclCache::find(std::string_view name) {
+  const auto known = cached_users_.find(name);
+  std::shared_ptr<CachedUser> cached;
+  if (known != cached_users_.end()) {
+    cached = known->second;
   } else {
     if (!node_.moment().get(access::kUsersTable, name)) return nullptr;
-    visitor = std::make_shared<Visitor>();
-    visitor->name = name;
-    visitors_.emplace(visitor->name, visitor);
+    cached = std::make_shared<CachedUser>();
+    cached->name = name;
+    cached_users_.emplace(cached->name, cached);
   }
-  look_at(*visitor);
-  if (visitor->revision == 0 && visitor != anybody_) {
-    visitors_.erase(visitor->name);
+  look_at(*cached);
+  if (cached->revision == 0 && cached != default_user_) {
+    cached_users_.erase(cached->name);
     return nullptr;
   }
-  return visitor;
+  return cached;
 }
 
-bool Guard::lets_anybody_in() {
-  look_at(*anybody_);
-  return anybody_->user != nullptr && anybody_->user->rules.needs_no_password;
+bool AclCache::lets_anybody_in() {
+  look_at(*default_user_);
+  return default_user_->user != nullptr && default_user_->user->rules.needs_no_password;
 }
 
-void Guard::sweep() {
-  std::erase_if(visitors_, [this](const auto& known) {
-    return known.second.use_count() == 1 && known.second != anybody_;
+void AclCache::sweep() {
+  std::erase_if(cached_users_, [this](const auto& known) {
+    return known.second.use_count() == 1 && known.second != default_user_;
   });
 }
 
-bool Guard::is_current(std::string_view name) const {
+bool AclCache::is_current(std::string_view name) const {
   return node_.may_read(access::kUsersTable, name, kFromMemory);
 }
 
-bool Guard::has_lease() const {
+bool AclCache::has_lease() const {
   return node_.may_read(access::kUsersTable, std::span<const std::string_view>(), kFromMemory);
 }
 
-bool Guard::has_users() const {
+bool AclCache::has_users() const {
   bool found = false;
   (void)node_.moment().scan(access::kUsersTable, 0, 1,
                             [&found](std::string_view, const Found&) { found = true; });

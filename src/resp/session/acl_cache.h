@@ -1,8 +1,9 @@
-// Who may do what at this server, looked up as any linearizable read is: from this node's memory.
+// The users that the clients of one front are logged in as, read like any linearizable read: from
+// this node's memory.
 //
-// Each turn of the front asks once for each user that sends something. All that is parsed in a turn
-// came before it, so a right that was taken away before a request was sent, at whichever node, is
-// gone. Rights are made ready once for each change of a user.
+// Each turn looks up each active user once. Everything that a turn parses arrived before the turn
+// began, so a right that was revoked before a request was sent, on any node, is gone. Rights are
+// compiled once for each change of a user.
 //
 // Loop thread only.
 #pragma once
@@ -20,10 +21,10 @@
 
 namespace ram::resp {
 
-// A user that connections are let in as, followed as it changes.
-struct Visitor {
+// A user that connections are logged in as, kept up to date.
+struct CachedUser {
   std::string name;
-  std::shared_ptr<const access::User> user;  // null: it is off, or gone
+  std::shared_ptr<const access::User> user;  // null: it is disabled or deleted
   uint64_t changes = 0;                      // of `user`
   // As of the last look: whether this node had all that was acknowledged of it.
   bool is_current = false;
@@ -33,24 +34,24 @@ struct Visitor {
   uint64_t passwords = 0;  // the version of this node's own
 };
 
-class Guard {
+class AclCache {
  public:
   // `users` is of `node`, which outlives this.
-  Guard(const Node& node, std::shared_ptr<access::Users> users);
+  AclCache(const Node& node, std::shared_ptr<access::Users> users);
 
   void begin_turn() { ++turn_; }
 
-  // Brings `visitor` up to date, unless that was done in this turn.
-  void look_at(Visitor& visitor) {
-    if (visitor.turn != turn_) look(visitor);
+  // Brings `cached` up to date, unless that was done in this turn.
+  void look_at(CachedUser& cached) {
+    if (cached.turn != turn_) look(cached);
   }
   // Null: there is no user of that name.
-  std::shared_ptr<Visitor> find(std::string_view name);
-  const std::shared_ptr<Visitor>& anybody() const { return anybody_; }
-  // Whether who says nothing is `default`.
+  std::shared_ptr<CachedUser> find(std::string_view name);
+  const std::shared_ptr<CachedUser>& default_user() const { return default_user_; }
+  // Whether a client that does not authenticate is `default`.
   bool lets_anybody_in();
 
-  // Now and then: forgets whom no connection is let in as.
+  // Now and then: forgets the users that no connection is logged in as.
   void sweep();
 
   // Whether this node's memory has all that was acknowledged of that user.
@@ -65,20 +66,20 @@ class Guard {
   uint64_t revision() const { return revision_; }
 
   access::Users& users() { return *users_; }
-  // For who may need them longer than this is there.
+  // For a caller that may outlive this.
   const std::shared_ptr<access::Users>& shared_users() const { return users_; }
   AccessRequest& request() { return request_; }
 
  private:
-  void look(Visitor& visitor);
+  void look(CachedUser& cached);
 
   const Node& node_;
   const std::shared_ptr<access::Users> users_;
   uint64_t turn_ = 1;
   uint64_t revision_ = 0;
   // Those that were asked for and exist: no more than there are users.
-  std::map<std::string, std::shared_ptr<Visitor>, std::less<>> visitors_;
-  std::shared_ptr<Visitor> anybody_;  // `default`
+  std::map<std::string, std::shared_ptr<CachedUser>, std::less<>> cached_users_;
+  std::shared_ptr<CachedUser> default_user_;  // `default`
   AccessRequest request_;
 };
 

@@ -23,10 +23,11 @@ class ClientCall final : public ControlCall {
 
   bool in_script() const override { return false; }
   Node& node() const override { return front_.node(); }
+  ServerState& server() const override { return front_.server(); }
   Front& front() const override { return front_; }
   Connection& connection() const override { return connection_; }
   std::shared_ptr<const access::User> user() const override {
-    return connection_.client().identity.visitor->user;
+    return connection_.login().claimed().user;
   }
   ReadOptions read_options() const override {
     return {.reads = connection_.client().reads, .timeout = front_.options().request_timeout};
@@ -34,8 +35,8 @@ class ClientCall final : public ControlCall {
   int64_t wall_us() const override { return front_.clock().wall_us(); }
   bool may_wait() const override { return !in_transaction_; }
   Finish later() override {
-    deferred_ = front_.begin_call(connection_);
-    return front_.finish_of(*deferred_);
+    deferred_ = front_.calls().begin_call(connection_.caller());
+    return front_.calls().finish_of(*deferred_);
   }
 
   // The number of the call at the front, if the handler has deferred its reply.

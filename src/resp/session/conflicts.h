@@ -15,7 +15,7 @@
 namespace ram::resp {
 
 // The keys of one kind of commands. These are numbered, and all up to `done` are answered.
-class KeysUnderWay {
+class PendingKeys {
  public:
   void begin(uint64_t number, uint64_t done) {
     if (!has_any(done)) bits_.reset();

@@ -5,7 +5,6 @@
 #include <string_view>
 #include <utility>
 
-#include "resp/registry/command_table.h"
 #include "resp/session/connection.h"
 #include "resp/session/front.h"
 
@@ -13,7 +12,7 @@ namespace ram::resp {
 namespace {
 
 // What each watcher may leave unread while all clients together have much unread.
-constexpr size_t kCrowdedWatcherBytes = size_t{64} << 10;
+constexpr size_t kTightWatcherBytes = size_t{64} << 10;
 // The wire does not report every drain, so a full connection is also looked at this often.
 constexpr Duration kRoomRecheck = std::chrono::milliseconds(50);
 
@@ -27,27 +26,17 @@ SharedBytes push_of(std::initializer_list<std::string_view> parts, Version versi
 
 }  // namespace
 
-bool Connection::may_read(std::string_view table, std::string_view key) {
-  const access::User* const user = this->user();
-  if (user == nullptr) return false;
-  if (user->rights.are_all()) return true;
-  static const Command& get = *find_command("get");
-  const std::string_view words[] = {get.name, key};
-  return front_.guard().request().check(user->rights, get, words, table).denial ==
-         access::Denial::kNone;
-}
-
 void Connection::feed(const SharedBytes& message) {
   if (!is_open()) return;
-  if (!may_hear()) return kill();
+  if (!login_.may_listen()) return kill();
   if (holds_output()) {
-    output_ += message.view();
+    output_.tail() += message.view();
   } else {
     send_output();  // what comes before it
     front_.stats().output_bytes += message.size();
     wire_.share(message);
   }
-  front_.weigh(*this);
+  count_unread();
 }
 
 void Connection::tell(const SharedBytes& message) {
@@ -57,7 +46,8 @@ void Connection::tell(const SharedBytes& message) {
 
 bool Connection::wants_more() {
   const OutputBufferLimit& limit = front_.options().output_limits.pubsub;
-  size_t window = front_.is_crowded() ? kCrowdedWatcherBytes : front_.options().output_bytes_max;
+  size_t window =
+      front_.output_budget().is_tight() ? kTightWatcherBytes : front_.options().output_bytes_max;
   // Well below the limits, which leaves room for messages that cannot wait.
   for (const size_t bytes : {limit.hard_bytes, limit.soft_bytes}) {
     if (bytes != 0) window = std::min(window, bytes / 2);
@@ -85,7 +75,7 @@ void Connection::enforce_output_limit(bool is_subscriber) {
   const size_t unsent = output_bytes();
   if (!output_meter_.exceeds(limit, unsent, front_.clock())) return;
   ++front_.stats().subscribers_closed;
-  front_.slow_clients_.add(is_subscriber, client_.address, unsent);
+  front_.output_budget().slow_clients().add(is_subscriber, client_.address, unsent);
   // The output is kept only if the reason can follow it. In RESP2, libraries fail on anything but
   // messages. `ram.closed` has the three parts of a message for the same reason.
   if (!is_subscriber || (client_.version == Version::k2 && client_.watches.empty())) return kill();

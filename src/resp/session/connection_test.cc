@@ -169,7 +169,7 @@ TEST_F(ConnectionTest, AClosedConnectionLeavesNothingBehind) {
   one().connection.kill();
   clients_.clear();
   settle();
-  EXPECT_EQ(front_->waiting_commands(), 0U);
+  EXPECT_EQ(front_->report().waiting_commands, 0U);
   EXPECT_EQ(ask("GET a"), "$1\r\n1\r\n");
 }
 
@@ -255,14 +255,14 @@ TEST_F(SmallFrontTest, NoMoreIsQueuedThanTheServerTakes) {
   }
   for (int i = 0; i < 10; ++i) front_->turn();
   // In turns of three until eight wait, and one each of who has nothing waiting.
-  EXPECT_EQ(front_->waiting_commands(), 10U);
+  EXPECT_EQ(front_->report().waiting_commands, 10U);
   settle();
   for (const auto& client : clients_) {
     std::string expected;
     for (int j = 0; j < 10; ++j) expected += "+OK\r\n";
     EXPECT_EQ(client->replies(), expected);
   }
-  EXPECT_EQ(front_->waiting_commands(), 0U);
+  EXPECT_EQ(front_->report().waiting_commands, 0U);
 }
 
 TEST_F(SmallFrontTest, ALongPipelineLetsOthersIn) {
@@ -436,7 +436,7 @@ TEST_F(CrowdTest, WhoHasSomethingToReadWaitsAndNobodyElse) {
   read_all(first);
   EXPECT_EQ(first.replies().size(), 50 * kReplyA);
   front_->sweep();
-  EXPECT_EQ(front_->unread_bytes(), 0U);
+  EXPECT_EQ(front_->report().unread_bytes, 0U);
 }
 
 TEST_F(CrowdTest, BeyondTheBoundThoseThatReadNothingAreClosedTheLargestFirst) {
@@ -451,12 +451,12 @@ TEST_F(CrowdTest, BeyondTheBoundThoseThatReadNothingAreClosedTheLargestFirst) {
   EXPECT_EQ(evicted(), 1U);
   EXPECT_FALSE(reader.wire.closed) << "it has the most to read, and reads";
   EXPECT_TRUE(deaf_ones[1]->wire.closed);
-  EXPECT_LE(front_->unread_bytes(), 4000U);
+  EXPECT_LE(front_->report().unread_bytes, 4000U);
   EXPECT_EQ(ask(connect(), "PING\r\n"), "+PONG\r\n");
 
   const std::string info = ask(connect(), "INFO\r\n");
   EXPECT_NE(info.find("\r\nevicted_clients:1\r\n"), std::string::npos) << info;
-  EXPECT_NE(info.find("\r\nram_unread_bytes:" + std::to_string(front_->unread_bytes())),
+  EXPECT_NE(info.find("\r\nram_unread_bytes:" + std::to_string(front_->report().unread_bytes)),
             std::string::npos)
       << info;
   EXPECT_TRUE(log_.lines.empty());
@@ -508,18 +508,19 @@ TEST_F(CrowdTest, RepliesThatAreNotWrittenYetCount) {
   }
   TestClient& writer = deaf(exchanges);
   EXPECT_GT(writer.connection.queued(), 10U);
-  EXPECT_EQ(front_->unread_bytes(), writer.wire.unsent + writer.connection.queued() * old.size());
+  EXPECT_EQ(front_->report().unread_bytes,
+            writer.wire.unsent + writer.connection.queued() * old.size());
   read_all(writer);
   EXPECT_EQ(writer.replies(), expected);
 
   // What a read gathers in several turns.
   front_->sweep();
-  ASSERT_EQ(front_->unread_bytes(), 0U);
+  ASSERT_EQ(front_->report().unread_bytes, 0U);
   std::vector<std::string> names{"MGET"};
   for (int i = 0; i < 30; ++i) names.emplace_back("a");
   connect().type(request(names));
   for (int turn = 0; turn < 5; ++turn) front_->turn();
-  EXPECT_GE(front_->unread_bytes(), 5 * 250U);
+  EXPECT_GE(front_->report().unread_bytes, 5 * 250U);
   settle();
   EXPECT_EQ(clients_.back()->replies().size(), 5 + 30 * kReplyA);
 }
@@ -620,7 +621,7 @@ TEST(Connection, SeesItsOwnCommandsAsIfOneRanAfterAnother) {
     }
     test.settle();
     ASSERT_EQ(client.replies(), expected) << "seed " << seed;
-    ASSERT_EQ(test.front_->waiting_commands(), 0U);
+    ASSERT_EQ(test.front_->report().waiting_commands, 0U);
   }
 }
 

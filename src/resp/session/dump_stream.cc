@@ -41,12 +41,14 @@ std::string end_of(const Ending& ending, WallMs now) {
 
 }  // namespace
 
-DumpStream::DumpStream(Node& node, const Clock& clock, Options options)
+DumpStream::DumpStream(Node& node, const Clock& clock, Options options,
+                       std::shared_ptr<const void> permit)
     : node_(node),
       clock_(clock),
       options_(options),
       taken_(std::make_unique<Taken>(node)),
       asked_at_(clock.now()) {
+  taken_->permit = std::move(permit);
   taken_->moment.tables([this](std::string_view name) {
     const bool is_users = name == access::kUsersTable;
     if (is_users ? options_.with_users : !is_system_table(name)) tables_.emplace_back(name);

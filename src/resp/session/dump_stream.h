@@ -27,8 +27,8 @@ class DumpStream {
     bool has_password_file = false;  // so `default` needs a password, whatever its rules say
   };
 
-  // Of what `node` has applied now. Both outlive this.
-  DumpStream(Node& node, const Clock& clock, Options options);
+  // Of what `node` has applied now. Both outlive this. `permit` is held until the dump is over.
+  DumpStream(Node& node, const Clock& clock, Options options, std::shared_ptr<const void> permit);
   ~DumpStream();
 
   // Whole commands, some `bytes` of them, or none for now. Nothing: that was all, or why_over()
@@ -50,6 +50,7 @@ class DumpStream {
   struct Taken {
     explicit Taken(const Node& node) : moment(node.moment()) {}
     Moment moment;
+    std::shared_ptr<const void> permit;  // see ServerState::DumpPermit
   };
   // What the node's thread says of its memory. Shared: it may answer when this is gone.
   struct Memory {

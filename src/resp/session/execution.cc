@@ -41,7 +41,7 @@ Executor::Context Execution::context() const {
           .clock = front_.clock(),
           .version = client.version,
           .reads = client.reads,
-          .user = client.identity.visitor->name,
+          .user = connection_.login().claimed().name,
           .owner = options_.owner.get(),
           .names_events = events.any(),
           .reports_misses = events.have_misses(),
@@ -52,46 +52,46 @@ Executor::Context Execution::context() const {
 }
 
 void Execution::commit(Batch batch, size_t bytes) {
-  call_ = front_.commit(connection_, std::move(batch), bytes);
+  call_ = connection_.commit(std::move(batch), bytes);
 }
 
 Result<BatchResult>* Execution::commit_result() {
-  Front::Call& call = front_.call(call_.value());
+  NodeCalls::Call& call = front_.calls().call(call_.value());
   return call.done ? &call.result : nullptr;
 }
 
 void Execution::fence() {
-  fence_ = front_.join_fence(connection_);
+  fence_ = front_.calls().join_fence(connection_.caller(), connection_.client().reads);
 }
 
 const Status* Execution::fence_result() {
-  return front_.fence_status(fence_);
+  return front_.calls().fence_status(fence_);
 }
 
 void Execution::hand_to_worker(std::shared_ptr<const Transaction> transaction) {
-  call_ = front_.begin_call(connection_);
+  call_ = front_.calls().begin_call(connection_.caller());
   from_worker_ = std::make_shared<ScriptJob::Replies>();
-  ScriptJob job =
-      script_job_for(front_, connection_.client(), std::move(transaction), options_.is_tracked);
+  ScriptJob job = script_job_for(front_, connection_, std::move(transaction), options_.is_tracked);
   job.owner = options_.owner;
   job.writer = connection_.owner();
   job.deadline = deadline_;
-  job.done = [finish = front_.finish_of(*call_), into = from_worker_](ScriptJob::Replies replies) {
+  job.done = [finish = front_.calls().finish_of(*call_),
+              into = from_worker_](ScriptJob::Replies replies) {
     *into = std::move(replies);
     finish([](Reply&) {});
   };
-  front_.scripts().run(std::move(job));
+  front_.server().scripts().run(std::move(job));
 }
 
 ScriptJob::Replies* Execution::worker_result() {
-  if (!front_.call(call_.value()).done) return nullptr;
+  if (!front_.calls().call(call_.value()).done) return nullptr;
   note_script_job(*from_worker_, front_, connection_, options_.is_tracked);
   return from_worker_.get();
 }
 
 void Execution::release() {
-  if (call_) front_.abandon_call(*call_);
-  if (fence_ != 0) front_.leave_fence(fence_);
+  if (call_) front_.calls().release(*call_);
+  if (fence_ != 0) front_.calls().leave_fence(fence_);
   call_.reset();
   fence_ = 0;
 }
@@ -104,7 +104,7 @@ bool Execution::run_control(const Deferred& command, std::string& reply) {
     call_ = control.deferred();
     if (!call_) return true;
   }
-  const Front::Call& call = front_.call(*call_);
+  const NodeCalls::Call& call = front_.calls().call(*call_);
   if (!call.done) return false;
   call.answer(to);
   release();
@@ -117,7 +117,7 @@ void Execution::yield() {
 
 void Execution::note_reads(const Lookups& lookups, std::span<const Looked> looked) {
   front_.stats().lookups += lookups;
-  if (!looked.empty()) front_.miss(looked);
+  if (!looked.empty()) front_.note_misses(looked);
 }
 
 bool Execution::renew_watches(Transaction& transaction) {
@@ -125,16 +125,17 @@ bool Execution::renew_watches(Transaction& transaction) {
   return transaction.renew(now, connection_.client().absent_keys->catch_up());
 }
 
-ScriptJob script_job_for(Front& front, const Client& client,
+ScriptJob script_job_for(Front& front, const Connection& connection,
                          std::shared_ptr<const Transaction> transaction, bool is_tracked) {
+  const Client& client = connection.client();
   return {.said = std::move(transaction),
           .version = client.version,
           .reads = client.reads,
           .names_events = front.key_events().any(),
           .asks_for_looks = is_tracked || front.key_events().have_misses(),
           .memory_limit = front.options().memory_bytes_max,
-          .user = client.identity.visitor->user,
-          .user_name = client.identity.visitor->name,
+          .user = connection.login().claimed().user,
+          .user_name = connection.login().claimed().name,
           .loop = front.loop_link(),
           .client = client.id,
           .asked = front.clock().now()};
@@ -143,16 +144,16 @@ ScriptJob script_job_for(Front& front, const Client& client,
 void note_script_job(const ScriptJob::Replies& replies, Front& front, Connection& connection,
                      bool is_tracked) {
   front.stats().lookups += replies.lookups;
-  front.miss(replies.looked);
+  front.note_misses(replies.looked);
   if (is_tracked) front.tracking().follow(connection, replies.looked);
   if (replies.denied.empty()) return;
   const Instant now = front.clock().now();
-  front.denials().add({.reason = replies.denied,
-                       .context = "lua",
-                       .object = replies.denied_object,
-                       .user = connection.client().identity.visitor->name,
-                       .client = client_line(connection, now),
-                       .at = now});
+  front.server().acl_log().add({.reason = replies.denied,
+                                .context = "lua",
+                                .object = replies.denied_object,
+                                .user = connection.login().claimed().name,
+                                .client = client_line(connection, now),
+                                .at = now});
 }
 
 }  // namespace ram::resp

@@ -62,7 +62,7 @@ class Execution final : private ExecutorPort {
 };
 
 // A job for the script threads, with the client's settings. The caller adds `deadline` and `done`.
-ScriptJob script_job_for(Front& front, const Client& client,
+ScriptJob script_job_for(Front& front, const Connection& connection,
                          std::shared_ptr<const Transaction> transaction, bool is_tracked);
 
 // Passes what a job has read or was denied on to INFO, ACL LOG, notifications and tracking.

@@ -1,34 +1,104 @@
-// As whom a connection is let in.
+// Which user a connection is logged in as, and whether that user may run a request.
 //
-// Who said nothing is `default` while that needs no password; who proved a password, or was vouched
-// for, is that user for as long as it is there and on. Loop thread only.
+// A client that has not authenticated is `default` for as long as that user needs no password. A
+// client that has shown a password or a certificate is that user for as long as the user exists and
+// is enabled.
+//
+// Loop thread only.
 #pragma once
 
 #include <cstdint>
 #include <memory>
 #include <string>
+#include <string_view>
 
+#include "base/function_ref.h"
+#include "resp/exec/transaction.h"
+#include "resp/registry/command.h"
 #include "resp/session/acl_cache.h"
+#include "resp/session/client.h"
 
 namespace ram::resp {
 
-struct Identity {
-  std::shared_ptr<Visitor> visitor;
-  std::string certified;  // the name in its certificate; empty: it showed none
-  std::string session;    // of the user, when it came in
-  bool is_proven = false;
-  // From where nobody has to prove anything while `default` has no password: this machine, or
-  // anywhere with --insecure.
-  bool is_near = true;
+class Connection;
+class Front;
 
-  // Who is let in no more is told, once, and its connection closes: so that clients come again,
-  // and say who they are.
-  bool was_in = false;
-  // Whether it is in, as of so many changes of its user.
-  bool is_in = false;
-  uint64_t changes = 0;
-  // As of so many it may have what it subscribes to.
-  uint64_t hears_as_of = 0;
+class Login {
+ public:
+  enum class Admission : uint8_t { kTaken, kRefused, kWaits };
+  // Positions in the client's input.
+  struct Position {
+    uint64_t request;   // where the request begins
+    uint64_t received;  // where the input ends so far
+  };
+  // Replies with an error. Returns false if earlier replies must come first.
+  using Refuse = FunctionRef<bool(std::string_view error)>;
+
+  // The references outlive this.
+  Login(Front& front, Connection& connection, const Client& client);
+  ~Login();
+  Login(const Login&) = delete;
+  Login& operator=(const Login&) = delete;
+
+  // Null: the client is not authenticated. Valid until the next turn.
+  const access::User* user() {
+    acl_.look_at(*cached_);
+    if (session_.changes != cached_->changes) follow_user();
+    return session_.is_authenticated ? cached_->user.get() : nullptr;
+  }
+  // The error line for such a client.
+  std::string_view why_unauthenticated() const;
+  // The user that the client claims to be, as last looked up, even if the claim no longer holds.
+  const CachedUser& claimed() const { return *cached_; }
+
+  // Returns the error line; empty on success.
+  std::string_view log_in(std::string_view name, std::string_view password);
+  // The client's certificate has this name. Logs in as that user, if there is one.
+  void certify(std::string_view name);
+  // Back to the user that the client had after connecting.
+  void log_out();
+
+  // Checks a request against the user's current rights. kWaits: ask again when the connection runs.
+  Admission admit(const Command& command, Words words, Position position, Refuse refuse);
+  // The error line if the user may no longer run one of the commands; otherwise empty.
+  std::string lost_rights(const Transaction& transaction);
+  // Whether the user may still have the client's subscriptions and watches.
+  bool may_listen();
+  bool may_read(std::string_view table, std::string_view key);
+
+ private:
+  // What log_out() resets.
+  struct Session {
+    std::string token;  // User::session at the login
+    bool is_proven = false;
+    // A client that loses its login gets one error and is closed, so that it reconnects and
+    // authenticates again.
+    bool was_authenticated = false;
+    bool is_authenticated = false;  // as of `changes` of the user
+    uint64_t changes = 0;
+    uint64_t may_listen_as_of = 0;  // this many changes
+  };
+
+  void follow_user();
+  void become(std::shared_ptr<CachedUser> cached);
+  Admission look_up(const Command& command, Words words, Position position, Refuse refuse);
+  Admission check(const Command& command, Words words, Refuse refuse);
+  std::string_view name_in_question(const Command& command, Words words) const;
+  bool asks_others(const Command& command) const;
+
+  Front& front_;
+  AclCache& acl_;
+  Connection& connection_;
+  const Client& client_;
+  std::shared_ptr<CachedUser> cached_;
+  std::string certificate_name_;  // empty: it showed none
+  Session session_;
+
+  // Without a lease, a read barrier brings the user up to date. The barrier that is awaited (0:
+  // none), the input that it covers, and the input that earlier ones have covered.
+  uint64_t fence_ = 0;
+  uint64_t fence_covers_ = 0;
+  uint64_t looked_up_to_ = 0;
 };
 
 }  // namespace ram::resp

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -89,6 +90,11 @@ struct FrontOptions {
   std::function<void(uint64_t commands_per_second, size_t clients)> on_sweep;
   // For CONFIG; null: there is no such program.
   std::shared_ptr<ProgramOptions> program;
+
+  // Values from CONFIG SET that CONFIG GET must show as they were given, by name.
+  std::map<std::string, std::string, std::less<>> settings;
+  // Of each front, for CLIENT TRACKING; empty: the default.
+  std::optional<size_t> tracked_keys_max;
 
   // Later clients count up from it.
   uint64_t first_client_id = 1;

@@ -1,6 +1,6 @@
 // The options of the program around a front, as CONFIG shows and changes them.
 //
-// Loop thread of the front only.
+// ServerState serializes all calls.
 #pragma once
 
 #include <map>

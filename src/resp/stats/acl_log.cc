@@ -16,11 +16,12 @@ constexpr size_t kLoggedNameBytesMax = 128;
 
 }  // namespace
 
-void Denials::add(Denied denied) {
+void AclLog::add(AclLogEntry denied) {
   denied.object.resize(std::min(denied.object.size(), kLoggedNameBytesMax));
   denied.user.resize(std::min(denied.user.size(), kLoggedNameBytesMax));
+  const std::lock_guard lock(mutex_);
   const auto end = all_.begin() + static_cast<std::ptrdiff_t>(std::min(all_.size(), kLookedAt));
-  const auto same = std::find_if(all_.begin(), end, [&denied](const Denied& each) {
+  const auto same = std::find_if(all_.begin(), end, [&denied](const AclLogEntry& each) {
     return each.reason == denied.reason && each.context == denied.context &&
            each.object == denied.object && each.user == denied.user && denied.at - each.at <= kSame;
   });
@@ -32,20 +33,34 @@ void Denials::add(Denied denied) {
   if (all_.size() > kKept) all_.pop_back();
 }
 
-void Denials::on_wrong_password(std::string_view user, std::string_view address, std::string client,
-                                Instant now) {
+void AclLog::on_wrong_password(std::string_view user, std::string_view address, std::string client,
+                               Instant now) {
   add({.reason = "auth",
        .context = "toplevel",
        .object = "AUTH",
        .user = std::string(user),
        .client = std::move(client),
        .at = now});
-  last_wrong_ = "client=" + std::string(address) + " user=" + one_word(user.substr(0, 64));
-  wrong_passwords_.add();
+  {
+    const std::lock_guard lock(mutex_);
+    last_wrong_ = "client=" + std::string(address) + " user=" + one_word(user.substr(0, 64));
+    wrong_passwords_.add();
+  }
   sweep(now);
 }
 
-void Denials::sweep(Instant now) {
+std::vector<AclLogEntry> AclLog::latest(size_t count) const {
+  const std::lock_guard lock(mutex_);
+  return {all_.begin(), all_.begin() + static_cast<std::ptrdiff_t>(std::min(count, all_.size()))};
+}
+
+void AclLog::clear() {
+  const std::lock_guard lock(mutex_);
+  all_.clear();
+}
+
+void AclLog::sweep(Instant now) {
+  const std::lock_guard lock(mutex_);
   const uint64_t refused = wrong_passwords_.take(now);
   if (refused == 0) return;
   log_.warning("refused a wrong password, or an unknown user, times=" + std::to_string(refused) +

@@ -1,14 +1,16 @@
-// What was refused for want of a password or a right: ACL LOG shows the last of it, and the log of
-// the process has a line a minute, at most, about wrong passwords.
+// Recent failed logins and denied commands, for ACL LOG. Failed logins also go to the process log,
+// at most one line a minute.
 //
-// Loop thread only.
+// Thread-safe.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <mutex>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/log.h"
@@ -16,7 +18,7 @@
 
 namespace ram::resp {
 
-struct Denied {
+struct AclLogEntry {
   std::string_view reason;   // "command", "key", "channel", "table", "auth"
   std::string_view context;  // "toplevel", "multi"
   std::string object;        // which command, key, channel or table
@@ -26,30 +28,31 @@ struct Denied {
   Instant at{};  // the last time
 };
 
-class Denials {
+class AclLog {
  public:
   static constexpr size_t kKept = 128;
 
   // `log` outlives this.
-  explicit Denials(Log& log) : log_(log) {}
+  explicit AclLog(Log& log) : log_(log) {}
 
   // The same again within a minute is counted, not listed.
-  void add(Denied denied);
+  void add(AclLogEntry denied);
   // `client`: its line of CLIENT LIST.
   void on_wrong_password(std::string_view user, std::string_view address, std::string client,
                          Instant now);
   // Now and then.
   void sweep(Instant now);
 
-  // The newest first.
-  const std::deque<Denied>& all() const { return all_; }
-  void clear() { all_.clear(); }
+  // At most `count` entries, the latest first.
+  std::vector<AclLogEntry> latest(size_t count) const;
+  void clear();
 
  private:
   Log& log_;
-  std::deque<Denied> all_;
+  mutable std::mutex mutex_;
+  std::deque<AclLogEntry> all_;
   net::Tally wrong_passwords_;
-  std::string last_wrong_;  // who
+  std::string last_wrong_;  // its address and user
 };
 
 }  // namespace ram::resp

@@ -89,14 +89,22 @@ const CommandCounts& CommandStats::of(const Command& command) const {
   return counts_[static_cast<size_t>(&command - command_table().data())];
 }
 
+CommandCounts& CommandCounts::operator+=(const CommandCounts& more) {
+  failed += more.failed;
+  rejected += more.rejected;
+  latencies += more.latencies;
+  return *this;
+}
+
 CommandCounts CommandStats::sum() const {
   CommandCounts all;
-  for (const CommandCounts& counts : counts_) {
-    all.failed += counts.failed;
-    all.rejected += counts.rejected;
-    all.latencies += counts.latencies;
-  }
+  for (const CommandCounts& counts : counts_) all += counts;
   return all;
+}
+
+CommandStats& CommandStats::operator+=(const CommandStats& more) {
+  for (size_t i = 0; i < counts_.size(); ++i) counts_[i] += more.counts_[i];
+  return *this;
 }
 
 void CommandStats::settle() {

@@ -61,6 +61,7 @@ struct CommandCounts {
   uint64_t rejected = 0;  // before they ran; they are not in `latencies`
   Latencies latencies;
 
+  CommandCounts& operator+=(const CommandCounts& more);
   bool called() const { return rejected > 0 || latencies.count() > 0; }
 };
 
@@ -85,6 +86,8 @@ class CommandStats {
   const CommandCounts& of(const Command& command) const;
   // Of all of them.
   CommandCounts sum() const;
+  // Adds what `more` has settled.
+  CommandStats& operator+=(const CommandStats& more);
   // CONFIG RESETSTAT.
   void reset();
 

@@ -5,7 +5,8 @@
 
 namespace ram::resp {
 
-Said::Said(const Command& command, Words words) : count_(static_cast<uint32_t>(words.size())) {
+SlowLogArguments::SlowLogArguments(const Command& command, Words words)
+    : count_(static_cast<uint32_t>(words.size())) {
   const auto first = static_cast<size_t>(command.keys.first);
   if (first == 0 || first >= words.size()) return;
   const std::string_view key = words[first];
@@ -13,7 +14,7 @@ Said::Said(const Command& command, Words words) : count_(static_cast<uint32_t>(w
   std::copy_n(key.begin(), std::min(key.size(), key_.size()), key_.begin());
 }
 
-std::vector<std::string> Said::words(const Command& command) const {
+std::vector<std::string> SlowLogArguments::words(const Command& command) const {
   const size_t bar = command.name.find('|');
   std::vector<std::string> words{std::string(command.name.substr(0, bar))};
   if (bar != std::string_view::npos) words.emplace_back(command.name.substr(bar + 1));
@@ -31,9 +32,26 @@ std::vector<std::string> Said::words(const Command& command) const {
 }
 
 void SlowLog::add(Entry entry) {
+  const std::lock_guard lock(mutex_);
   entry.id = next_id_++;
   entries_.push_front(std::move(entry));
   if (entries_.size() > max_) entries_.pop_back();
+}
+
+void SlowLog::clear() {
+  const std::lock_guard lock(mutex_);
+  entries_.clear();
+}
+
+size_t SlowLog::size() const {
+  const std::lock_guard lock(mutex_);
+  return entries_.size();
+}
+
+std::vector<SlowLog::Entry> SlowLog::latest(size_t count) const {
+  const std::lock_guard lock(mutex_);
+  const auto taken = static_cast<std::ptrdiff_t>(std::min(count, entries_.size()));
+  return {entries_.begin(), entries_.begin() + taken};
 }
 
 void SlowLog::set_slower_than(int64_t microseconds) {
@@ -43,6 +61,7 @@ void SlowLog::set_slower_than(int64_t microseconds) {
 }
 
 void SlowLog::set_max(size_t entries) {
+  const std::lock_guard lock(mutex_);
   max_ = entries;
   if (entries_.size() > max_) entries_.resize(max_);
 }

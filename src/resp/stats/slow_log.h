@@ -1,15 +1,14 @@
-// The commands that took longest of late: what SLOWLOG shows.
+// The recent slow commands, for SLOWLOG.
 //
-// A command takes from when it was read until its reply is made, a write so as long as its
-// majority. Of its words only the name and the first key are kept: the rest may be large, or
-// secret.
-//
-// Loop thread of the front only.
+// A command is timed from when it was read until its reply is written, so a write includes its
+// commit. Only its name and first key are kept, because other arguments may be large or secret.
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <deque>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,13 +18,13 @@
 
 namespace ram::resp {
 
-// What a command keeps for that while it waits.
-class Said {
+// What a queued command keeps in case it turns out to be slow. A value.
+class SlowLogArguments {
  public:
-  Said() = default;
-  Said(const Command& command, Words words);
+  SlowLogArguments() = default;
+  SlowLogArguments(const Command& command, Words words);
 
-  // As Redis shows words: of what is left out, how much there is.
+  // As Redis shows them, with a count of what is left out.
   std::vector<std::string> words(const Command& command) const;
 
  private:
@@ -34,6 +33,7 @@ class Said {
   std::array<char, 42> key_{};
 };
 
+// Thread-safe.
 class SlowLog {
  public:
   struct Entry {
@@ -45,18 +45,20 @@ class SlowLog {
     std::string name;
   };
 
-  bool is_slow(Duration took) const { return took >= slower_than_; }
+  bool is_slow(Duration took) const { return took >= slower_than_.load(std::memory_order_relaxed); }
   void add(Entry entry);
-  void clear() { entries_.clear(); }
-  // The latest first.
-  const std::deque<Entry>& entries() const { return entries_; }
+  void clear();
+  size_t size() const;
+  // At most `count` entries, the latest first.
+  std::vector<Entry> latest(size_t count) const;
 
   // In microseconds; negative: never.
   void set_slower_than(int64_t microseconds);
   void set_max(size_t entries);
 
  private:
-  Duration slower_than_ = std::chrono::milliseconds(10);
+  std::atomic<Duration> slower_than_{std::chrono::milliseconds(10)};  // guards no other memory
+  mutable std::mutex mutex_;
   size_t max_ = 128;
   uint64_t next_id_ = 0;
   std::deque<Entry> entries_;

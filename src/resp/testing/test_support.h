@@ -130,29 +130,34 @@ class FrontTest : public testing::Test {
   ~FrontTest() override {
     clients_.clear();
     front_.reset();
+    server_.reset();
   }
 
   void make_front(FrontOptions options) {
     clients_.clear();
-    front_ =
-        std::make_unique<Front>(*node_, clock_, log_, std::move(options), [this] { ++wakes_; });
+    front_.reset();
+    server_ = std::make_unique<ServerState>(*node_, clock_, log_, std::move(options));
+    front_ = std::make_unique<Front>(*server_, [this] { ++wakes_; });
   }
 
-  TestClient& connect() {
+  TestClient& connect() { return connect_to(*front_); }
+  TestClient& connect_to(Front& front) {
     Client client;
-    client.id = front_->next_client_id();
+    client.id = server_->next_client_id();
     client.address = "127.0.0.1:" + std::to_string(1000 + client.id);
     client.local_address = "127.0.0.1:6379";
-    clients_.push_back(std::make_unique<TestClient>(*front_, std::move(client)));
+    clients_.push_back(std::make_unique<TestClient>(front, std::move(client)));
     return *clients_.back();
   }
+
+  virtual void turn_fronts() { front_->turn(); }
 
   // Turns, and answers of the node, until nothing more happens.
   void settle() {
     size_t happened = 1;
     while (happened > 0) {
       wakes_ = 0;
-      front_->turn();
+      turn_fronts();
       happened = fake_node().run_all() + wakes_;
     }
   }
@@ -179,6 +184,7 @@ class FrontTest : public testing::Test {
   TestClock clock_;
   TestLog log_;
   std::atomic<size_t> wakes_ = 0;  // scripts have threads of their own
+  std::unique_ptr<ServerState> server_;
   std::unique_ptr<Front> front_;
   std::vector<std::unique_ptr<TestClient>> clients_;
 };

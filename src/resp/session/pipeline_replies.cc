@@ -10,51 +10,45 @@
 #include "resp/session/connection.h"
 #include "resp/session/failed_watch.h"
 #include "resp/session/front.h"
+#include "resp/session/pipeline.h"
 
 namespace ram::resp {
 
-bool Connection::reply(FunctionRef<bool(Reply&)> write) {
-  const size_t before = output_.size();
+bool Pipeline::reply(FunctionRef<bool(Reply&)> write) {
+  const size_t before = output_.tail().size();
   const bool skip = std::exchange(client_.skip_next_reply, false);
-  Reply to(output_, client_.version);
+  Reply to(output_.tail(), client_.version);
   if (!write(to)) {
-    RAM_CHECK(output_.size() == before);
+    RAM_CHECK(output_.tail().size() == before);
     client_.skip_next_reply = skip;
     return false;
   }
-  if (output_.size() > before && output_[before] == '-') {
-    front_.stats().count_error(std::string_view(output_).substr(before + 1));
+  if (output_.tail().size() > before && output_.tail()[before] == '-') {
+    front_.stats().count_error(std::string_view(output_.tail()).substr(before + 1));
   }
-  if (skip || client_.replies_off) output_.resize(before);
+  if (skip || client_.replies_off) output_.tail().resize(before);
   return true;
 }
 
-void Connection::append_pieces(Progress& progress) {
-  pieces_bytes_ += output_.size() + progress.bytes;
-  pieces_.push_back(std::move(output_));
-  output_.clear();
-  for (std::string& piece : progress.pieces) pieces_.push_back(std::move(piece));
-}
-
-bool Connection::drain() {
+bool Pipeline::drain() {
   if (queue_.empty()) return false;
   const uint64_t before = done_;
-  const size_t unsent = wire_.unsent_bytes();
+  const size_t unsent = connection_.output_bytes() - output_.size();
   const auto may_answer = [&] {
     // What has a Moment goes on with it, whether the client reads or not: it must not keep it.
     return slow_ != nullptr || execution_ != nullptr ||
-           unsent_output() + unsent < front_.output_bytes_max();
+           output_.size() + unsent < front_.output_budget().connection_bytes_max();
   };
   std::optional<Taken> taken;
   const Instant begun = front_.clock().now();
   bool has_slow = false;
-  while (!queue_.empty() && !gone_ && may_answer()) {
+  while (!queue_.empty() && !connection_.gone() && may_answer()) {
     if (keys_budget_ == 0 || bytes_budget_ == 0) {
-      front_.again(*this);
+      front_.again(connection_);
       break;
     }
     Queued& queued = queue_.front();
-    const size_t before_it = unsent_output();
+    const size_t before_it = output_.size();
     const uint64_t errors_before_it = front_.stats().errors_replied;
     if (!answer(queued, taken)) break;
     const bool has_failed = front_.stats().errors_replied != errors_before_it;
@@ -64,28 +58,28 @@ bool Connection::drain() {
     if (!has_slow) {
       // What ran alone may have taken long here.
       const Duration took = (queued.exclusive ? front_.clock().now() : begun) - queued.asked;
-      has_slow = front_.slow_log().is_slow(took);
+      has_slow = front_.server().slow_log().is_slow(took);
       if (has_slow) log_slow(queued, took);
     }
-    bytes_budget_ -= std::min(bytes_budget_, unsent_output() - before_it);
+    bytes_budget_ -= std::min(bytes_budget_, output_.size() - before_it);
     keys_budget_ -= std::min<size_t>(keys_budget_, queued.words);
     dequeue();
   }
   return done_ != before;
 }
 
-void Connection::log_slow(const Queued& queued, Duration took) {
+void Pipeline::log_slow(const Queued& queued, Duration took) {
   if (queued.command->has(kBlocks)) return;
-  front_.slow_log().add(
+  front_.server().slow_log().add(
       {.id = 0,
        .at = static_cast<int64_t>(front_.clock().wall()) / 1000,
        .microseconds = std::chrono::duration_cast<std::chrono::microseconds>(took).count(),
-       .words = queued.said.words(*queued.command),
+       .words = queued.arguments.words(*queued.command),
        .address = client_.address,
        .name = client_.name});
 }
 
-bool Connection::answer(Queued& queued, std::optional<Taken>& taken) {
+bool Pipeline::answer(Queued& queued, std::optional<Taken>& taken) {
   if (execution_ != nullptr) return answer_exec(queued);
   switch (queued.kind) {
     case Kind::kRead:
@@ -98,9 +92,9 @@ bool Connection::answer(Queued& queued, std::optional<Taken>& taken) {
   RAM_CHECK(false);
 }
 
-bool Connection::answer_read(Queued& read, std::optional<Taken>& taken) {
+bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
   if (read.fence != 0) {
-    const Status* fenced = front_.fence_status(read.fence);
+    const Status* fenced = front_.calls().fence_status(read.fence);
     if (fenced == nullptr) return false;
     if (!fenced->ok()) {
       return reply([&](Reply& to) {
@@ -113,7 +107,7 @@ bool Connection::answer_read(Queued& read, std::optional<Taken>& taken) {
   // conflicts with waits for it.
   if (read.is_tracked && slow_ == nullptr) {
     // First, and then in a moment that is not older: no change after it is missed.
-    front_.tracking().note(*this, *read.command, words_of(read), client_.table);
+    front_.tracking().note(connection_, *read.command, words_of(read), client_.table);
     taken.reset();
   }
   const bool own_moment = read.exclusive || slow_ != nullptr;
@@ -130,31 +124,31 @@ bool Connection::answer_read(Queued& read, std::optional<Taken>& taken) {
                 .reply_bytes_max = front_.options().reply_bytes_max,
                 .keys_per_turn = front_.options().keys_per_turn,
                 .turn_bytes_max = front_.options().turn_bytes_max};
-  const size_t before = output_.size();
+  const size_t before = output_.tail().size();
   const bool answered = reply([&](Reply& to) {
     std::get<ReadHandler>(read.command->handler)(call, to);
     return !call.is_paused;
   });
   if (!answered) {
     if (!own_moment) slow_ = std::make_unique<Taken>(front_.node());
-    front_.again(*this);
+    front_.again(connection_);
     return false;
   }
   if (front_.key_events().have_misses()) {
     std::vector<Looked> looked;
     note_looks(*read.command, call, looked);
-    front_.miss(looked);
+    front_.note_misses(looked);
   }
   // Nothing was written if the client wants no replies.
-  if (own_moment && !state.progress.pieces.empty() && output_.size() > before) {
-    append_pieces(state.progress);
+  if (own_moment && !state.progress.pieces.empty() && output_.tail().size() > before) {
+    output_.append_pieces(state.progress);
   }
   slow_.reset();
   return true;
 }
 
 // The first keys of the next reads of a pipeline: they wait for memory together.
-void Connection::prefetch_reads(const Moment& moment) {
+void Pipeline::prefetch_reads(const Moment& moment) {
   std::array<std::string_view, 32> keys;
   const size_t commands = std::min(queue_.size(), keys.size());
   size_t count = 0;
@@ -169,8 +163,8 @@ void Connection::prefetch_reads(const Moment& moment) {
   moment.prefetch(client_.table, std::span(keys).first(count));
 }
 
-bool Connection::answer_write(Queued& write) {
-  const Front::Call& call = front_.call(write.call);
+bool Pipeline::answer_write(Queued& write) {
+  const NodeCalls::Call& call = front_.calls().call(write.call);
   if (!call.done) return false;
   return reply([&](Reply& to) {
     call.result.ok() ? reply_to_write(write.answer, *call.result, to)
@@ -179,8 +173,8 @@ bool Connection::answer_write(Queued& write) {
   });
 }
 
-bool Connection::answer_call(Queued& queued) {
-  Front::Call& call = front_.call(queued.call);
+bool Pipeline::answer_call(Queued& queued) {
+  NodeCalls::Call& call = front_.calls().call(queued.call);
   if (!call.done) return false;
   return reply([&](Reply& to) {
     call.answer(to);

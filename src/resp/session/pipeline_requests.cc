@@ -12,6 +12,7 @@
 #include "resp/session/connection.h"
 #include "resp/session/failed_watch.h"
 #include "resp/session/front.h"
+#include "resp/session/pipeline.h"
 
 namespace ram::resp {
 namespace {
@@ -49,11 +50,11 @@ void expect(Input& input, uint64_t end) {
 
 }  // namespace
 
-bool Connection::parse() {
+bool Pipeline::parse() {
   bool taken = false;
   stalled_ = true;
-  while (!closing() && !stopped_ && (!solo_ || scripts_ != nullptr) &&
-         output_bytes() < output_bytes_max()) {
+  while (connection_.is_open() && (!solo_ || scripts_ != nullptr) &&
+         !connection_.is_output_full()) {
     if (!held_) {
       const Parser::Progress progress = parser_.next(input_.from(parsed_));
       if (progress == Parser::Progress::kIncomplete) {
@@ -62,13 +63,13 @@ bool Connection::parse() {
         break;
       }
       if (progress == Parser::Progress::kMalformed) {
-        if (refuse("ERR " + parser_.error())) closing_ = true;
+        if (refuse("ERR " + parser_.error())) connection_.close_after_reply();
         break;
       }
       held_ = true;
     }
     if (budget_ == 0) {
-      front_.again(*this);
+      front_.again(connection_);
       break;
     }
     // Only a script may join others.
@@ -84,7 +85,7 @@ bool Connection::parse() {
 }
 
 // The words of the request that the parser has.
-Words Connection::request() {
+Words Pipeline::request() {
   const std::span<char> input = input_.from(parsed_);
   std::vector<std::string_view>& words = front_.scratch();
   words.clear();
@@ -94,7 +95,7 @@ Words Connection::request() {
   return words;
 }
 
-bool Connection::dispatch() {
+bool Pipeline::dispatch() {
   const Words words = request();
   if (words.empty()) return true;
   const Command* command = find_command(words);
@@ -111,7 +112,7 @@ bool Connection::dispatch() {
     if (is_http(words)) {
       // What follows was never meant as commands.
       if (!refuse("ERR this port speaks the Redis protocol, not HTTP")) return false;
-      closing_ = true;
+      connection_.close_after_reply();
       return true;
     }
     if (command != nullptr && command->is<Exec>()) {
@@ -124,9 +125,12 @@ bool Connection::dispatch() {
     }
     return reject(command == nullptr ? unknown_command(words) : wrong_arity(*command));
   }
-  if (const Admission admission = admit(*command, words); admission != Admission::kTaken) {
-    if (admission == Admission::kRefused) on_rejected();
-    return admission == Admission::kRefused;
+  const Login::Admission admission =
+      connection_.login().admit(*command, words, {.request = parsed_, .received = input_.end()},
+                                [this](std::string_view error) { return refuse(error); });
+  if (admission != Login::Admission::kTaken) {
+    if (admission == Login::Admission::kRefused) on_rejected();
+    return admission == Login::Admission::kRefused;
   }
   if (client_.only_listens() && !command->has(kListening)) {
     return reject("ERR Can't execute '" + std::string(command->name) +
@@ -136,13 +140,13 @@ bool Connection::dispatch() {
   if (a_key_is_too_long(*command, words)) {
     return reject("ERR a key is at most " + std::to_string(kKeyBytesMax) + " bytes");
   }
-  if (!command->has(kLoading) && !front_.serves()) {
+  if (!command->has(kLoading) && !front_.server().serves()) {
     return reject("LOADING waiting for " + std::string(kFoundingFromDump));
   }
   if (client_.in_multi() && !command->has(kUnqueued)) return defer(*command, words);
 
   struct Run {
-    Connection& self;
+    Pipeline& self;
     const Command& command;
     Words words;
     bool operator()(std::monostate) { RAM_CHECK(false); }
@@ -168,7 +172,7 @@ bool Connection::dispatch() {
   return true;
 }
 
-bool Connection::refuse(std::string_view error) {
+bool Pipeline::refuse(std::string_view error) {
   if (!queue_.empty()) return false;
   if (client_.in_multi()) client_.transaction->is_refused = true;
   return reply([&](Reply& to) {
@@ -177,9 +181,9 @@ bool Connection::refuse(std::string_view error) {
   });
 }
 
-bool Connection::dispatch_control(const Command& command, ControlHandler handler, Words words) {
+bool Pipeline::dispatch_control(const Command& command, ControlHandler handler, Words words) {
   if (!queue_.empty()) return false;
-  ClientCall call(front_, *this, words, /*in_transaction=*/false);
+  ClientCall call(front_, connection_, words, /*in_transaction=*/false);
   const auto run = [&](Reply& to) {
     handler(call, to);
     return !call.deferred();
@@ -206,7 +210,7 @@ bool Connection::dispatch_control(const Command& command, ControlHandler handler
   return true;
 }
 
-bool Connection::dispatch_read(const Command& command, Words words) {
+bool Pipeline::dispatch_read(const Command& command, Words words) {
   const bool solo =
       command.has(kSolo) ||
       count_keys(command, words) > std::min(front_.options().keys_per_turn, kReadKeysAtOnce);
@@ -215,7 +219,7 @@ bool Connection::dispatch_read(const Command& command, Words words) {
     return dispatch_control(command, command.shortcut, words);
   if (must_wait(command, words) || !has_room()) return false;
   const bool now = may_read_now(front_.node(), client_, command, words);
-  const uint64_t fence = now ? 0 : front_.join_fence(*this);
+  const uint64_t fence = now ? 0 : front_.calls().join_fence(connection_.caller(), client_.reads);
   enqueue({.command = &command,
            .kind = Kind::kRead,
            .exclusive = solo,
@@ -229,17 +233,7 @@ bool Connection::dispatch_read(const Command& command, Words words) {
   return true;
 }
 
-// What it owns goes with it, however it closes.
-const Owner* Connection::owner_for(const Command& command) {
-  if (!command.has(kOwns)) return nullptr;
-  if (!owner_) {
-    Result<Owner> owner = front_.owner(client_.id);
-    if (owner.ok()) owner_ = std::make_shared<const Owner>(std::move(*owner));
-  }
-  return owner_.get();
-}
-
-bool Connection::dispatch_write(const Command& command, Words words) {
+bool Pipeline::dispatch_write(const Command& command, Words words) {
   const bool solo = command.has(kSolo);
   if (solo && !queue_.empty()) return false;
   if (must_wait(command, words) || !has_room()) return false;
@@ -250,7 +244,7 @@ bool Connection::dispatch_write(const Command& command, Words words) {
                  .batch = batch,
                  .clock = front_.clock(),
                  .names_events = front_.key_events().any(),
-                 .owner = owner_for(command)};
+                 .owner = connection_.owner_for(command)};
   std::string error;
   Reply to(error, client_.version);
   std::get<WriteHandler>(command.handler)(call, to);
@@ -263,7 +257,7 @@ bool Connection::dispatch_write(const Command& command, Words words) {
   }
   // Members of version 0.1 know no steps. A transaction falls back to what they do know.
   if (call.has_steps) return dispatch_alone(command, words);
-  const uint32_t index = front_.commit(*this, std::move(batch), parser_.size());
+  const uint32_t index = connection_.commit(std::move(batch), parser_.size());
   enqueue({.command = &command,
            .kind = Kind::kWrite,
            .exclusive = solo,

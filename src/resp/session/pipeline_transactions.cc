@@ -10,6 +10,7 @@
 #include "resp/session/connection.h"
 #include "resp/session/execution.h"
 #include "resp/session/front.h"
+#include "resp/session/pipeline.h"
 
 namespace ram::resp {
 namespace {
@@ -24,7 +25,7 @@ std::string transaction_too_large() {
 
 // ---- transactions ----
 
-bool Connection::defer(const Command& command, Words words) {
+bool Pipeline::defer(const Command& command, Words words) {
   // WATCH, which is refused here, may be waiting for its turn.
   if (!queue_.empty()) return false;
   if (!client_.transaction->add(command, words)) return refuse(transaction_too_large());
@@ -34,21 +35,22 @@ bool Connection::defer(const Command& command, Words words) {
   });
 }
 
-bool Connection::dispatch_exec(const Command& command, Words words) {
+bool Pipeline::dispatch_exec(const Command& command, Words words) {
   if (!queue_.empty()) return false;
   if (!client_.in_multi()) return refuse_exec("ERR EXEC without MULTI");
   std::unique_ptr<Transaction> transaction = std::move(client_.transaction);
   if (transaction->is_refused) {
     return refuse_exec("EXECABORT Transaction discarded because of previous errors.");
   }
-  if (const std::string why = lost_rights(*transaction); !why.empty()) return refuse_exec(why);
+  if (const std::string why = connection_.login().lost_rights(*transaction); !why.empty())
+    return refuse_exec(why);
   if (transaction->is_blind) return refuse_exec({});
   execute(command, words, std::move(transaction), /*is_alone=*/false);
   return true;
 }
 
 // The client's watched keys stay watched.
-bool Connection::dispatch_alone(const Command& command, Words words) {
+bool Pipeline::dispatch_alone(const Command& command, Words words) {
   if (!queue_.empty()) return false;
   auto alone = std::make_unique<Transaction>();
   alone->table = client_.table;
@@ -57,16 +59,17 @@ bool Connection::dispatch_alone(const Command& command, Words words) {
   return true;
 }
 
-void Connection::execute(const Command& command, Words words,
-                         std::unique_ptr<Transaction> transaction, bool is_alone) {
+void Pipeline::execute(const Command& command, Words words,
+                       std::unique_ptr<Transaction> transaction, bool is_alone) {
   const bool is_tracked = client_.tracked != nullptr && client_.tracked->remembers();
   const bool owns = std::ranges::any_of(transaction->commands, [this](const Deferred& one) {
-    return owner_for(one.command()) != nullptr;
+    return connection_.owner_for(one.command()) != nullptr;
   });
   execution_ = std::make_unique<Execution>(
-      front_, *this, std::move(transaction),
-      Execution::Options{
-          .is_alone = is_alone, .is_tracked = is_tracked, .owner = owns ? owner_ : nullptr});
+      front_, connection_, std::move(transaction),
+      Execution::Options{.is_alone = is_alone,
+                         .is_tracked = is_tracked,
+                         .owner = owns ? connection_.owner() : nullptr});
   enqueue({.command = &command,
            .kind = Kind::kRead,  // which holds no call: the Execution has its own
            .exclusive = true,
@@ -78,14 +81,14 @@ void Connection::execute(const Command& command, Words words,
           words);
 }
 
-bool Connection::refuse_exec(std::string_view error) {
+bool Pipeline::refuse_exec(std::string_view error) {
   return reply([error](Reply& to) {
     error.empty() ? to.null_array() : to.error(error);
     return true;
   });
 }
 
-bool Connection::answer_exec(const Queued& exec) {
+bool Pipeline::answer_exec(const Queued& exec) {
   if (!execution_->executor().run({.keys = keys_budget_, .bytes = bytes_budget_})) return false;
   const std::unique_ptr<Execution> execution = std::move(execution_);
   Executor& executor = execution->executor();
@@ -102,21 +105,21 @@ bool Connection::answer_exec(const Queued& exec) {
     front_.command_stats().answered(executor.transaction().commands[i].command(), exec.asked,
                                     replies.each[i].starts_with('-'));
   }
-  const size_t before = output_.size();
+  const size_t before = output_.tail().size();
   reply([&replies](Reply& to) {
     to.array(replies.each.size());
     return true;
   });
   // Nothing was written if the client wants no replies.
-  if (output_.size() > before) append_replies(replies);
+  if (output_.tail().size() > before) append_replies(replies);
   return true;
 }
 
-void Connection::append_replies(CommandReplies& replies) {
+void Pipeline::append_replies(CommandReplies& replies) {
   Progress rest;
   auto long_reply = replies.pieces.begin();
   for (size_t i = 0; i < replies.each.size(); ++i) {
-    std::string& output = rest.pieces.empty() ? output_ : rest.pieces.back();
+    std::string& output = rest.pieces.empty() ? output_.tail() : rest.pieces.back();
     output += replies.each[i];
     // Every command needs a reply, or the client would lose count.
     if (replies.each[i].empty()) Reply(output, client_.version).null();
@@ -125,20 +128,20 @@ void Connection::append_replies(CommandReplies& replies) {
     ++long_reply;
   }
   for (const std::string& piece : rest.pieces) rest.bytes += piece.size();
-  if (!rest.pieces.empty()) append_pieces(rest);
+  if (!rest.pieces.empty()) output_.append_pieces(rest);
 }
 
 // ---- scripts outside MULTI ----
 //
 // Pipelined scripts go to the script threads together, and share a commit if they can.
 
-bool Connection::is_next_script() {
+bool Pipeline::is_next_script() {
   const Words words = request();
   const Command* const command = words.empty() ? nullptr : find_command(words);
   return command != nullptr && is_script(*command) && !client_.skip_next_reply;
 }
 
-bool Connection::dispatch_script(const Command& command, Words words) {
+bool Pipeline::dispatch_script(const Command& command, Words words) {
   if (scripts_ != nullptr) {
     // A script that follows SCRIPT FLUSH is cached only after the flush has taken effect.
     return scripts_->commands.size() < kPipelinedScriptsMax &&
@@ -158,7 +161,7 @@ bool Connection::dispatch_script(const Command& command, Words words) {
            .exclusive = true,
            .is_tracked = client_.tracked != nullptr && client_.tracked->remembers_scripts(),
            .words = 0,
-           .call = front_.begin_call(*this),
+           .call = front_.calls().begin_call(connection_.caller()),
            .fence = 0,
            .answer = nullptr,
            .begin = parsed_ + parser_.size()},
@@ -166,24 +169,24 @@ bool Connection::dispatch_script(const Command& command, Words words) {
   return true;
 }
 
-void Connection::hand_over_scripts() {
+void Pipeline::hand_over_scripts() {
   const size_t count = scripts_->commands.size();
   const bool is_tracked = queue_.back().is_tracked;
-  ScriptJob job = script_job_for(front_, client_, std::exchange(scripts_, nullptr), is_tracked);
-  job.writer = owner_;
+  ScriptJob job = script_job_for(front_, connection_, std::exchange(scripts_, nullptr), is_tracked);
+  job.writer = connection_.owner();
   job.is_row = true;
   job.deadline = job.asked + front_.options().patience();
-  job.done = [finish = front_.finish_of(queue_.back().call), count, is_tracked, front = &front_,
-              id = client_.id](ScriptJob::Replies done) {
+  job.done = [finish = front_.calls().finish_of(queue_.back().call), count, is_tracked,
+              front = &front_, id = client_.id](ScriptJob::Replies done) {
     finish([front, id, count, is_tracked, replies = std::move(done)](Reply& reply) {
       // The connection still exists, or its reply would not be written.
-      note_script_job(replies, *front, *front->connections().at(id), is_tracked);
+      note_script_job(replies, *front, *front->find(id), is_tracked);
       for (size_t i = 0; i < count; ++i) {
         replies.is_refused ? reply.error(replies.refusal) : reply.raw(replies.each[i]);
       }
     });
   };
-  front_.scripts().run(std::move(job));
+  front_.server().scripts().run(std::move(job));
 }
 
 }  // namespace ram::resp

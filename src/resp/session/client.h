@@ -1,0 +1,50 @@
+// A client's settings: what CLIENT, HELLO, SELECT, MULTI, WATCH and RAM.READS show and change.
+//
+// Loop thread only.
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "base/clock.h"
+#include "resp/exec/transaction.h"
+#include "resp/push/subscriber.h"
+#include "resp/registry/command.h"
+#include "resp/session/dump_stream.h"
+
+namespace ram::resp {
+
+class AbsentKeys;
+
+struct Client : SubscriberState {
+  std::string address;        // of the client
+  std::string local_address;  // that it connected to
+  // It needs no password while `default` has none: it is on this machine, or --insecure is set.
+  bool is_trusted = true;
+  std::string name;
+  std::string library_name;
+  std::string library_version;
+  Instant connected_at{};
+  Instant active_at{};
+  const Command* last_command = nullptr;
+
+  std::string table = "0";
+  Reads reads = Reads::kLocal;
+  std::unique_ptr<Transaction> transaction;  // null: neither MULTI nor WATCH was said
+  AbsentKeys* absent_keys = nullptr;         // the front's, for WATCH
+  bool replies_off = false;
+  bool skip_next_reply = false;
+  bool no_evict = false;
+  bool no_touch = false;
+  std::unique_ptr<DumpStream> dump;  // that is under way
+
+  bool in_multi() const { return transaction != nullptr && transaction->is_open; }
+  bool listens() const { return !topics.empty() || !watches.empty(); }
+  // In RESP2 it may say little else then.
+  bool only_listens() const { return version == Version::k2 && listens(); }
+  // Where what is said next will run.
+  std::string_view next_table() const { return in_multi() ? transaction->table : table; }
+};
+
+}  // namespace ram::resp

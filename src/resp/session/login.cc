@@ -1,0 +1,267 @@
+#include "resp/session/login.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "resp/registry/bootstrap.h"
+#include "resp/registry/command_table.h"
+#include "resp/session/client_line.h"
+#include "resp/session/connection.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+namespace {
+
+constexpr std::string_view kNoAuthentication = "NOAUTH Authentication required.";
+constexpr std::string_view kWrongPassword =
+    "WRONGPASS invalid username-password pair or user is disabled.";
+constexpr std::string_view kLocalOnly =
+    "DENIED this node has no password, so it serves its own machine alone, at 127.0.0.1 or ::1: "
+    "start it with --password-file, or give a user a password with ACL SETUSER; or start it with "
+    "--insecure, where everyone who reaches it is trusted";
+
+std::string_view reason_of(access::Denial denial) {
+  switch (denial) {
+    case access::Denial::kNone:
+    case access::Denial::kCommand:
+      break;
+    case access::Denial::kTable:
+      return "table";
+    case access::Denial::kKey:
+      return "key";
+    case access::Denial::kChannel:
+      return "channel";
+  }
+  return "command";
+}
+
+std::string no_permission(const access::Verdict& verdict, const Command& command) {
+  const std::string nobody = "NOPERM this user has no permissions to ";
+  switch (verdict.denial) {
+    case access::Denial::kNone:
+      break;
+    case access::Denial::kCommand:
+      return nobody + "run the '" + std::string(command.name) + "' command";
+    case access::Denial::kTable:
+      return nobody + "access this table";
+    case access::Denial::kKey:
+      return nobody + "access one of the keys used as arguments";
+    case access::Denial::kChannel:
+      return nobody + "access one of the channels used as arguments";
+  }
+  return {};
+}
+
+// Whether the user has a password from this node's file, and all rights because it has no entry. A
+// node that has no data yet finds no entry, whatever the cluster says about `default`.
+bool has_rights_unseen(const CachedUser& cached) {
+  return cached.revision == 0 && cached.user != nullptr && !cached.user->rules.needs_no_password;
+}
+
+// Whether a node without data would run the command, and it does more than report status. A stale
+// read could find data that arrived just after its user was looked up.
+bool needs_known_rights(const Command& command, Reads reads) {
+  return command.has(kAdmin) || (reads == Reads::kStale && !command.has(kLoading));
+}
+
+}  // namespace
+
+Login::Login(Front& front, Connection& connection, const Client& client)
+    : front_(front),
+      acl_(front.acl()),
+      connection_(connection),
+      client_(client),
+      cached_(acl_.default_user()) {}
+
+Login::~Login() {
+  if (fence_ != 0) front_.calls().leave_fence(fence_);
+}
+
+void Login::follow_user() {
+  session_.changes = cached_->changes;
+  const access::User* const user = cached_->user.get();
+  session_.is_authenticated =
+      user != nullptr && (session_.is_proven ? session_.token == user->session
+                                             : user->rules.needs_no_password && client_.is_trusted);
+}
+
+std::string_view Login::log_in(std::string_view name, std::string_view password) {
+  const std::shared_ptr<CachedUser> cached = acl_.find(name);
+  const access::User* const user = cached == nullptr ? nullptr : cached->user.get();
+  const bool needs_no_password = user != nullptr && user->rules.needs_no_password;
+  // Without a password `default` is only for trusted addresses, whatever password they send.
+  const bool is_untrusted =
+      needs_no_password && name == access::kDefaultUser && !client_.is_trusted;
+  if (user == nullptr || is_untrusted || !access::accepts(*user, password)) {
+    const Instant now = front_.clock().now();
+    front_.server().acl_log().on_wrong_password(name, client_.address,
+                                                client_line(connection_, now), now);
+    return is_untrusted ? kLocalOnly : kWrongPassword;
+  }
+  become(cached);
+  return {};
+}
+
+void Login::certify(std::string_view name) {
+  certificate_name_ = name;
+  log_out();
+}
+
+void Login::become(std::shared_ptr<CachedUser> cached) {
+  session_.is_proven = session_.is_authenticated = true;
+  session_.token = cached->user->session;
+  session_.changes = cached->changes;
+  session_.may_listen_as_of = 0;
+  cached_ = std::move(cached);
+  connection_.apply_login_limits();
+}
+
+void Login::log_out() {
+  cached_ = acl_.default_user();
+  session_ = {};
+  const std::shared_ptr<CachedUser> named =
+      certificate_name_.empty() ? nullptr : acl_.find(certificate_name_);
+  if (named != nullptr && named->user != nullptr) return become(named);
+  connection_.apply_login_limits();
+}
+
+std::string_view Login::why_unauthenticated() const {
+  const bool is_untrusted = acl_.lets_anybody_in() && !client_.is_trusted;
+  return is_untrusted ? kLocalOnly : kNoAuthentication;
+}
+
+// ---- on the way of a request ----
+
+// The user that the client is, or wants to log in as.
+std::string_view Login::name_in_question(const Command& command, Words words) const {
+  const std::string_view own = cached_->name;
+  return command.has(kNoAuth) ? command.needs(words).login.value_or(own) : own;
+}
+
+// Whether the command needs other nodes anyway, which can then confirm the user's rights too.
+bool Login::asks_others(const Command& command) const {
+  const auto asks = [this](const Command& each) {
+    const bool reads = each.is<ReadHandler>();
+    if ((reads || each.has(kReadonly)) && client_.reads == Reads::kStale) return false;
+    return reads || each.is_data_command() || each.has(kAsksOthers);
+  };
+  if (!command.is<Exec>()) return asks(command);
+  return client_.in_multi() &&
+         std::ranges::any_of(client_.transaction->commands,
+                             [&asks](const Deferred& each) { return asks(each.command()); });
+}
+
+Login::Admission Login::look_up(const Command& command, Words words, Position position,
+                                Refuse refuse) {
+  CachedUser& cached = *cached_;
+  acl_.look_at(cached);
+  const bool is_guess =
+      has_rights_unseen(cached) && needs_known_rights(command, client_.reads) && user() != nullptr;
+  // A cluster that nobody has written to looks the same as none: a read barrier tells them apart.
+  const bool may_lack_state = is_guess && acl_.revision() == 0;
+  if (fence_ != 0) {
+    const Status* const ended = front_.calls().fence_status(fence_);
+    if (ended == nullptr) return Admission::kWaits;
+    const bool passed = ended->ok();
+    const bool lacks_quorum =
+        may_lack_state && ended->code() == Code::kUnavailable && !asks_others(command);
+    if (!passed && !lacks_quorum && !refuse(error_line(*ended))) return Admission::kWaits;
+    front_.calls().leave_fence(std::exchange(fence_, 0));
+    if (!passed) return lacks_quorum ? Admission::kTaken : Admission::kRefused;
+    looked_up_to_ = fence_covers_;
+  }
+  if (is_guess && !front_.server().serves()) {  // a dump restores its users last
+    const bool told = refuse("LOADING waiting for " + std::string(kFoundingFromDump));
+    return told ? Admission::kRefused : Admission::kWaits;
+  }
+  const std::string_view name = name_in_question(command, words);
+  const bool is_current = name == cached.name ? cached.is_current : acl_.is_current(name);
+  if (is_current || position.request < looked_up_to_) return Admission::kTaken;
+  // Without a lease, only other nodes know what this one has missed. A command that does not need
+  // them anyway does not wait for them, and no command does while the cluster has no users.
+  const bool goes_by_what_is_known = !asks_others(command) || !acl_.has_users();
+  if (goes_by_what_is_known && !acl_.has_lease() && !may_lack_state) return Admission::kTaken;
+  fence_ = front_.calls().join_fence(connection_.caller(), client_.reads);
+  fence_covers_ = position.received;
+  return Admission::kWaits;
+}
+
+Login::Admission Login::admit(const Command& command, Words words, Position position,
+                              Refuse refuse) {
+  const Admission known = look_up(command, words, position, refuse);
+  return known == Admission::kTaken ? check(command, words, refuse) : known;
+}
+
+Login::Admission Login::check(const Command& command, Words words, Refuse refuse) {
+  const access::User* const user = this->user();
+  if (command.has(kNoAuth)) return Admission::kTaken;
+  if (user == nullptr) {
+    if (!refuse(why_unauthenticated())) return Admission::kWaits;
+    if (session_.was_authenticated) connection_.close_after_reply();
+    return Admission::kRefused;
+  }
+  session_.was_authenticated = true;
+  if (user->rights.are_all()) return Admission::kTaken;
+  const access::Verdict verdict =
+      acl_.request().check(user->rights, command, words, client_.next_table());
+  if (verdict.denial == access::Denial::kNone) return Admission::kTaken;
+  const bool in_transaction = client_.in_multi();
+  if (!refuse(no_permission(verdict, command))) return Admission::kWaits;
+  const Instant now = front_.clock().now();
+  const bool is_command = verdict.denial == access::Denial::kCommand;
+  front_.server().acl_log().add({.reason = reason_of(verdict.denial),
+                                 .context = in_transaction ? "multi" : "toplevel",
+                                 .object = std::string(is_command ? command.name : verdict.what),
+                                 .user = user->name,
+                                 .client = client_line(connection_, now),
+                                 .at = now});
+  return Admission::kRefused;
+}
+
+bool Login::may_listen() {
+  const access::User* const user = this->user();
+  if (user == nullptr || session_.may_listen_as_of == session_.changes) return user != nullptr;
+  const auto is_allowed = [&](const Topic& topic) {
+    const std::string asked = as_said(topic.kind, "subscribe");
+    const std::string_view words[] = {asked, topic.name};
+    const Command& command = *find_command(asked);
+    return acl_.request().check(user->rights, command, words, client_.table).denial ==
+           access::Denial::kNone;
+  };
+  const auto may_watch = [&](const auto& watch) {
+    const std::string_view words[] = {"ram.watch", watch.first.key, "PREFIX"};
+    return front_.acl()
+               .request()
+               .check(user->rights, *find_command(words[0]),
+                      Words(words).first(watch.first.is_prefix ? 3 : 2), watch.first.table)
+               .denial == access::Denial::kNone;
+  };
+  if (!std::ranges::all_of(client_.topics, is_allowed)) return false;
+  if (!std::ranges::all_of(client_.watches, may_watch)) return false;
+  session_.may_listen_as_of = session_.changes;
+  return true;
+}
+
+bool Login::may_read(std::string_view table, std::string_view key) {
+  const access::User* const user = this->user();
+  if (user == nullptr) return false;
+  if (user->rights.are_all()) return true;
+  static const Command& get = *find_command("get");
+  const std::string_view words[] = {get.name, key};
+  return acl_.request().check(user->rights, get, words, table).denial == access::Denial::kNone;
+}
+
+std::string Login::lost_rights(const Transaction& transaction) {
+  const access::User* const user = this->user();
+  if (user == nullptr) return std::string(why_unauthenticated());
+  for (const Deferred& one : transaction.commands) {
+    if (one.command().has(kNoAuth)) continue;
+    const access::Verdict verdict =
+        acl_.request().check(user->rights, one.command(), one.words(), one.table());
+    if (verdict.denial != access::Denial::kNone) return no_permission(verdict, one.command());
+  }
+  return {};
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,133 @@
+// What the connections of one front have asked the node, and the node's answers.
+//
+// The requests of one turn are handed over together at its end: one commit for all writes, and one
+// read barrier (fence) for all reads. The barrier is requested after the reads were parsed, so each
+// of them is linearizable. Reads that are parsed later wait for a later barrier.
+//
+// Loop thread only.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "ram/node.h"
+#include "resp/push/completions.h"
+#include "resp/push/fifo.h"
+#include "resp/push/subscriber.h"
+#include "resp/session/options.h"
+#include "resp/session/run_queue.h"
+#include "resp/session/shared_total.h"
+
+namespace ram::resp {
+
+class ServerState;
+
+class NodeCalls {
+ public:
+  // A connection as this class sees it. The connection holds it, and only this class changes it.
+  struct Caller {
+    RunQueue::Entry& entry;
+    const SubscriberState& client;
+    uint64_t fence_joined = 0;
+    size_t result_bytes = 0;  // of writes that are done and have no reply yet
+  };
+  // A write, or a command that replies later.
+  struct Call {
+    Caller* caller = nullptr;  // null: abandoned
+    bool done = false;
+    size_t bytes = 0;
+    Result<BatchResult> result{BatchResult()};  // of a write, when done
+    size_t result_bytes = 0;
+    AnswerFunction answer;  // of any other call, when done
+  };
+
+  // The references outlive this. `wake` is called from any thread when there is something to take
+  // from completions().
+  NodeCalls(ServerState& server, const FrontOptions& options, RunQueue& run_queue,
+            std::function<void()> wake);
+  // Answers that come later are dropped.
+  ~NodeCalls();
+  NodeCalls(const NodeCalls&) = delete;
+  NodeCalls& operator=(const NodeCalls&) = delete;
+
+  const std::shared_ptr<Completions>& completions() const { return completions_; }
+
+  // ---- backpressure ----
+
+  void on_queued() { ++waiting_; }
+  void on_dequeued() { --waiting_; }
+  size_t waiting_commands() const { return waiting_; }
+  // Whether the server as a whole takes more commands.
+  bool has_room() const {
+    return waiting_ + all_waiting_.others() < options_.waiting_commands_max &&
+           writing_bytes_ + all_writing_.others() < options_.writing_bytes_max;
+  }
+
+  // ---- calls, by index ----
+
+  uint32_t commit(Caller& caller, Batch batch, size_t bytes);
+  uint32_t begin_call(Caller& caller);
+  Finish finish_of(uint32_t index) { return Finish(completions_.get(), index); }
+  Call& call(uint32_t index) { return calls_[index]; }
+  // Frees the index now, or when the node has answered.
+  void release(uint32_t index);
+
+  // ---- read barriers, by number ----
+
+  // The barrier that covers everything parsed so far. Each join needs one leave_fence().
+  uint64_t join_fence(Caller& caller, Reads reads);
+  // Null: not done yet. A later barrier that succeeded counts too.
+  const Status* fence_status(uint64_t number) const;
+  void leave_fence(uint64_t number);
+
+  // Requires: the caller has released its calls and left its barriers.
+  void forget(Caller& caller);
+
+  // ---- in each turn ----
+
+  void begin_turn() {
+    all_waiting_.refresh();
+    all_writing_.refresh();
+  }
+  // Takes the writes, calls and barriers out of `completed`, and marks their connections.
+  void collect(Completed& completed);
+  void hand_over();
+
+ private:
+  struct Fence {
+    bool done = false;
+    Status status;
+    size_t uses = 0;  // joins that have not left
+    std::vector<Caller*> waiting;
+  };
+
+  uint32_t new_call(Caller& caller);
+  void complete(Completed::Write& write);
+  void complete(Completed::Call& answered);
+  void complete(Completed::Fence& ended);
+  void drop_unused_fences();
+
+  Node& node_;
+  const FrontOptions& options_;
+  RunQueue& run_queue_;
+  const std::shared_ptr<Completions> completions_;
+
+  std::vector<Call> calls_;
+  std::vector<uint32_t> free_calls_;
+  std::vector<Node::Call> commits_;  // of this turn
+  size_t waiting_ = 0;               // commands in the pipelines of this front
+  size_t writing_bytes_ = 0;
+  SharedTotal::Part all_waiting_;
+  SharedTotal::Part all_writing_;
+
+  Fifo<Fence> fences_;
+  uint64_t first_fence_ = 1;           // the number of fences_.front()
+  uint64_t fences_ok_ = 0;             // the largest number that succeeded
+  bool fence_wanted_ = false;          // the last of fences_ has not been requested yet
+  Reads fence_reads_ = Reads::kLocal;  // of the last of fences_
+};
+
+}  // namespace ram::resp

@@ -1,0 +1,84 @@
+// Bounds the replies that all clients together leave unread.
+//
+// A client that asks for more than it reads first only has to wait, which harms nobody: it has
+// something to read. If that is not enough, connections are closed: clients that read nothing
+// before those that do read, and the largest first.
+//
+// The limit is for the whole server, but a front closes its connections only while it also holds
+// more than an equal share of the limit. So it never pays for the clients of another front.
+//
+// Loop thread only.
+#pragma once
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "resp/push/channels.h"
+#include "resp/session/options.h"
+#include "resp/session/output_limit.h"
+#include "resp/session/shared_total.h"
+
+namespace ram::resp {
+
+class Connection;
+class ServerState;
+
+class OutputBudget {
+ public:
+  // What a connection was last counted with. The connection holds it, and only this changes it.
+  struct Account {
+    size_t bytes = 0;
+  };
+
+  // The references outlive this. `channels` counts the messages that connections share.
+  OutputBudget(ServerState& server, const FrontOptions& options, const Channels& channels,
+               const std::map<uint64_t, Connection*>& connections);
+
+  // Of this front's connections, as last counted: replies that the kernel has not taken.
+  size_t unread_bytes() const { return counted_ + channels_.unread_bytes(); }
+  bool is_tight() const { return all_unread_bytes() > options_.all_unread_bytes_max / 4; }
+  bool is_exceeded() const {
+    return all_unread_bytes() > options_.all_unread_bytes_max && unread_bytes() > allowance();
+  }
+  // What one connection may leave unread before its commands wait: now, and when memory is tight.
+  size_t connection_bytes_max() const {
+    return is_tight() ? connection_bytes_min() : options_.output_bytes_max;
+  }
+  size_t connection_bytes_min() const {
+    return std::min(options_.turn_bytes_max, options_.output_bytes_max);
+  }
+
+  void count(Account& account, size_t bytes) {
+    counted_ = counted_ - account.bytes + bytes;
+    account.bytes = bytes;
+  }
+  void begin_turn() { all_.refresh(); }
+  void end_turn() { all_.publish(unread_bytes()); }
+  // Closes connections until the limit holds, and returns how many.
+  uint64_t evict();
+  // For connections that client-output-buffer-limit has closed.
+  SlowClientLog& slow_clients() { return slow_clients_; }
+  // About once a second: counts everything again, and logs the connections that were closed.
+  void sweep();
+
+ private:
+  size_t all_unread_bytes() const { return unread_bytes() + all_.others(); }
+  // What this front may hold.
+  size_t allowance() const;
+  void count_all();
+
+  ServerState& server_;
+  const FrontOptions& options_;
+  const Channels& channels_;
+  const std::map<uint64_t, Connection*>& connections_;
+  size_t counted_ = 0;  // the sum of all accounts
+  SharedTotal::Part all_;
+  uint64_t evicted_ = 0;      // since the last log line
+  std::string last_evicted_;  // its address and size
+  SlowClientLog slow_clients_;
+};
+
+}  // namespace ram::resp

@@ -1,0 +1,135 @@
+#include "resp/session/pipeline.h"
+
+#include <string_view>
+#include <vector>
+
+#include "resp/exec/script_job.h"
+#include "resp/registry/key_words.h"
+#include "resp/session/connection.h"
+#include "resp/session/execution.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+
+Pipeline::Pipeline(Front& front, Connection& connection, Client& client, Input& input,
+                   ReplyBuffer& output)
+    : front_(front),
+      connection_(connection),
+      client_(client),
+      input_(input),
+      output_(output),
+      parser_(front.options().parser) {}
+
+Pipeline::~Pipeline() {
+  execution_.reset();
+  for (size_t i = 0; i < queue_.size(); ++i) release(queue_[i]);
+}
+
+void Pipeline::run(bool may_parse) {
+  budget_ = front_.options().commands_per_turn;
+  keys_budget_ = front_.options().keys_per_turn;
+  bytes_budget_ = front_.options().turn_bytes_max;
+  stalled_ |= !may_parse;
+  for (;;) {
+    const bool drained = drain();
+    const bool parsed = may_parse && parse();
+    if (!drained && !parsed) break;
+  }
+  if (scripts_ != nullptr) hand_over_scripts();
+  input_.release_to(queue_.empty() ? parsed_ : queue_.front().begin);
+}
+
+void Pipeline::cancel_blocked() {
+  blocked_.reset();
+  reply([](Reply& to) {
+    to.error("UNBLOCKED the connection is closing, so this command and all later ones are dropped");
+    return true;
+  });
+}
+
+size_t Pipeline::count_partial_reply() const {
+  return (slow_ != nullptr ? slow_->progress.bytes : 0) +
+         (execution_ != nullptr ? execution_->executor().bytes() : 0);
+}
+
+void Pipeline::release_memory() {
+  queue_.release();
+  words_.release();
+}
+
+// ---- the queue ----
+
+// A call is alone here. It may wait for long, and knows of no key, unless it is a script.
+uint64_t Pipeline::under_way() const {
+  if (queue_.empty()) return 0;
+  const Queued& first = queue_[0];
+  const bool knows = first.kind != Kind::kCall || is_script(*first.command);
+  return knows ? number_ : 0;
+}
+
+// An empty pipeline may always take one command.
+bool Pipeline::has_room() {
+  if (queue_.size() >= front_.options().waiting_commands_per_client_max) return false;
+  if (queue_.empty() || front_.calls().has_room()) return true;
+  front_.run_queue().wait_for_room(connection_.run_entry());
+  return false;
+}
+
+bool Pipeline::must_wait(const Command& command, Words words) {
+  const bool reads = command.is<ReadHandler>();
+  const PendingKeys& others = reads ? writes_ : reads_;
+  if (!others.has_any(done_)) return false;
+  bool waits = false;
+  for_each_key(command, words, [&](std::string_view key) { waits |= others.may_have(key); });
+  return waits;
+}
+
+void Pipeline::enqueue(const Queued& queued, Words words) {
+  ++number_;
+  front_.calls().on_queued();
+  if (queued.kind != Kind::kCall) {
+    PendingKeys& keys = queued.kind == Kind::kRead ? reads_ : writes_;
+    keys.begin(number_, done_);
+    for_each_key(*queued.command, words, [&keys](std::string_view key) { keys.add(key); });
+  }
+  if (queued.words > 0) {
+    for (const Span span : parser_.words()) words_.push(span);
+  }
+  solo_ = queued.exclusive;
+  queue_.push(queued);
+  queue_.back().asked = client_.active_at;
+  queue_.back().arguments = SlowLogArguments(*queued.command, words);
+}
+
+void Pipeline::release(const Queued& queued) {
+  if (queued.kind == Kind::kRead) {
+    if (queued.fence != 0) front_.calls().leave_fence(queued.fence);
+  } else {
+    front_.calls().release(queued.call);
+  }
+  front_.calls().on_dequeued();
+}
+
+void Pipeline::dequeue() {
+  const Queued& queued = queue_.front();
+  release(queued);
+  if (queued.exclusive) {
+    solo_ = false;
+    blocked_.reset();
+  }
+  words_.pop(queued.words);
+  queue_.pop();
+  ++done_;
+}
+
+Words Pipeline::words_of(const Queued& queued) {
+  std::vector<std::string_view>& words = front_.scratch();
+  words.clear();
+  const char* input = input_.from(queued.begin).data();
+  for (size_t i = 0; i < queued.words; ++i) {
+    words.emplace_back(input + words_[i].offset, words_[i].size);
+  }
+  return words;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,185 @@
+// The requests of one connection in order, and their replies in the same order.
+//
+// Requests are parsed as far as they have come and queued. A read waits for a fence, a write for
+// its answer; replies leave from the front of the queue only. So a pipeline of any depth keeps the
+// node busy, under three rules:
+//
+// - A read whose key an earlier write in the queue touches waits with everything behind it; so does
+//   a write whose key an earlier read touches (conflicts.h). Then each connection sees its own
+//   writes, and no read sees what was asked for later.
+// - Commands that concern more than keys (kSolo, and all local ones and calls) begin when the queue
+//   is empty, and nothing is parsed until they are done.
+// - Nothing is parsed while too much is queued here or on the server, or too many replies are
+//   unread.
+//
+// A read is looked up when its reply is written, in a Moment taken then: after its fence, after the
+// writes before it, and before any later command that it conflicts with.
+//
+// Loop thread only.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "base/clock.h"
+#include "base/function_ref.h"
+#include "resp/exec/transaction.h"
+#include "resp/protocol/input.h"
+#include "resp/protocol/parser.h"
+#include "resp/protocol/reply.h"
+#include "resp/push/fifo.h"
+#include "resp/registry/command.h"
+#include "resp/session/blocked_command.h"
+#include "resp/session/client.h"
+#include "resp/session/conflicts.h"
+#include "resp/session/reply_buffer.h"
+#include "resp/stats/slow_log.h"
+
+namespace ram::resp {
+
+class Connection;
+class Execution;
+class Front;
+struct CommandReplies;
+
+class Pipeline {
+ public:
+  // The references outlive this. The last three belong to `connection`.
+  Pipeline(Front& front, Connection& connection, Client& client, Input& input, ReplyBuffer& output);
+  // Queued writes still take effect, but their results are dropped.
+  ~Pipeline();
+  Pipeline(const Pipeline&) = delete;
+  Pipeline& operator=(const Pipeline&) = delete;
+
+  // Answers, parses and starts as much as one turn allows.
+  void run(bool may_parse);
+
+  bool empty() const { return queue_.empty(); }
+  size_t size() const { return queue_.size(); }
+  // Whether there are requests that may not be taken yet.
+  bool is_stalled() const { return stalled_; }
+  size_t unparsed_bytes() const { return input_.end() - parsed_; }
+  // Of a reply that takes several turns, and is not in the output yet.
+  size_t partial_reply_bytes() const {
+    return slow_ == nullptr && execution_ == nullptr ? 0 : count_partial_reply();
+  }
+  // As in Subscriber.
+  uint64_t under_way() const;
+  bool has_answered(uint64_t number) const { return number <= done_; }
+
+  // For the handler of a call that may wait without a bound, before it returns.
+  void block(std::unique_ptr<BlockedCommand> command) { blocked_ = std::move(command); }
+  // Null: the first command is not blocked.
+  BlockedCommand* blocked() { return blocked_.get(); }
+  // Ends the blocked command with an error. The caller must close the connection.
+  void cancel_blocked();
+
+  void set_limits(const Parser::Limits& limits) { parser_.set_limits(limits); }
+  // Requires: empty().
+  void release_memory();
+
+ private:
+  enum class Kind : uint8_t { kRead, kWrite, kCall };
+  // A command on its way to its reply.
+  struct Queued {
+    const Command* command;
+    Kind kind;
+    bool exclusive;           // nothing is parsed until it is answered
+    bool is_tracked = false;  // the client is to know when what it reads changes
+    uint32_t words;           // how many of words_ are its; 0: not kept
+    uint32_t call;            // kWrite, kCall: which, at the front
+    uint64_t fence;           // kRead: which to wait for; 0: none
+    AnswerWriter answer;      // kWrite
+    uint64_t begin;           // the input it still needs begins here
+    Instant asked{};          // when its last byte was read
+    SlowLogArguments arguments{};
+  };
+  // A Moment that can be made where it stays.
+  struct Taken {
+    explicit Taken(const Node& node) : moment(node.moment()) {}
+    Moment moment;
+    Progress progress;  // of a read that takes several turns
+  };
+
+  // Both return whether they got anywhere.
+  bool parse();
+  bool drain();
+
+  // Whether the request at hand was taken; false: it waits, nothing happened.
+  bool dispatch();
+  bool dispatch_control(const Command& command, ControlHandler handler, Words words);
+  bool dispatch_read(const Command& command, Words words);
+  bool dispatch_write(const Command& command, Words words);
+  // Runs one command as a transaction.
+  bool dispatch_alone(const Command& command, Words words);
+  bool dispatch_exec(const Command& command, Words words);
+  void execute(const Command& command, Words words, std::unique_ptr<Transaction> transaction,
+               bool is_alone);
+  // Scripts that came together go together, at the end of pump().
+  bool dispatch_script(const Command& command, Words words);
+  bool is_next_script();
+  void hand_over_scripts();
+  // Keeps it for EXEC.
+  bool defer(const Command& command, Words words);
+  bool refuse(std::string_view error);
+  void log_slow(const Queued& queued, Duration took);
+
+  // Whether the reply was written; false: it is not known yet.
+  bool answer(Queued& queued, std::optional<Taken>& taken);
+  bool answer_read(Queued& read, std::optional<Taken>& taken);
+  void prefetch_reads(const Moment& moment);
+  bool answer_write(Queued& write);
+  bool answer_call(Queued& call);
+  bool answer_exec(const Queued& exec);
+  // Replies with `error`, or with null if it is empty.
+  bool refuse_exec(std::string_view error);
+  void append_replies(CommandReplies& replies);
+
+  bool has_room();
+  void enqueue(const Queued& queued, Words words);
+  void dequeue();
+  bool must_wait(const Command& command, Words words);
+  Words request();
+  Words words_of(const Queued& queued);
+  // Runs `write` on a Reply, and drops what it wrote if the client wants no replies. `write`
+  // returns false if it wrote nothing and the reply is still to come.
+  bool reply(FunctionRef<bool(Reply&)> write);
+
+  void release(const Queued& queued);
+  size_t count_partial_reply() const;
+
+  Front& front_;
+  Connection& connection_;
+  Client& client_;
+  Input& input_;
+  ReplyBuffer& output_;
+
+  Parser parser_;
+  uint64_t parsed_ = 0;  // the request that the parser looks at begins here, in the stream
+  bool held_ = false;    // the parser has a request that waits
+
+  Fifo<Queued> queue_;
+  Fifo<Span> words_;     // of queued commands that need them, in order; counted from their `begin`
+  uint64_t number_ = 0;  // of the last command queued
+  uint64_t done_ = 0;    // of the last command answered
+  uint64_t prefetched_ = 0;  // of the last one whose key was asked for ahead of its reply
+  // A read waits for writes, a write for reads: the log orders writes, and reads need no order.
+  PendingKeys reads_;
+  PendingKeys writes_;
+  bool solo_ = false;                     // the one queued runs alone
+  std::unique_ptr<Taken> slow_;           // of the read at the front, if it may take several turns
+  std::unique_ptr<Execution> execution_;  // of the EXEC at the front
+  std::unique_ptr<BlockedCommand> blocked_;  // the call at the front, if it is one
+  std::shared_ptr<Transaction> scripts_;     // that were taken in this turn
+  // What may still be done in this turn: commands taken, keys looked up for replies.
+  size_t budget_ = 0;
+  size_t keys_budget_ = 0;
+  size_t bytes_budget_ = 0;  // of replies
+  bool stalled_ = false;     // there are requests that may not be taken yet
+};
+
+}  // namespace ram::resp

@@ -1,0 +1,89 @@
+// The connections of one front that have work to do, in this turn or a later one.
+//
+// Loop thread only.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <utility>
+#include <vector>
+
+namespace ram::resp {
+
+class Connection;
+
+class RunQueue {
+ public:
+  // A connection's link into the queue. The connection holds it, and only the queue changes it.
+  struct Entry {
+    Connection& connection;
+    bool is_ready = false;
+    bool waits_for_room = false;
+  };
+
+  // `wake` must cause another turn soon.
+  explicit RunQueue(std::function<void()> wake) : wake_(std::move(wake)) {}
+
+  // The connection runs in this turn, or in the next if this one has taken its batch.
+  void mark(Entry& entry) {
+    if (entry.is_ready) return;
+    entry.is_ready = true;
+    ready_.push_back(&entry);
+  }
+  // It runs in the next turn, which follows at once.
+  void again(Entry& entry) {
+    if (next_turn_.empty()) wake_();
+    next_turn_.push_back(&entry);
+  }
+  // It runs after the next on_room().
+  void wait_for_room(Entry& entry) {
+    if (!std::exchange(entry.waits_for_room, true)) for_room_.push_back(&entry);
+  }
+  // Requires: no turn is running.
+  void remove(Entry& entry) {
+    for (std::vector<Entry*>* list : {&ready_, &for_room_, &next_turn_}) std::erase(*list, &entry);
+  }
+
+  bool has_ready() const { return !ready_.empty(); }
+  bool has_waiting_for_room() const { return !for_room_.empty(); }
+
+  void begin_turn() {
+    for (Entry* entry : next_turn_) mark(*entry);
+    next_turn_.clear();
+  }
+  void on_room() {
+    for (Entry* entry : for_room_) {
+      entry->waits_for_room = false;
+      mark(*entry);
+    }
+    for_room_.clear();
+  }
+  // Calls `run` for each ready connection while `may_run()`. The rest come first in the next turn.
+  template <class MayRun, class Run>
+  void run_batch(MayRun may_run, Run run) {
+    batch_.swap(ready_);
+    auto next = batch_.begin();
+    for (; next != batch_.end() && may_run(); ++next) {
+      (*next)->is_ready = false;
+      run((*next)->connection);
+    }
+    if (next == batch_.end()) return;
+    ready_.insert(ready_.begin(), next, batch_.end());
+    batch_.erase(next, batch_.end());
+  }
+  // Calls `finish` for each connection that run_batch() has run.
+  template <class End>
+  void finish_batch(End finish) {
+    for (Entry* entry : batch_) finish(entry->connection);
+    batch_.clear();
+  }
+
+ private:
+  const std::function<void()> wake_;
+  std::vector<Entry*> ready_;
+  std::vector<Entry*> batch_;
+  std::vector<Entry*> for_room_;
+  std::vector<Entry*> next_turn_;
+};
+
+}  // namespace ram::resp

@@ -1,0 +1,156 @@
+#include "resp/session/server_state.h"
+
+#include <optional>
+#include <string_view>
+
+#include "access/users.h"
+#include "base/check.h"
+#include "resp/exec/script_runner.h"
+#include "resp/registry/access_request.h"
+#include "resp/registry/bootstrap.h"
+#include "resp/session/front.h"
+#include "resp/stats/process_memory.h"
+
+namespace ram::resp {
+namespace {
+
+std::string_view bootstrap_waits_for(const Node& node, bool has_dump) {
+  const Moment now = node.moment();
+  const std::optional<Found> state = now.get(kFoundingTable, kFoundingKey);
+  return !has_dump && state && asks_for_dumps(state->value) ? kDumpIsMissing : kFoundingFromDump;
+}
+
+}  // namespace
+
+ServerState::ServerState(Node& node, const Clock& clock, Log& log, FrontOptions options)
+    : node_(node),
+      clock_(clock),
+      log_(log),
+      users_(options.users != nullptr ? options.users
+                                      : std::make_shared<access::Users>(node, catalogue())),
+      bootstraps_from_dump_(options.founds_from_dump),
+      resident_at_start_(resident_bytes()),
+      acl_log_(log),
+      next_client_id_(options.first_client_id),
+      options_(std::make_shared<const FrontOptions>(std::move(options))),
+      scripts_(std::make_unique<ScriptRunner>(node, clock, log)) {}
+
+ServerState::~ServerState() {
+  RAM_CHECK(front_count() == 0);
+}
+
+// ---- configuration ----
+
+std::shared_ptr<const FrontOptions> ServerState::options() const {
+  const std::lock_guard lock(mutex_);
+  return options_;
+}
+
+void ServerState::publish_options(FunctionRef<void(FrontOptions&)> change) {
+  const std::lock_guard lock(mutex_);
+  auto next = std::make_shared<FrontOptions>(*options_);
+  change(*next);
+  options_ = std::move(next);
+}
+
+std::vector<std::pair<std::string, std::string>> ServerState::program_options() const {
+  const std::lock_guard lock(mutex_);
+  if (options_->program == nullptr) return {};
+  return options_->program->all();
+}
+
+// ---- fronts and clients ----
+
+void ServerState::add_front(FrontInbox& front) {
+  const std::lock_guard lock(mutex_);
+  fronts_.push_back(&front);
+  front_count_ = fronts_.size();
+}
+
+void ServerState::remove_front(FrontInbox& front) {
+  {
+    const std::lock_guard lock(mutex_);
+    std::erase(fronts_, &front);
+    front_count_ = fronts_.size();
+  }
+  front.clear();  // without the lock, because dropping a task may complete a question
+}
+
+bool ServerState::is_oldest(const FrontInbox& front) const {
+  const std::lock_guard lock(mutex_);
+  return fronts_.front() == &front;
+}
+
+void ServerState::add_client(uint64_t id, FrontInbox& front) {
+  const std::lock_guard lock(mutex_);
+  clients_.emplace(id, &front);
+}
+
+void ServerState::remove_client(uint64_t id) {
+  const std::lock_guard lock(mutex_);
+  clients_.erase(id);
+}
+
+bool ServerState::has_client(uint64_t id) const {
+  const std::lock_guard lock(mutex_);
+  return clients_.contains(id);
+}
+
+size_t ServerState::client_count() const {
+  const std::lock_guard lock(mutex_);
+  return clients_.size();
+}
+
+bool ServerState::post_to_client(uint64_t id, std::function<void(Front&, Connection&)> task) {
+  const std::lock_guard lock(mutex_);
+  const auto found = clients_.find(id);
+  if (found == clients_.end()) return false;
+  found->second->post([id, task = std::move(task)](Front& front) {
+    if (Connection* const connection = front.find(id)) task(front, *connection);
+  });
+  return true;
+}
+
+void ServerState::post_to_other_fronts(const Front* self, const FrontInbox::Task& task) {
+  const std::lock_guard lock(mutex_);
+  for (FrontInbox* const front : fronts_) {
+    if (!front->belongs_to(self)) front->post(task);
+  }
+}
+
+// ---- the node ----
+
+bool ServerState::look_up_serves() const {
+  const Moment now = node_.moment();
+  if (now.get(kFoundingTable, kFoundingKey)) return false;
+  if (now.revision() == 0) return !bootstraps_from_dump_;
+  is_bootstrapped_ = true;
+  return true;
+}
+
+NodeStatus ServerState::as_served(NodeStatus status) const {
+  if (status.state != NodeState::kOk || serves()) return status;
+  status.state = NodeState::kJoining;
+  status.role = NodeRole::kJoining;
+  status.waiting_for = bootstrap_waits_for(node_, bootstraps_from_dump_);
+  return status;
+}
+
+ServerState::DumpPermit ServerState::permit_dump(uint64_t client) {
+  const std::lock_guard lock(mutex_);
+  if (const DumpPermit held = dump_.lock()) return *held == client ? held : nullptr;
+  DumpPermit permit = std::make_shared<const uint64_t>(client);
+  dump_ = permit;
+  return permit;
+}
+
+void ServerState::sweep(Instant now) {
+  const std::shared_ptr<const FrontOptions> current = options();
+  if (current->on_sweep) current->on_sweep(totals_.commands_per_second.get(), client_count());
+  acl_log_.sweep(now);
+  node_.status([peak = memory_peak_](const Result<NodeStatus>& status) {
+    if (status.ok() && status->memory_bytes > *peak) *peak = status->memory_bytes;
+  });
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,177 @@
+// Two fronts on one ServerState: to their clients they are one server.
+#include "resp/session/server_state.h"
+
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <memory>
+#include <string>
+#include <thread>
+
+#include "resp/testing/test_support.h"
+
+namespace ram::resp {
+namespace {
+
+class TwoFronts : public FrontTest {
+ protected:
+  TwoFronts() {
+    fake_node().lease = true;
+    second_ = std::make_unique<Front>(*server_, [this] { ++wakes_; });
+    here_ = &connect();
+    there_ = &connect_to(*second_);
+  }
+  ~TwoFronts() override {
+    clients_.clear();
+    second_.reset();
+  }
+
+  void turn_fronts() override {
+    front_->turn();
+    if (second_ != nullptr) second_->turn();
+  }
+  std::string here(const std::string& line) { return ask(*here_, line + "\r\n"); }
+  std::string there(const std::string& line) { return ask(*there_, line + "\r\n"); }
+  static std::string id_of(const TestClient& client) {
+    return std::to_string(client.connection.client().id);
+  }
+  static bool has(const std::string& text, const std::string& part) {
+    return text.find(part) != std::string::npos;
+  }
+
+  std::unique_ptr<Front> second_;
+  TestClient* here_ = nullptr;
+  TestClient* there_ = nullptr;
+};
+
+TEST_F(TwoFronts, ClientListHasAllClientsInTheOrderOfTheirIds) {
+  connect();
+  there("CLIENT SETNAME far");
+  const std::string list = here("CLIENT LIST");
+  EXPECT_LT(list.find("id=1 "), list.find("id=2 "));
+  EXPECT_LT(list.find("id=2 "), list.find("id=3 "));
+  EXPECT_TRUE(has(list, "id=3 "));
+  const std::string one = here("CLIENT LIST ID 2 99");
+  EXPECT_TRUE(has(one, " name=far "));
+  EXPECT_FALSE(has(one, "id=1 "));
+  EXPECT_TRUE(has(here("MULTI\r\nCLIENT LIST\r\nEXEC"), " name=far "));
+}
+
+TEST_F(TwoFronts, ClientKillClosesClientsOfBoth) {
+  TestClient& near = connect();
+  TestClient& far = connect_to(*second_);
+  EXPECT_EQ(here("CLIENT KILL ID " + id_of(*there_)), ":1\r\n");
+  EXPECT_TRUE(there_->wire.closed);
+  EXPECT_FALSE(far.wire.closed);
+  EXPECT_EQ(here("CLIENT KILL TYPE normal SKIPME no"), ":3\r\n");
+  EXPECT_TRUE(near.wire.closed && far.wire.closed && here_->wire.finished);
+}
+
+TEST_F(TwoFronts, InvalidationsAreRedirectedToTheOther) {
+  there("SUBSCRIBE __redis__:invalidate");
+  here("HELLO 3");
+  ASSERT_EQ(here("CLIENT TRACKING ON REDIRECT " + id_of(*there_)), "+OK\r\n");
+  here("GET k");
+  EXPECT_EQ(here("SET k 1"), "+OK\r\n");
+  EXPECT_EQ(there_->replies(),
+            "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n*1\r\n$1\r\nk\r\n");
+  here("GET k");
+  clients_.pop_back();
+  EXPECT_TRUE(has(here("SET k 2"), "tracking-redir-broken"));
+}
+
+TEST_F(TwoFronts, ConfigSetAppliesToBothAndLeavesThePublishedCopyAlone) {
+  const std::shared_ptr<const FrontOptions> before = server_->options();
+  ASSERT_EQ(here("CONFIG SET slowlog-log-slower-than 0 tracking-table-max-keys 1 "
+                 "client-output-buffer-limit \"pubsub 1000 0 0\""),
+            "+OK\r\n");
+  EXPECT_TRUE(has(there("CONFIG GET tracking-table-max-keys"), "$1\r\n1\r\n"));
+  EXPECT_EQ(second_->options().output_limits.pubsub.hard_bytes, 1'000U);
+  EXPECT_NE(before->output_limits.pubsub.hard_bytes, 1'000U);
+  there("HELLO 3\r\nCLIENT TRACKING ON\r\nGET a\r\nGET b");
+  EXPECT_TRUE(has(here("INFO stats"), "tracking_total_keys:1\r\n"));
+  EXPECT_TRUE(has(here("SLOWLOG GET -1"), there_->connection.client().address));
+}
+
+TEST_F(TwoFronts, InfoAddsUpBothAndResetstatClearsBoth) {
+  here("GET k");
+  there("GET k\r\nGET k\r\nNOSUCH");
+  const std::string info = here("INFO everything");
+  for (const char* line : {"connected_clients:2\r\n", "keyspace_misses:3\r\n",
+                           "cmdstat_get:calls=3,", "errorstat_ERR:count=1\r\n"}) {
+    EXPECT_TRUE(has(info, line)) << line;
+  }
+  EXPECT_TRUE(has(here("LATENCY HISTOGRAM get"), "calls\r\n:3\r\n"));
+  EXPECT_EQ(here("CONFIG RESETSTAT"), "+OK\r\n");
+  EXPECT_TRUE(has(there("INFO stats"), "keyspace_misses:0\r\n"));
+}
+
+TEST_F(TwoFronts, AclLogAndKeyMissesReachTheOther) {
+  there("AUTH nobody wrong");
+  EXPECT_TRUE(has(here("ACL LOG"), "nobody"));
+  here("CONFIG SET notify-keyspace-events Em");
+  there("SUBSCRIBE __keyevent@0__:keymiss");
+  here("GET absent");
+  EXPECT_TRUE(has(there_->replies(), "absent"));
+}
+
+TEST_F(TwoFronts, OnlyOneClientDumps) {
+  ASSERT_EQ(there("RAM.DUMP START"), "+OK\r\n");
+  EXPECT_TRUE(here("RAM.DUMP START").starts_with("-TRYAGAIN"));
+  there("RESET");
+  EXPECT_EQ(here("RAM.DUMP START"), "+OK\r\n");
+}
+
+TEST_F(TwoFronts, WaitingCommandsHaveOneLimit) {
+  front_->change_options([](FrontOptions& options) { options.waiting_commands_max = 3; });
+  for (TestClient* client : {there_, here_}) {
+    client->type("SET a 1\r\nSET b 1\r\nSET c 1\r\n");
+    turn_fronts();
+  }
+  EXPECT_EQ(there_->connection.queued(), 3U);
+  EXPECT_EQ(here_->connection.queued(), 1U);  // a client may always have one
+  settle();
+  EXPECT_EQ(here_->replies(), "+OK\r\n+OK\r\n+OK\r\n");
+}
+
+TEST_F(TwoFronts, UnreadOutputHasOneLimitAndTheFrontOverItsShareEvicts) {
+  here("SET large " + std::string(900, 'x') + "\r\nSET small " + std::string(200, 'x'));
+  front_->change_options([](FrontOptions& options) { options.all_unread_bytes_max = 1'000; });
+  here_->wire.reads = there_->wire.reads = false;
+  there("GET large");
+  EXPECT_FALSE(there_->wire.closed);
+  here("GET small");
+  EXPECT_TRUE(there_->wire.closed);
+  EXPECT_FALSE(here_->wire.closed);
+}
+
+TEST_F(TwoFronts, AFrontThatStopsDoesNotLeaveAQuestionOpen) {
+  here_->type("CLIENT LIST\r\n");
+  front_->turn();
+  EXPECT_EQ(here_->replies(), "");
+  clients_.pop_back();
+  second_.reset();
+  settle();
+  EXPECT_TRUE(has(here_->replies(), "id=1 "));
+}
+
+// For the thread sanitizer. The commands do not call the fake node.
+TEST_F(TwoFronts, EachMayHaveItsOwnThread) {
+  std::atomic<int> running = 2;
+  const auto serve = [&running](Front& front, TestClient& client) {
+    for (int i = 0; i < 50; ++i) {
+      client.type("CONFIG SET slowlog-log-slower-than " + std::to_string(i % 2) +
+                  "\r\nSLOWLOG GET\r\nAUTH nobody wrong\r\nCLIENT LIST\r\nPING done\r\n");
+      for (; !client.wire.received.ends_with("done\r\n"); std::this_thread::yield()) front.turn();
+      const std::string replies = client.replies();
+      EXPECT_TRUE(has(replies, "\nid=1 ") && has(replies, "\nid=2 "));
+    }
+    for (--running; running > 0; std::this_thread::yield()) front.turn();
+  };
+  std::thread other([&] { serve(*second_, *there_); });
+  serve(*front_, *here_);
+  other.join();
+}
+
+}  // namespace
+}  // namespace ram::resp

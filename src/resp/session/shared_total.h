@@ -1,0 +1,46 @@
+// A sum over all fronts, such as the bytes of unread replies.
+//
+// Each front counts its own part without atomics, and exchanges it with the others once per turn.
+// So a limit on the sum may be exceeded by what the other fronts add in one turn.
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+
+namespace ram::resp {
+
+// Thread-safe. Relaxed: the sum guards no other memory.
+class SharedTotal {
+ public:
+  class Part;
+
+  size_t get() const { return sum_.load(std::memory_order_relaxed); }
+
+ private:
+  std::atomic<size_t> sum_ = 0;
+};
+
+// One front's thread only.
+class SharedTotal::Part {
+ public:
+  explicit Part(SharedTotal& total) : total_(total) {}
+  ~Part() { publish(0); }
+  Part(const Part&) = delete;
+  Part& operator=(const Part&) = delete;
+
+  void publish(size_t own) {
+    if (own == published_) return;
+    total_.sum_.fetch_add(own - published_, std::memory_order_relaxed);  // wraps for a decrease
+    published_ = own;
+  }
+  void refresh() { others_ = total_.get() - published_; }
+  // The part of the other fronts, as of the last refresh().
+  size_t others() const { return others_; }
+
+ private:
+  SharedTotal& total_;
+  size_t published_ = 0;
+  size_t others_ = 0;
+};
+
+}  // namespace ram::resp

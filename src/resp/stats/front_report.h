@@ -1,0 +1,61 @@
+// The figures of one front, or their sum over all fronts: what INFO and /metrics show about
+// clients.
+//
+// Values.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "resp/registry/command.h"
+#include "resp/stats/command_stats.h"
+
+namespace ram::resp {
+
+// Counters, since the start or CONFIG RESETSTAT.
+struct FrontStats {
+  Lookups lookups;
+  uint64_t connections_received = 0;
+  uint64_t connections_rejected = 0;
+  uint64_t connections_evicted = 0;  // for what they left unread
+  uint64_t subscribers_closed = 0;   // for messages that they left unsent
+  uint64_t commands_processed = 0;
+  uint64_t errors_replied = 0;
+  uint64_t input_bytes = 0;
+  uint64_t output_bytes = 0;
+  uint64_t commands_per_second = 0;  // in the last second
+  // By error code. Scripts can invent codes, so beyond some number they count as "other".
+  std::map<std::string, uint64_t, std::less<>> errors;
+
+  // `line`: "ERR no such key".
+  void count_error(std::string_view line);
+  FrontStats& operator+=(const FrontStats& more);
+};
+
+struct FrontReport {
+  // The figures of each command are large, so a report has them only on request.
+  enum class Detail : uint8_t { kTotals, kWithCommands };
+
+  FrontStats stats;
+  std::optional<CommandStats> commands;
+
+  uint64_t clients = 0;
+  uint64_t blocked_clients = 0;
+  uint64_t tracking_clients = 0;
+  uint64_t tracked_keys = 0;
+  uint64_t waiting_commands = 0;
+  uint64_t unread_bytes = 0;
+  uint64_t buffered_bytes = 0;  // input and output
+  uint64_t input_bytes_max = 0;
+  uint64_t output_bytes_max = 0;
+  std::array<uint64_t, 3> topics{};  // by ChannelKind; a sum counts a topic once for each front
+
+  FrontReport& operator+=(const FrontReport& more);
+};
+
+}  // namespace ram::resp
