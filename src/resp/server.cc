@@ -82,7 +82,7 @@ struct Server::Inside {
   void sweep();
   void look_at_certificates();
   void look_at_memory();
-  void look_at_founding();
+  void look_at_bootstrap();
   void warn_of_strangers(const std::string& listen, const std::string& address);
   void begin_stop(Duration patience);
   void go_on_stopping();
@@ -164,10 +164,10 @@ class Server::Inside::Peer final : public Wire {
 
   Connection& connection() { return connection_; }
 
-  void look_at_end(WallMs now) {
+  void close_if_certificate_expired(WallMs now) {
     const WallMs until = stream_->proof().certificate_until;
     if (until == WallMs{} || now < until || connection_.gone()) return;
-    server_.strangers.closed(server_.loop.now(), stream_->peer(), "its certificate has ended");
+    server_.strangers.closed(server_.loop.now(), stream_->peer(), "its certificate has expired");
     connection_.kill();
   }
 
@@ -217,7 +217,7 @@ void Server::Inside::accept(std::unique_ptr<net::Stream> stream, bool with_tls) 
   client.id = state->next_client_id();
   client.address = stream->peer().text();
   client.local_address = with_tls ? tls_address : local_address;
-  if (with_tls != advertises_tls) client.own_way = client.local_address;
+  if (with_tls != advertises_tls) client.unadvertised_address = client.local_address;
   client.is_trusted = insecure || stream->peer().is_loopback();
   const uint64_t id = client.id;
   peers.emplace(id, std::make_unique<Peer>(*this, std::move(stream), std::move(client),
@@ -249,7 +249,7 @@ void Server::Inside::sweep() {
   rejections.sweep(loop.now());
   look_at_certificates();
   look_at_memory();
-  look_at_founding();
+  look_at_bootstrap();
   sweep_timer.restart(kSweepEvery);
 }
 
@@ -259,14 +259,14 @@ void Server::Inside::look_at_memory() {
   if (refused > writes_refused) full.add();
   if (full.take(loop.now()) == 0) return;
   log.warning(
-      "refused writes: the data has all the memory that it may have; erase something, or start all "
-      "nodes with a higher --max-memory refused=" +
+      "refused writes: memory is full; delete keys, or raise --max-memory (CONFIG SET maxmemory) "
+      "on all nodes refused=" +
       std::to_string(refused - writes_refused));
   writes_refused = refused;
 }
 
 // The others wait for this node, and who started it looks here first.
-void Server::Inside::look_at_founding() {
+void Server::Inside::look_at_bootstrap() {
   if (told_of_dump || state->serves()) return;
   NodeStatus status;
   status.state = NodeState::kOk;
@@ -287,7 +287,7 @@ void Server::Inside::look_at_certificates() {
       options.certificate_trouble = tls_context->trouble();
     });
   }
-  for (const auto& [id, peer] : peers) peer->look_at_end(now);
+  for (const auto& [id, peer] : peers) peer->close_if_certificate_expired(now);
 }
 
 // While `default` has no password. `address`: what was made of `listen`.
@@ -326,7 +326,7 @@ Status Server::check(const ServerOptions& options) {
   if (options.tls_listen.empty()) return {};
   if (options.tls.certificate.empty()) {
     return Status::invalid(
-        "--tls-listen: there is no certificate to show; name one with --tls-cert, and its key with "
+        "--tls-listen: there is no certificate; name one with --tls-cert, and its key with "
         "--tls-key");
   }
   return check_address(options.tls_listen, "--tls-listen");

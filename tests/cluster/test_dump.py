@@ -358,7 +358,7 @@ class Dump(unittest.TestCase):
         with node.connect() as other:
             other.call("RAM.DUMP", "START")
             said = self.ram("dump", f"127.0.0.1:{node.client_port}", "--output", self.file, code=1)
-        self.assertIn("another client dumps at this node", said)
+        self.assertIn("another client is running a dump", said)
         self.assertEqual(part.read_text(encoding="ascii"), "what the other has so far")
 
     def test_the_first_format_is_read_for_ever(self):

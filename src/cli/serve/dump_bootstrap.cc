@@ -18,8 +18,8 @@ namespace ram::cli {
 namespace {
 
 using namespace std::chrono_literals;
-using resp::kFoundingKey;
-using resp::kFoundingTable;
+using resp::kBootstrapKey;
+using resp::kBootstrapTable;
 
 constexpr size_t kEditsAtOnce = 1'000;
 constexpr size_t kBootstrapBatchBytes = size_t{1} << 20;
@@ -164,7 +164,7 @@ DumpBootstrap::Step DumpBootstrap::step() {
   uint64_t revision = 0;
   {
     const Moment now = node_.moment();
-    if (const std::optional<Found> found = now.get(kFoundingTable, kFoundingKey)) {
+    if (const std::optional<Found> found = now.get(kBootstrapTable, kBootstrapKey)) {
       text = found->value;
       revision = found->revision;
     } else if (now.revision() != 0) {
@@ -254,7 +254,7 @@ DumpBootstrap::Step DumpBootstrap::take_over(BootstrapState state, uint64_t revi
   Batch edits;
   edits.clear_all();
   edits.clear(access::kUsersTable);
-  edits.put(kFoundingTable, kFoundingKey, encode(state));
+  edits.put(kBootstrapTable, kBootstrapKey, encode(state));
   BatchResult result;
   const Committed done = commit(edits, revision, &result);
   return done == Committed::kDone ? load(result.revision) : after(done);
@@ -264,7 +264,7 @@ DumpBootstrap::Committed DumpBootstrap::write(BootstrapState state, uint64_t rev
                                               uint64_t& written) {
   ++state.writes;
   Batch edits;
-  edits.put(kFoundingTable, kFoundingKey, encode(state));
+  edits.put(kBootstrapTable, kBootstrapKey, encode(state));
   BatchResult result;
   const Committed done = commit(edits, revision, &result);
   if (done != Committed::kDone) return done;
@@ -277,7 +277,7 @@ DumpBootstrap::Committed DumpBootstrap::leave_as_it_is(uint64_t revision) {
       "a client wrote to this cluster before it was bootstrapped from " + options_.path +
           ", so the dump is not loaded; use ram load, or stop all nodes and start them again");
   Batch away;
-  away.erase(kFoundingTable, kFoundingKey);
+  away.erase(kBootstrapTable, kBootstrapKey);
   return commit(away, revision) == Committed::kFailed ? Committed::kFailed : Committed::kChanged;
 }
 
@@ -322,7 +322,7 @@ DumpBootstrap::Step DumpBootstrap::load(uint64_t revision) {
       keys += is_user(words) ? 0 : 1;
       if (edits.edits() < kEditsAtOnce && bytes < kBootstrapBatchBytes) continue;
     } else if (whole) {
-      edits.erase(kFoundingTable, kFoundingKey);
+      edits.erase(kBootstrapTable, kBootstrapKey);
     } else {
       return changed();
     }
@@ -340,8 +340,8 @@ DumpBootstrap::Committed DumpBootstrap::commit(const Batch& edits, uint64_t revi
                                                BatchResult* result) {
   do {
     Batch batch = edits;
-    revision == 0 ? batch.if_absent(kFoundingTable, kFoundingKey)
-                  : batch.if_revision(kFoundingTable, kFoundingKey, revision);
+    revision == 0 ? batch.if_absent(kBootstrapTable, kBootstrapKey)
+                  : batch.if_revision(kBootstrapTable, kBootstrapKey, revision);
     Result<BatchResult> done = node_.commit(std::move(batch));
     if (done.ok()) {
       if (result != nullptr) *result = *done;

@@ -122,7 +122,7 @@ resp::ServerOptions front_of(const ServeOptions& options) {
   front.limits.redis_version = options.redis_version;
   front.limits.request_timeout = options.request_timeout;
   front.limits.leave_timeout = options.leave_timeout;
-  front.limits.founds_from_dump = !options.found_from.empty();
+  front.limits.bootstraps_from_dump = !options.found_from.empty();
   front.log = options.log;
   return front;
 }

@@ -45,7 +45,7 @@ void reply_when_current(ControlCall& call, Write write) {
 
 // ---- SETUSER, DELUSER ----
 
-// Reads, changes, and writes unless somebody else did meanwhile: then again. On the node's thread.
+// An optimistic change of users, which is retried after a conflict. It runs on the node's thread.
 struct Change {
   Front* front;  // for the reply alone, which is made on its thread
   Node& node;
@@ -89,7 +89,7 @@ void for_each_user(const Moment& moment, Each each) {
   } while (cursor != 0 && goes_on);
 }
 
-// From now on `batch` holds only while that user is as he was found.
+// From now on `batch` applies only if that user has not changed.
 void expect_unchanged(string_view name, const std::optional<Found>& found, Batch& batch) {
   if (found) {
     batch.if_revision(kUsersTable, name, found->revision);
@@ -175,7 +175,9 @@ void end_attempt(const std::shared_ptr<Change>& change, const Result<BatchResult
   if (!done.ok()) return finish_with(change->finish, done.status());
   if (done->outcome != Outcome::kApplied) {
     if (++change->attempts < kAttemptsMax) return attempt(change);
-    return finish_with(change->finish, Status::overloaded("others change this user all the time"));
+    return finish_with(
+        change->finish,
+        Status::overloaded("this user keeps being changed by other clients; try again"));
   }
   int64_t sum = 0;
   for (const Answer& one : done->answers) sum += one.number;

@@ -95,7 +95,7 @@ std::string client_line(const Connection& connection, Instant now) {
   if (connection.closing()) flags.push_back('c');
   if (client.no_evict) flags.push_back('e');
   if (client.no_touch) flags.push_back('T');
-  const Tracked* const tracked = client.tracked.get();
+  const TrackingState* const tracked = client.tracked.get();
   if (tracked != nullptr) flags.push_back('t');
   if (tracked != nullptr && tracked->is_broken) flags.push_back('R');
   if (tracked != nullptr && tracked->broadcasts) flags.push_back('B');

@@ -323,8 +323,8 @@ void config_resetstat(ControlCall& call, Reply& reply) {
 
 void config_rewrite(ControlCall&, Reply& reply) {
   reply.error(
-      "ERR ram writes no configuration file: what CONFIG SET changed holds until the node ends; "
-      "write it into the file of --config yourself");
+      "ERR ram writes no configuration file: CONFIG SET lasts until the node stops; to keep a "
+      "setting, add it to the --config file");
 }
 
 constexpr uint32_t kAlways = kLoading | kStale | kAdmin;

@@ -37,12 +37,13 @@ void begin_dump(Front& front, uint64_t client, const NodeStatus& node, Reply& re
   // the whole dump of an empty cluster, and a later one than any other.
   if (node.cluster.empty() || !front.server().serves()) {
     const Status unwell = why_unwell(front.server().as_served(node));
-    return reply.error(Status::joining("this node has no cluster's state to dump" +
+    return reply.error(Status::joining("this node has no data to dump yet" +
                                        (unwell.ok() ? "" : ": " + unwell.message())));
   }
   ServerState::DumpPermit permit = front.server().permit_dump(client);
   if (permit == nullptr) {
-    return reply.error("TRYAGAIN another client dumps at this node; ask another node, or wait");
+    return reply.error(
+        "TRYAGAIN another client is running a dump on this node; ask another node, or wait");
   }
   const DumpStream::Options options{.with_users = may_list_users(front, client),
                                     .has_password_file = front.acl().users().has_passwords()};

@@ -189,10 +189,10 @@ TEST_F(Dump, InWritesToATableByName) {
 
 TEST_F(Dump, NobodyIsAnsweredWhileTheClusterIsFoundedFromOne) {
   FrontOptions options;
-  options.founds_from_dump = true;
+  options.bootstraps_from_dump = true;
   make_front(options);
   const std::string wait =
-      "-LOADING waiting for the dump that the cluster is being founded from\r\n";
+      "-LOADING waiting for the dump that the cluster is being bootstrapped from\r\n";
   EXPECT_EQ(ask("GET a"), wait);
   EXPECT_EQ(ask("PING"), wait);
   const auto commit = [this](Batch batch) {
@@ -201,22 +201,22 @@ TEST_F(Dump, NobodyIsAnsweredWhileTheClusterIsFoundedFromOne) {
     node_->commit(std::move(calls), {});
     settle();
   };
-  commit(Batch().put(kFoundingTable, kFoundingKey, "1"));
+  commit(Batch().put(kBootstrapTable, kBootstrapKey, "1"));
   // Also where nobody was told of a dump.
   make_front({});
   EXPECT_EQ(ask("GET a"), wait);
   EXPECT_NE(ask("RAM.STATUS").find("$7\r\njoining\r\n"), std::string::npos);
   EXPECT_EQ(ask("RAM.STATUS").find("--found-from"), std::string::npos);
-  commit(Batch().put(kFoundingTable, kFoundingKey, "1 1 0 - 7 2026"));
+  commit(Batch().put(kBootstrapTable, kBootstrapKey, "1 1 0 - 7 2026"));
   EXPECT_NE(ask("RAM.STATUS").find("--found-from"), std::string::npos);
-  commit(Batch().put(kFoundingTable, kFoundingKey, "1 2 7 2026 7 2026"));
+  commit(Batch().put(kBootstrapTable, kBootstrapKey, "1 2 7 2026 7 2026"));
   EXPECT_EQ(ask("RAM.STATUS").find("--found-from"), std::string::npos) << "another one loads it";
-  commit(Batch().put("0", "a", "1").erase(kFoundingTable, kFoundingKey));
+  commit(Batch().put("0", "a", "1").erase(kBootstrapTable, kBootstrapKey));
   EXPECT_EQ(ask("GET a"), "$1\r\n1\r\n");
   EXPECT_EQ(ask("RAM.STATUS").find("joining"), std::string::npos);
   make_front(options);
   EXPECT_EQ(ask("GET a"), "$1\r\n1\r\n") << "the cluster is there";
-  EXPECT_TRUE(ask(*clients_.front(), request({"SELECT", std::string(kFoundingTable)}))
+  EXPECT_TRUE(ask(*clients_.front(), request({"SELECT", std::string(kBootstrapTable)}))
                   .starts_with("-ERR a table's name"));
 }
 

@@ -162,7 +162,7 @@ void reads(ControlCall& call, Reply& reply) {
     const Reads least = call.front().options().reads;
     if (reads < least) {
       return reply.error("ERR this node's reads are " + std::string(reads_name(least)) +
-                         "; a connection may only ask for more");
+                         "; a connection may only choose a stricter mode");
     }
     client.reads = reads;
     return reply.ok();

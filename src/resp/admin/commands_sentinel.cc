@@ -39,16 +39,17 @@ bool is_up(const Member& member) {
 // The cluster, as the asked node sees it, of members that clients can reach.
 class WatchedCluster {
  public:
-  // `own_way`: see Client.
+  // `unadvertised_address`: see Client.
   WatchedCluster(const NodeStatus& status, const std::vector<Member>& all,
-                 const std::string& own_way)
+                 const std::string& unadvertised_address)
       : self_(status.id), voters_(status.voters) {
     for (const Member& member : all) {
       if (member.voter && is_up(member)) ++voters_up_;
       if (member.state == MemberState::kJoining || !split_host_port(member.client)) continue;
-      if (!own_way.empty() && member.id != self_) continue;
+      if (!unadvertised_address.empty() && member.id != self_) continue;
       members_.push_back(member);
-      if (!own_way.empty()) members_.back().client = with_host(own_way, member.client);
+      if (!unadvertised_address.empty())
+        members_.back().client = with_host(unadvertised_address, member.client);
     }
     if (health_of(status) != Health::kServes) return;
     const auto leads = [](const Member& member) { return member.leader && is_up(member); };
@@ -80,13 +81,14 @@ void look(ControlCall& call, Write write) {
   const Finish finish = call.later();
   Node& node = call.node();
   node.status([&node, finish, write = std::move(write),
-               own_way = call.connection().client().own_way](const Result<NodeStatus>& status) {
+               unadvertised_address = call.connection().client().unadvertised_address](
+                  const Result<NodeStatus>& status) {
     if (!status.ok()) {
       return finish([why = status.status()](Reply& reply) { reply.error(why); });
     }
-    node.members(answer_with(finish, [status = *status, write, own_way](
+    node.members(answer_with(finish, [status = *status, write, unadvertised_address](
                                          const std::vector<Member>& members, Reply& reply) {
-      write(WatchedCluster(status, members, own_way), reply);
+      write(WatchedCluster(status, members, unadvertised_address), reply);
     }));
   });
 }

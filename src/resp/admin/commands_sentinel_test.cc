@@ -39,7 +39,7 @@ TEST_F(Sentinel, WhoComesTheOtherWayIsToldOfTheAskedNodeAlone) {
        {std::pair("10.0.0.1:6380", "10.0.0.1"), std::pair("0.0.0.0:6380", "127.0.0.1")}) {
     Client client;
     client.id = server_->next_client_id();
-    client.own_way = way;
+    client.unadvertised_address = way;
     clients_.push_back(std::make_unique<TestClient>(*front_, std::move(client)));
     EXPECT_EQ(ask(*clients_.back(), "SENTINEL get-master-addr-by-name mymaster\r\n"),
               "*2\r\n$" + std::to_string(std::string(host).size()) + "\r\n" + host +

@@ -436,7 +436,7 @@ TEST_F(Commands, ANodeThatCannotServeDoesNotSayThatItIsWell) {
   status.age_ms = 7'100;
   EXPECT_EQ(
       ask("PING"),
-      "-CLUSTERDOWN this node reaches no majority; waiting: a leader: no answer from n2, n3\r\n");
+      "-CLUSTERDOWN this node cannot reach a quorum; waiting: a leader: no answer from n2, n3\r\n");
   EXPECT_EQ(ask("ROLE"), "*5\r\n$5\r\nslave\r\n$1\r\n?\r\n:0\r\n$7\r\nconnect\r\n:0\r\n");
   info = ask("INFO");
   for (const char* part : {"\nrole:slave\r\n", "\nmaster_link_status:down\r\n", "\nloading:0\r\n",

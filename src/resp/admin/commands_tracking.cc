@@ -36,7 +36,7 @@ bool overlaps(std::string_view a, std::string_view b) {
 }
 
 // Nothing: the options are good; else the error.
-std::optional<std::string> parse(const Front& front, Words options, Tracked& tracked,
+std::optional<std::string> parse(const Front& front, Words options, TrackingState& tracked,
                                  std::vector<std::string_view>& prefixes) {
   for (size_t i = 0; i < options.size(); ++i) {
     const bool has_more = i + 1 < options.size();
@@ -68,7 +68,7 @@ std::optional<std::string> parse(const Front& front, Words options, Tracked& tra
 }
 
 // The same of what does not go together, with each other or with what is on already.
-std::optional<std::string> conflict_of(const Tracked& tracked, const Tracked* before,
+std::optional<std::string> conflict_of(const TrackingState& tracked, const TrackingState* before,
                                        const std::vector<std::string_view>& prefixes) {
   if (!tracked.broadcasts && !prefixes.empty()) {
     return "ERR PREFIX option requires BCAST mode to be enabled";
@@ -102,7 +102,7 @@ std::optional<std::string> conflict_of(const Tracked& tracked, const Tracked* be
 }
 
 void tracking(ControlCall& call, Reply& reply) {
-  Tracked tracked;
+  TrackingState tracked;
   std::vector<std::string_view> prefixes;
   if (const auto wrong = parse(call.front(), call.words.subspan(3), tracked, prefixes)) {
     return reply.error(*wrong);
@@ -112,7 +112,7 @@ void tracking(ControlCall& call, Reply& reply) {
     return reply.ok();
   }
   if (!is_word(call.words[2], "ON")) return reply.error(kSyntaxError);
-  const Tracked* const before = call.connection().client().tracked.get();
+  const TrackingState* const before = call.connection().client().tracked.get();
   if (const auto wrong = conflict_of(tracked, before, prefixes)) return reply.error(*wrong);
   if (before != nullptr) tracked.prefixes = before->prefixes;
   if (tracked.broadcasts && prefixes.empty()) tracked.prefixes.emplace();
@@ -122,7 +122,7 @@ void tracking(ControlCall& call, Reply& reply) {
 }
 
 void caching(ControlCall& call, Reply& reply) {
-  Tracked* const tracked = call.connection().client().tracked.get();
+  TrackingState* const tracked = call.connection().client().tracked.get();
   if (tracked == nullptr) {
     return reply.error(
         "ERR CLIENT CACHING can be called only when the client is in tracking mode with OPTIN or "
@@ -143,12 +143,12 @@ void caching(ControlCall& call, Reply& reply) {
 }
 
 void getredir(ControlCall& call, Reply& reply) {
-  const Tracked* const tracked = call.connection().client().tracked.get();
+  const TrackingState* const tracked = call.connection().client().tracked.get();
   tracked == nullptr ? reply.integer(int64_t{-1}) : reply.integer(tracked->redirect);
 }
 
 void trackinginfo(ControlCall& call, Reply& reply) {
-  const Tracked* const tracked = call.connection().client().tracked.get();
+  const TrackingState* const tracked = call.connection().client().tracked.get();
   std::vector<std::string_view> flags;
   const auto add = [&flags](bool has, std::string_view flag) {
     if (has) flags.push_back(flag);

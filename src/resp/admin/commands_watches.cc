@@ -48,7 +48,7 @@ void answer_watch(const Result<Place>& begun, Reply& reply) {
 // First this node gets what is acknowledged by now: so a place that another one told is known here,
 // if any node knows it.
 void watch(ControlCall& call, Reply& now) {
-  if (!call.may_wait()) return now.error("ERR a watch begins outside of MULTI");
+  if (!call.may_wait()) return now.error("ERR RAM.WATCH is not allowed inside MULTI");
   const std::optional<Options> options = read_options(call.words.subspan(2));
   if (!options) {
     return now.error(kSyntaxError);
@@ -58,7 +58,7 @@ void watch(ControlCall& call, Reply& now) {
     after = Place::of(*options->after);
     if (!after) {
       return now.error(
-          "ERR this is no place; a watch answers with one, and each change tells its own");
+          "ERR invalid watch position; use one from the reply to RAM.WATCH, or from an event");
     }
   }
   const Watched watched{std::string(call.table), std::string(call.words[1]), options->is_prefix};

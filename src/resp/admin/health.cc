@@ -48,7 +48,7 @@ Status why_unwell(const NodeStatus& status) {
     case Health::kLoads:
       return Status::joining("this node is joining the cluster" + why);
     case Health::kCutOff:
-      return Status::unavailable("this node reaches no majority" + why);
+      return Status::unavailable("this node cannot reach a quorum" + why);
     case Health::kLeaves:
       return Status::unavailable("this node is leaving the cluster" + why);
   }

@@ -64,7 +64,7 @@ struct Transaction {
   std::vector<Deferred> commands;
   std::map<std::pair<std::string, std::string>, Watch> watches;  // by table and key
   // A WATCH was refused: what changes meanwhile is not known, and EXEC does nothing.
-  bool is_blind = false;
+  bool has_failed_watch = false;
   size_t bytes = 0;  // of all that
 };
 

@@ -213,7 +213,7 @@ Parser::Progress Parser::step_count(std::string_view input) {
   const Progress progress = read_number(input, "multibulk length", count);
   if (progress != Progress::kRequest) return progress;
   if (count > static_cast<int64_t>(limits_.arguments_max)) {
-    if (limits_.of_strangers) return malformed("unauthenticated multibulk length");
+    if (limits_.is_unauthenticated) return malformed("unauthenticated multibulk length");
     return malformed("invalid multibulk length: at most " + std::to_string(limits_.arguments_max) +
                      " arguments");
   }
@@ -232,7 +232,7 @@ Parser::Progress Parser::step_bulk_size(std::string_view input) {
   if (progress != Progress::kRequest) return progress;
   if (bytes < 0) return malformed("invalid bulk length");
   if (bytes > static_cast<int64_t>(limits_.bulk_bytes_max)) {
-    if (limits_.of_strangers) return malformed("unauthenticated bulk length");
+    if (limits_.is_unauthenticated) return malformed("unauthenticated bulk length");
     return malformed("invalid bulk length: at most " + std::to_string(limits_.bulk_bytes_max) +
                      " bytes");
   }

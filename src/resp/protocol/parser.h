@@ -42,7 +42,7 @@ class Parser {
     // A whole request. Below 4 GiB: spans are 32 bits.
     size_t request_bytes_max = kClientInputBytesMax;
     // Of a client that has not said who it is: then these are not the limits for all.
-    bool of_strangers = false;
+    bool is_unauthenticated = false;
   };
 
   enum class Progress : uint8_t {

@@ -33,7 +33,7 @@ void CachedKeys::close() {
   wake_ = nullptr;
 }
 
-// ---- who looks ----
+// ---- tracked reads ----
 
 void CachedKeys::note(std::string_view table, std::string_view key, uint64_t client) {
   std::string name = name_of(table, key);

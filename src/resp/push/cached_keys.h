@@ -53,7 +53,7 @@ class CachedKeys {
 
   // `client` is about to look at it.
   void note(std::string_view table, std::string_view key, uint64_t client);
-  // Somebody wants to know of all keys that begin so; or `by` -1: no more.
+  // Adds a BCAST client for this prefix, or removes one if `by` is -1.
   void follow(std::string_view prefix, int by);
 
   void hear(const Result<Change>& heard);

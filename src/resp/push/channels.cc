@@ -34,50 +34,50 @@ Channels::Channels(Node& node, std::shared_ptr<Completions> completions, Log& lo
       log_(log),
       sentinel_(node, completions_, std::move(master_name)) {}
 
-Status Channels::listen(const Topic& topic, Crowd& crowd) {
+Status Channels::listen(const Topic& topic, TopicSubscribers& group) {
   const auto hear = [completions = completions_,
-                     number = crowd.number](const Result<Message>& message) {
+                     number = group.number](const Result<Message>& message) {
     completions->push_heard(number, message);
   };
   Result<Subscription> made = node_.subscribe(topic.name, hear, topic.kind);
   if (!made.ok()) return made.status();
-  crowd.at_node = *std::move(made);
+  group.at_node = *std::move(made);
   return {};
 }
 
-void Channels::count(Crowd& crowd) {
-  if (crowd.at_node) crowd.at_node->count_as(crowd.clients.size());
+void Channels::count(TopicSubscribers& group) {
+  if (group.at_node) group.at_node->count_as(group.clients.size());
 }
 
 Status Channels::subscribe(Subscriber& subscriber, const Topic& topic) {
-  const auto [place, is_new] = crowds_.try_emplace(topic);
-  Crowd& crowd = place->second;
+  const auto [place, is_new] = by_topic_.try_emplace(topic);
+  TopicSubscribers& group = place->second;
   if (is_new) {
-    crowd.number = ++last_number_;
-    by_number_.emplace(crowd.number, place);
+    group.number = ++last_number_;
+    by_number_.emplace(group.number, place);
     ++topics_[static_cast<size_t>(topic.kind)];
     sentinel_.want(topic);
   }
-  if (!crowd.at_node) {
-    Status joined = listen(topic, crowd);
+  if (!group.at_node) {
+    Status joined = listen(topic, group);
     if (!joined.ok() && !SentinelEvents::is_known(topic)) {
       if (is_new) drop(place);
       return joined;
     }
     some_wait_ |= !joined.ok();
   }
-  crowd.clients.emplace(subscriber.state().id, &subscriber);
-  count(crowd);
+  group.clients.emplace(subscriber.state().id, &subscriber);
+  count(group);
   // Nobody can publish on a local topic, so its count does not matter.
   if (subscriber.state().topics.add(topic) && !is_local(topic)) {
-    hold_until_counted(subscriber, crowd);
+    hold_until_counted(subscriber, group);
   }
   return {};
 }
 
 void Channels::unsubscribe(Subscriber& subscriber, const Topic& topic) {
   if (!subscriber.state().topics.remove(topic)) return;
-  const auto place = crowds_.find(topic);
+  const auto place = by_topic_.find(topic);
   leave(subscriber, place->second);
   hold_until_counted(subscriber, place->second);
   if (place->second.clients.empty()) drop(place);
@@ -85,21 +85,21 @@ void Channels::unsubscribe(Subscriber& subscriber, const Topic& topic) {
 
 void Channels::forget(Subscriber& subscriber) {
   for (const Topic& topic : std::exchange(subscriber.state().topics, {})) {
-    const auto place = crowds_.find(topic);
+    const auto place = by_topic_.find(topic);
     leave(subscriber, place->second);
     if (place->second.clients.empty()) drop(place);
   }
 }
 
-void Channels::leave(Subscriber& subscriber, Crowd& crowd) {
-  crowd.clients.erase(subscriber.state().id);
-  count(crowd);
+void Channels::leave(Subscriber& subscriber, TopicSubscribers& group) {
+  group.clients.erase(subscriber.state().id);
+  count(group);
 }
 
-void Channels::hold_until_counted(Subscriber& subscriber, const Crowd& crowd) {
-  if (!crowd.at_node) return;
+void Channels::hold_until_counted(Subscriber& subscriber, const TopicSubscribers& group) {
+  if (!group.at_node) return;
   ++subscriber.state().uncounted;
-  crowd.at_node->when_counted([completions = completions_, client = subscriber.state().id] {
+  group.at_node->when_counted([completions = completions_, client = subscriber.state().id] {
     completions->push_counted(client);
   });
 }
@@ -112,11 +112,11 @@ bool Channels::is_local(const Topic& topic) {
   return SentinelEvents::is_known(topic) || topic.name == kInvalidationChannel;
 }
 
-void Channels::drop(Crowds::iterator place) {
+void Channels::drop(SubscribersByTopic::iterator place) {
   sentinel_.forget(place->first);
   by_number_.erase(place->second.number);
   --topics_[static_cast<size_t>(place->first.kind)];
-  crowds_.erase(place);
+  by_topic_.erase(place);
 }
 
 // ---- what is told ----
@@ -139,9 +139,10 @@ SharedBytes Channels::share(std::string bytes) const {
   return SharedBytes(counted, counted->view());
 }
 
-void Channels::tell(const Topic& topic, const Crowd& crowd, const Completed::Heard& heard) {
+void Channels::tell(const Topic& topic, const TopicSubscribers& group,
+                    const Completed::Heard& heard) {
   std::array<SharedBytes, 2> bytes;
-  for (const auto& [id, subscriber] : crowd.clients) {
+  for (const auto& [id, subscriber] : group.clients) {
     const Version version = subscriber->state().version;
     SharedBytes& mine = bytes[version == Version::k3 ? 1 : 0];
     if (mine.empty()) mine = encode(topic, heard, version);
@@ -152,10 +153,10 @@ void Channels::tell(const Topic& topic, const Crowd& crowd, const Completed::Hea
 void Channels::tell_sentinel_events() {
   std::map<std::string, std::vector<SentinelEvent>> by_own_way;
   for (const Topic& topic : sentinel_.topics()) {
-    for (const auto& [id, subscriber] : crowds_.at(topic).clients) {
+    for (const auto& [id, subscriber] : by_topic_.at(topic).clients) {
       const SubscriberState& state = subscriber->state();
-      const auto [events, is_new] = by_own_way.try_emplace(state.own_way);
-      if (is_new) events->second = sentinel_.events(state.own_way);
+      const auto [events, is_new] = by_own_way.try_emplace(state.unadvertised_address);
+      if (is_new) events->second = sentinel_.events(state.unadvertised_address);
       for (const SentinelEvent& event : events->second) {
         if (!event.is_for(topic)) continue;
         const Completed::Heard heard{
@@ -173,13 +174,13 @@ void Channels::deliver(const Completed::Heard& heard) {
   }
   const auto found = by_number_.find(heard.topic);
   if (found == by_number_.end()) return;  // nobody wants it any more
-  auto& [topic, crowd] = *found->second;
-  if (heard.ended.ok()) return tell(topic, crowd, heard);
-  crowd.at_node.reset();
+  auto& [topic, group] = *found->second;
+  if (heard.ended.ok()) return tell(topic, group, heard);
+  group.at_node.reset();
   if (SentinelEvents::is_known(topic)) {
     some_wait_ = true;
   } else {
-    dismiss(crowd, heard.ended.message());
+    dismiss(group, heard.ended.message());
   }
 }
 
@@ -188,16 +189,16 @@ void Channels::tell_here(std::string_view channel, std::string_view text) {
                                .channel = std::string(channel),
                                .text = std::string(text),
                                .ended = {}};
-  const auto plain = crowds_.find({ChannelKind::kPlain, heard.channel});
-  if (plain != crowds_.end()) tell(plain->first, plain->second, heard);
-  auto at = crowds_.lower_bound({ChannelKind::kPattern, {}});
-  for (; at != crowds_.end() && at->first.kind == ChannelKind::kPattern; ++at) {
+  const auto plain = by_topic_.find({ChannelKind::kPlain, heard.channel});
+  if (plain != by_topic_.end()) tell(plain->first, plain->second, heard);
+  auto at = by_topic_.lower_bound({ChannelKind::kPattern, {}});
+  for (; at != by_topic_.end() && at->first.kind == ChannelKind::kPattern; ++at) {
     if (glob_match(at->first.name, channel)) tell(at->first, at->second, heard);
   }
 }
 
-void Channels::dismiss(const Crowd& crowd, std::string_view why) {
-  for (const auto& [id, subscriber] : crowd.clients) {
+void Channels::dismiss(const TopicSubscribers& group, std::string_view why) {
+  for (const auto& [id, subscriber] : group.clients) {
     if (!subscriber->is_open()) continue;
     ++ended_;
     why_ended_ = why;
@@ -206,18 +207,18 @@ void Channels::dismiss(const Crowd& crowd, std::string_view why) {
 }
 
 void Channels::dismiss_all(std::string_view why) {
-  for (const auto& [topic, crowd] : crowds_) {
-    if (!is_local(topic)) dismiss(crowd, why);
+  for (const auto& [topic, group] : by_topic_) {
+    if (!is_local(topic)) dismiss(group, why);
   }
 }
 
 void Channels::sweep() {
   sentinel_.poll();
   if (std::exchange(some_wait_, false)) {
-    for (auto& [topic, crowd] : crowds_) {
-      if (crowd.at_node || !SentinelEvents::is_known(topic)) continue;
-      some_wait_ |= !listen(topic, crowd).ok();
-      count(crowd);
+    for (auto& [topic, group] : by_topic_) {
+      if (group.at_node || !SentinelEvents::is_known(topic)) continue;
+      some_wait_ |= !listen(topic, group).ok();
+      count(group);
     }
   }
   if (const size_t ended = std::exchange(ended_, 0); ended > 0) {

@@ -71,30 +71,30 @@ class Channels {
   void sweep();
 
  private:
-  // Who subscribes to one thing.
-  struct Crowd {
+  // The clients that subscribe to one channel or pattern.
+  struct TopicSubscribers {
     uint64_t number = 0;                      // by which the node calls it
     std::optional<Subscription> at_node;      // none: it has ended, or is not taken yet
     std::map<uint64_t, Subscriber*> clients;  // by id
   };
-  using Crowds = std::map<Topic, Crowd>;
+  using SubscribersByTopic = std::map<Topic, TopicSubscribers>;
 
-  Status listen(const Topic& topic, Crowd& crowd);
-  static void leave(Subscriber& subscriber, Crowd& crowd);
-  void drop(Crowds::iterator crowd);
-  static void count(Crowd& crowd);
-  void tell(const Topic& topic, const Crowd& crowd, const Completed::Heard& heard);
+  Status listen(const Topic& topic, TopicSubscribers& group);
+  static void leave(Subscriber& subscriber, TopicSubscribers& group);
+  void drop(SubscribersByTopic::iterator group);
+  static void count(TopicSubscribers& group);
+  void tell(const Topic& topic, const TopicSubscribers& group, const Completed::Heard& heard);
   void tell_sentinel_events();
   SharedBytes encode(const Topic& topic, const Completed::Heard& heard, Version version) const;
-  void hold_until_counted(Subscriber& subscriber, const Crowd& crowd);
-  void dismiss(const Crowd& crowd, std::string_view why);
+  void hold_until_counted(Subscriber& subscriber, const TopicSubscribers& group);
+  void dismiss(const TopicSubscribers& group, std::string_view why);
 
   Node& node_;
   const std::shared_ptr<Completions> completions_;
   Log& log_;
   SentinelEvents sentinel_;
-  Crowds crowds_;
-  std::map<uint64_t, Crowds::iterator> by_number_;
+  SubscribersByTopic by_topic_;
+  std::map<uint64_t, SubscribersByTopic::iterator> by_number_;
   uint64_t last_number_ = SentinelEvents::kNumber;
   std::array<size_t, 3> topics_{};
   bool some_wait_ = false;  // of Sentinel's topics, to be taken by the node

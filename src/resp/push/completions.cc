@@ -90,8 +90,8 @@ void Completions::push_heard(uint64_t topic, const Result<Message>& heard) {
             {.topic = topic,
              .channel = {},
              .text = {},
-             .ended = Status::overloaded("more was published on a channel than this server could "
-                                         "pass on")});
+             .ended = Status::overloaded(
+                 "messages were published on a channel faster than this node could deliver them")});
         return;
       }
     }

@@ -97,11 +97,11 @@ struct SentinelDiff {
 
   // To a client that can use no advertised address, each node names itself as the master. So any
   // node that fails may have been that client's master, and this one takes its place.
-  void add_all_for(const std::string& own_way) const {
+  void add_all_for(const std::string& unadvertised_address) const {
     for (const auto& [address, was_up] : before.is_up) {
       if (!was_up || is_up_in(now, address)) continue;
       add_master_down(address);
-      add_switch(address, with_host(own_way, now.self));
+      add_switch(address, with_host(unadvertised_address, now.self));
     }
   }
 };
@@ -189,11 +189,11 @@ bool SentinelEvents::update() {
   return !before_.master.empty() && before_ != now_;
 }
 
-std::vector<SentinelEvent> SentinelEvents::events(const std::string& own_way) const {
+std::vector<SentinelEvent> SentinelEvents::events(const std::string& unadvertised_address) const {
   std::vector<SentinelEvent> events;
   const auto add_under = [&](const std::string& name) {
     const SentinelDiff diff{before_, now_, name, events};
-    own_way.empty() ? diff.add_all() : diff.add_all_for(own_way);
+    unadvertised_address.empty() ? diff.add_all() : diff.add_all_for(unadvertised_address);
   };
   add_under(master_name_);
   for (const std::string& name : other_names_) add_under(name);

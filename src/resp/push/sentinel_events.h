@@ -68,8 +68,8 @@ class SentinelEvents {
   void poll();
   // Takes the view that has come. True if it differs from the one before.
   bool update();
-  // What the last update changed. `own_way`: see SubscriberState.
-  std::vector<SentinelEvent> events(const std::string& own_way) const;
+  // What the last update changed. `unadvertised_address`: see SubscriberState.
+  std::vector<SentinelEvent> events(const std::string& unadvertised_address) const;
 
  private:
   struct Inbox;

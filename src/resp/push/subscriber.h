@@ -29,14 +29,14 @@ using ClientWatches = std::map<Watched, WatchState>;
 struct SubscriberState {
   uint64_t id = 0;
   Version version = Version::k2;
-  // Where it reaches this node, if the addresses that members tell of each other are not for it:
-  // those speak TLS and it does not, or the other way round.
-  std::string own_way;
+  // The address at which it reached this node, if it cannot use the addresses that members
+  // advertise: those are for TLS and it is not, or the reverse. Otherwise empty.
+  std::string unadvertised_address;
 
-  Topics topics;                     // kept by Channels
-  size_t uncounted = 0;              // changes of `topics` that the other nodes do not count yet
-  ClientWatches watches;             // kept by Watchers
-  std::unique_ptr<Tracked> tracked;  // kept by Tracking; null: CLIENT TRACKING is off
+  Topics topics;          // kept by Channels
+  size_t uncounted = 0;   // changes of `topics` that the other nodes do not count yet
+  ClientWatches watches;  // kept by Watchers
+  std::unique_ptr<TrackingState> tracked;  // kept by Tracking; null: CLIENT TRACKING is off
 };
 
 // No call destroys the subscriber, or calls back into this folder.

@@ -13,7 +13,7 @@
 namespace ram::resp {
 
 // What clients are to forget. Its bytes are made once for each protocol.
-struct Outdated {
+struct Invalidation {
   CachedKeys::Stale stale;
   bool is_all = false;
   std::array<SharedBytes, 2> bytes;
@@ -23,19 +23,19 @@ namespace {
 
 // Others have their turn then.
 constexpr size_t kToldAtOnce = 1'024;
-// Who would have more to forget later, or looks at more at once, is to forget everything.
+// A client with more pending invalidations, or more keys read at once, must drop its whole cache.
 constexpr size_t kLateMax = 1'024;
 constexpr size_t kKnownMax = 10'000;
 
-std::shared_ptr<Outdated> everything() {
-  auto all = std::make_shared<Outdated>();
+std::shared_ptr<Invalidation> everything() {
+  auto all = std::make_shared<Invalidation>();
   all->is_all = true;
   return all;
 }
 
 // Whether nobody else changed anything meanwhile. It is not enough that the last change is its own:
 // that may build on another's, as APPEND does.
-bool has_written_all(const Tracked& tracked, uint64_t first, uint64_t last) {
+bool has_written_all(const TrackingState& tracked, uint64_t first, uint64_t last) {
   for (uint64_t revision = first; revision <= last; ++revision) {
     if (!tracked.has_written(revision)) return false;
   }
@@ -56,9 +56,9 @@ Tracking::~Tracking() {
   keys_->close();
 }
 
-// ---- who wants to know ----
+// ---- tracking clients ----
 
-// Who knew something before has missed what changed since the last time.
+// Clients that were tracking before have missed the changes since the last watch ended.
 Status Tracking::listen() {
   (void)keys_->take_news();  // of nobody's; so the next one wakes
   Result<Watch> watch =
@@ -68,7 +68,7 @@ Status Tracking::listen() {
   return {};
 }
 
-Status Tracking::begin(Subscriber& subscriber, Tracked tracked) {
+Status Tracking::begin(Subscriber& subscriber, TrackingState tracked) {
   if (!watch_) {
     if (Status heard = listen(); !heard.ok()) return heard;
     if (!clients_.empty()) keys_->doubt();
@@ -86,12 +86,12 @@ Status Tracking::begin(Subscriber& subscriber, Tracked tracked) {
     broadcasts_[prefix].insert(client.id);
   }
   clients_.insert(client.id);
-  client.tracked = std::make_unique<Tracked>(std::move(tracked));
+  client.tracked = std::make_unique<TrackingState>(std::move(tracked));
   return {};
 }
 
 void Tracking::end(Subscriber& subscriber) {
-  const std::unique_ptr<Tracked> tracked = std::move(subscriber.state().tracked);
+  const std::unique_ptr<TrackingState> tracked = std::move(subscriber.state().tracked);
   if (tracked == nullptr) return;
   for (const std::string& prefix : tracked->prefixes) {
     keys_->follow(prefix, -1);
@@ -137,7 +137,7 @@ void Tracking::follow(Subscriber& subscriber, std::span<const Looked> known) {
         has_written_all(*subscriber.state().tracked, *each.revision + 1, found->revision)) {
       continue;
     }
-    auto other = std::make_shared<Outdated>();
+    auto other = std::make_shared<Invalidation>();
     other->stale.table = each.table;
     other->stale.key = each.key;
     tell(subscriber, other);
@@ -157,7 +157,7 @@ void Tracking::turn() {
   const bool has_rest = !stale_.empty();
   if (!has_rest) take_news();
   for (size_t told = 0; told < kToldAtOnce && !stale_.empty(); stale_.pop_front()) {
-    told += 1 + tell_who_cares(std::move(stale_.front()));
+    told += 1 + tell_interested(std::move(stale_.front()));
   }
   if (has_rest || !stale_.empty()) wake_();
 }
@@ -174,21 +174,21 @@ void Tracking::take_news() {
 
 void Tracking::tell_all() {
   stale_.clear();
-  if (mistakes_.goes_on_deaf) return;
-  const std::shared_ptr<Outdated> all = everything();
+  if (injected_bugs_.ignores_gaps) return;
+  const std::shared_ptr<Invalidation> all = everything();
   for (const uint64_t client : clients_) {
     if (Subscriber* const subscriber = find(client)) tell(*subscriber, all);
   }
 }
 
 // Returns how many were looked at for it.
-size_t Tracking::tell_who_cares(CachedKeys::Stale stale) {
-  const auto what = std::make_shared<Outdated>();
+size_t Tracking::tell_interested(CachedKeys::Stale stale) {
+  const auto what = std::make_shared<Invalidation>();
   what->stale = std::move(stale);
   const auto tell_each = [&](const auto& clients, bool by_prefix) {
     for (const uint64_t client : clients) {
       Subscriber* const subscriber = find(client);
-      const Tracked* const tracked =
+      const TrackingState* const tracked =
           subscriber == nullptr ? nullptr : subscriber->state().tracked.get();
       // It may have changed how it wants to know.
       if (tracked != nullptr && tracked->broadcasts == by_prefix) tell(*subscriber, what);
@@ -204,9 +204,9 @@ size_t Tracking::tell_who_cares(CachedKeys::Stale stale) {
 }
 
 // Requires: the client tracks.
-void Tracking::tell(Subscriber& subscriber, const std::shared_ptr<Outdated>& what) {
-  Tracked& tracked = *subscriber.state().tracked;
-  const uint64_t behind = mistakes_.tells_early ? 0 : subscriber.under_way();
+void Tracking::tell(Subscriber& subscriber, const std::shared_ptr<Invalidation>& what) {
+  TrackingState& tracked = *subscriber.state().tracked;
+  const uint64_t behind = injected_bugs_.tells_early ? 0 : subscriber.under_way();
   if (behind == 0 && tracked.late.empty()) return pass_on(subscriber, *what);
   if (!std::exchange(tracked.is_late, true)) late_.push_back(subscriber.state().id);
   // With everything it forgets this, too.
@@ -228,9 +228,9 @@ void Tracking::settle() {
 bool Tracking::settle(uint64_t client) {
   Subscriber* const subscriber = find(client);
   if (subscriber == nullptr || subscriber->state().tracked == nullptr) return true;
-  Tracked& tracked = *subscriber->state().tracked;
+  TrackingState& tracked = *subscriber->state().tracked;
   while (!tracked.late.empty() && subscriber->has_answered(tracked.late.front().behind)) {
-    const std::shared_ptr<Outdated> what = std::move(tracked.late.front().what);
+    const std::shared_ptr<Invalidation> what = std::move(tracked.late.front().what);
     tracked.late.pop();
     pass_on(*subscriber, *what);
   }
@@ -239,18 +239,18 @@ bool Tracking::settle(uint64_t client) {
 }
 
 // With NOLOOP a client knows what it wrote, but not what others have made of it since.
-void Tracking::pass_on(Subscriber& subscriber, Outdated& what) {
-  const Tracked& tracked = *subscriber.state().tracked;
+void Tracking::pass_on(Subscriber& subscriber, Invalidation& what) {
+  const TrackingState& tracked = *subscriber.state().tracked;
   const CachedKeys::Stale& stale = what.stale;
   if (!tracked.has_written(stale.revision)) return send(subscriber, what);
-  if (tracked.broadcasts || mistakes_.drops_own) return;
+  if (tracked.broadcasts || injected_bugs_.drops_own) return;
   const Looked known{stale.table, stale.key,
                      stale.is_there ? std::optional(stale.revision) : std::nullopt};
   follow(subscriber, {&known, 1});
 }
 
-void Tracking::send(Subscriber& subscriber, Outdated& what) {
-  Tracked& tracked = *subscriber.state().tracked;
+void Tracking::send(Subscriber& subscriber, Invalidation& what) {
+  TrackingState& tracked = *subscriber.state().tracked;
   // BCAST tells names of keys that the client has not asked for: only those that it might read.
   const bool is_unasked = tracked.broadcasts && !what.is_all;
   if (is_unasked && !subscriber.may_read(what.stale.table, what.stale.key)) return;
@@ -270,20 +270,20 @@ void Tracking::send(Subscriber& subscriber, Outdated& what) {
 }
 
 // Whether the client belongs to another front, which will send it the invalidation.
-bool Tracking::forward(uint64_t client, const Outdated& what) const {
+bool Tracking::forward(uint64_t client, const Invalidation& what) const {
   return directory_.find(client) == nullptr &&
          directory_.forward(client, what.is_all ? std::nullopt : std::optional(what.stale.key));
 }
 
 void Tracking::deliver(Subscriber& to, const std::optional<std::string>& key) {
   if (!to.is_open()) return;
-  Outdated what;
+  Invalidation what;
   what.is_all = !key;
   what.stale.key = key.value_or("");
   write(to, what);
 }
 
-void Tracking::write(Subscriber& to, Outdated& what) {
+void Tracking::write(Subscriber& to, Invalidation& what) {
   // RESP2 has no pushes, so an invalidation is a pub/sub message to another connection.
   const Version version = to.state().version;
   const bool by_message = version == Version::k2;

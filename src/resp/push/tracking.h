@@ -34,11 +34,11 @@ namespace ram::resp {
 
 class Tracking {
  public:
-  // Errors on purpose: what looks after clients' caches must notice them.
-  struct Mistakes {
+  // The model test must catch each of these.
+  struct InjectedBugs {
     bool tells_early = false;   // whatever a client still waits for
-    bool drops_own = false;     // who wrote a key itself is not told what others make of it
-    bool goes_on_deaf = false;  // when something was missed
+    bool drops_own = false;     // a writer is not told of later changes to its key
+    bool ignores_gaps = false;  // when something was missed
   };
 
   struct Clients {
@@ -56,7 +56,7 @@ class Tracking {
   Tracking& operator=(const Tracking&) = delete;
 
   // Not OK: the node tells nobody what changes, for this reason.
-  Status begin(Subscriber& subscriber, Tracked tracked);
+  Status begin(Subscriber& subscriber, TrackingState tracked);
   void end(Subscriber& subscriber);
 
   // The client is about to read the keys of a command. Requires: begin().
@@ -72,7 +72,7 @@ class Tracking {
   bool is_active() const { return watch_ || !clients_.empty() || !late_.empty(); }
   // Tells what was heard, a turn's worth at a time.
   void turn();
-  // Tells who has the replies now that it waited for.
+  // Sends the invalidations that were waiting for earlier replies.
   void settle();
   // Each second or so. A node that cannot confirm within `timeout` that it is current is cut off.
   void sweep(std::optional<Duration> timeout);
@@ -80,19 +80,19 @@ class Tracking {
   size_t clients() const { return clients_.size(); }
   CachedKeys& keys() { return *keys_; }
   const CachedKeys& keys() const { return *keys_; }
-  Mistakes& mistakes() { return mistakes_; }
+  InjectedBugs& injected_bugs() { return injected_bugs_; }
 
  private:
   Status listen();
   void take_news();
   void tell_all();
-  size_t tell_who_cares(CachedKeys::Stale stale);
-  void tell(Subscriber& subscriber, const std::shared_ptr<Outdated>& what);
+  size_t tell_interested(CachedKeys::Stale stale);
+  void tell(Subscriber& subscriber, const std::shared_ptr<Invalidation>& what);
   bool settle(uint64_t client);
-  void pass_on(Subscriber& subscriber, Outdated& what);
-  void send(Subscriber& subscriber, Outdated& what);
-  bool forward(uint64_t client, const Outdated& what) const;
-  void write(Subscriber& to, Outdated& what);
+  void pass_on(Subscriber& subscriber, Invalidation& what);
+  void send(Subscriber& subscriber, Invalidation& what);
+  bool forward(uint64_t client, const Invalidation& what) const;
+  void write(Subscriber& to, Invalidation& what);
   Subscriber* find(uint64_t client) const;
 
   Node& node_;
@@ -105,7 +105,7 @@ class Tracking {
   std::optional<Watch> watch_;  // none: nobody wants to know, or the node does not tell
   std::deque<CachedKeys::Stale> stale_;
   std::vector<uint64_t> late_;  // clients that are told later
-  Mistakes mistakes_;
+  InjectedBugs injected_bugs_;
 };
 
 }  // namespace ram::resp

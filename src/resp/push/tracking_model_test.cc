@@ -124,12 +124,12 @@ class TrackingModelTest : public FrontTest {
   }
 
   // Who has an old value in the end; empty: nobody.
-  std::string run(uint64_t seed, const Tracking::Mistakes& mistakes) {
+  std::string run(uint64_t seed, const Tracking::InjectedBugs& injected_bugs) {
     Random random(seed);
     FrontOptions options;
     options.keys_per_turn = 2;
     make_front(std::move(options));
-    front_->tracking().mistakes() = mistakes;
+    front_->tracking().injected_bugs() = injected_bugs;
     fake_node().lease = random.one_in(2);
     TestClient& writer = connect();
     std::vector<Cache> caches;
@@ -205,9 +205,9 @@ TEST_F(TrackingModelTest, NobodyKeepsAnOldValue) {
 }
 
 TEST_F(TrackingModelTest, MistakesAreNoticed) {
-  const Tracking::Mistakes kMistakes[] = {
-      {.tells_early = true}, {.drops_own = true}, {.goes_on_deaf = true}};
-  for (const Tracking::Mistakes& mistake : kMistakes) {
+  const Tracking::InjectedBugs kMistakes[] = {
+      {.tells_early = true}, {.drops_own = true}, {.ignores_gaps = true}};
+  for (const Tracking::InjectedBugs& mistake : kMistakes) {
     uint64_t seed = 0;
     while (seed < kSeeds && run(seed, mistake).empty()) ++seed;
     EXPECT_LT(seed, kSeeds) << "number " << &mistake - kMistakes;

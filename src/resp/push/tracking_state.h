@@ -16,9 +16,9 @@
 
 namespace ram::resp {
 
-struct Outdated;  // tracking.cc
+struct Invalidation;  // tracking.cc
 
-struct Tracked {
+struct TrackingState {
   bool broadcasts = false;  // BCAST: it is told of all keys with one of its prefixes
   bool opts_in = false;
   bool opts_out = false;
@@ -49,11 +49,11 @@ struct Tracked {
 
   // It is told when that command of its connection is answered, and all before it.
   struct Late {
-    std::shared_ptr<Outdated> what;
+    std::shared_ptr<Invalidation> what;
     uint64_t behind;
   };
   Fifo<Late> late;
-  bool is_late = false;  // it is on the list of those who have such
+  bool is_late = false;  // Tracking has this client on its list for settle()
 };
 
 }  // namespace ram::resp

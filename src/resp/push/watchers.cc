@@ -48,7 +48,7 @@ Result<Place> Watchers::begin(Subscriber& subscriber, const Watched& watched,
   Place start = after.value_or(now);
   if (Status known = feed_.check(start); !known.ok()) return known;
   if (bytes_ + watch_bytes(watched) > kWatchesBytesMax) {
-    return Status::overloaded("this node has as many watches as it may have, " +
+    return Status::overloaded("this node has reached its limit for watches, " +
                               std::to_string(kWatchesBytesMax >> 20) + " MiB of them");
   }
   end(subscriber, watched);
@@ -300,7 +300,7 @@ void Watchers::sweep() {
   }
   if (const size_t ended = std::exchange(ended_, 0); ended > 0) {
     log_.warning("closed watchers=" + std::to_string(ended) +
-                 ", so that they go on elsewhere from their last place: " + why_ended_);
+                 ", so that they resume elsewhere from their last position: " + why_ended_);
   }
 }
 

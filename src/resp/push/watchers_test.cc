@@ -55,12 +55,12 @@ TEST_F(WatchersTest, GoesOnAfterAPlace) {
 
 TEST_F(WatchersTest, WhatCannotBeIsRefused) {
   EXPECT_TRUE(say(one, "RAM.WATCH a AFTER 99").starts_with("-GONE what came after this place"));
-  EXPECT_TRUE(say(one, "RAM.WATCH a AFTER x").starts_with("-ERR this is no place"));
+  EXPECT_TRUE(say(one, "RAM.WATCH a AFTER x").starts_with("-ERR invalid watch position"));
   EXPECT_EQ(say(one, "RAM.WATCH a AFTER"), "-ERR syntax error");
   EXPECT_EQ(say(one, "RAM.UNWATCH a b"), "-ERR syntax error");
   say(one, "MULTI");
   say(one, "RAM.WATCH a");
-  EXPECT_EQ(say(one, "EXEC"), "*1 -ERR a watch begins outside of MULTI");
+  EXPECT_EQ(say(one, "EXEC"), "*1 -ERR RAM.WATCH is not allowed inside MULTI");
   // In RESP2 a client that watches something says nothing else.
   say(one, "RAM.WATCH a");
   EXPECT_TRUE(say(one, "GET a").starts_with("-ERR Can't execute 'get'"));

@@ -1,6 +1,5 @@
-// Where it stands that a cluster is being founded from a dump: a key of a table of the system's
-// own, from the first write of the cluster until it has all. While it is there, no node answers
-// clients (ServerState::serves).
+// The key in a system table that marks a bootstrap from a dump. It exists from the first write of
+// the cluster until the dump is loaded, and no node serves clients meanwhile (ServerState::serves).
 #pragma once
 
 #include <string_view>
@@ -10,16 +9,17 @@
 
 namespace ram::resp {
 
-inline constexpr auto kFoundingTableBytes = system_table_name("founding");
-inline constexpr std::string_view kFoundingTable{kFoundingTableBytes.data(),
-                                                 kFoundingTableBytes.size()};
-inline constexpr std::string_view kFoundingKey = "state";
+inline constexpr auto kBootstrapTableBytes = system_table_name("founding");
+inline constexpr std::string_view kBootstrapTable{kBootstrapTableBytes.data(),
+                                                  kBootstrapTableBytes.size()};
+inline constexpr std::string_view kBootstrapKey = "state";
 
-// What who waits is told.
-inline constexpr std::string_view kFoundingFromDump =
-    "the dump that the cluster is being founded from";
+// What a waiting node reports.
+inline constexpr std::string_view kBootstrappingFromDump =
+    "the dump that the cluster is being bootstrapped from";
 inline constexpr std::string_view kDumpIsMissing =
-    "this node to be started with --found-from, as others were: they found the cluster from a dump";
+    "this node to be started with --found-from, as others were: they bootstrap the cluster from a "
+    "dump";
 
 // What stands there is "1 WRITES LOADER ..." (cli/serve/dump_bootstrap.h), and LOADER 0 until all
 // founders have said which dump they have.

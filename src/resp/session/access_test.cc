@@ -57,7 +57,7 @@ TEST_F(AccessTest, ThePasswordOfTheNodeRulesOnlyWhereTheUsersAreKnown) {
 
   fake_node().fence_status = nullptr;
   FrontOptions options;
-  options.founds_from_dump = true;
+  options.bootstraps_from_dump = true;
   make_front(options);
   set_password("secret");
   EXPECT_TRUE(ask(connect_as("secret"), "ACL SETUSER bob on\r\n").starts_with("-LOADING "));

@@ -15,7 +15,7 @@ constexpr Duration kIdle = std::chrono::seconds(10);
 constexpr Parser::Limits kUnauthenticatedRequests{.arguments_max = 10,
                                                   .bulk_bytes_max = 16'384,
                                                   .inline_bytes_max = 16'384,
-                                                  .of_strangers = true};
+                                                  .is_unauthenticated = true};
 constexpr size_t kUnauthenticatedUnparsedMax = 16'384;
 constexpr size_t kUnauthenticatedUnreadMax = 16'384;
 // Behind a blocked command. The end of the input is seen only when all before it has been read.

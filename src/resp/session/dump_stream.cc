@@ -105,7 +105,7 @@ bool DumpStream::look_on(std::string& piece) {
   return true;
 }
 
-// Who has it will not be there where the dump is loaded: a lock would stay for ever.
+// An ephemeral key has no owner where the dump is loaded, so a lock would stay for ever.
 bool DumpStream::is_owned(std::string_view key, const Found& found) const {
   return std::ranges::any_of(owned_, [&](const std::string& rows) {
     const auto row = taken_->moment.get(rows, value::owned_row(tables_.back(), key));
@@ -152,7 +152,8 @@ void DumpStream::give_up(std::string why) {
 void DumpStream::look() {
   if (taken_ == nullptr) return;
   if (clock_.now() - asked_at_ > kPatience) {
-    return give_up("its reader took nothing for 20 s, and old versions are kept for it meanwhile");
+    return give_up(
+        "its client read nothing for 20 s, while the node had to keep old versions of keys for it");
   }
   const uint64_t bytes = memory_->bytes;
   if (memory_bound_ == 0 && bytes != 0) {
@@ -161,8 +162,8 @@ void DumpStream::look() {
   }
   if (memory_bound_ != 0 && bytes > memory_bound_) {
     return give_up(
-        "what is written meanwhile took half of the memory that was free (--max-memory); read it "
-        "faster, from a node nearby, or when less is written");
+        "what is written during the dump has used half of the free memory (--max-memory); read "
+        "faster, use a nearby node, or dump when there are fewer writes");
   }
   node_.status([memory = memory_](const Result<NodeStatus>& status) {
     if (!status.ok()) return;

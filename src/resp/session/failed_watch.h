@@ -1,10 +1,9 @@
-// After a WATCH that was answered with an error, by whomever, nobody knows what changes meanwhile:
-// the next EXEC does nothing.
+// A WATCH that fails watches nothing, so the next EXEC must not run.
 #pragma once
 
 #include <memory>
 
-#include "resp/session/connection.h"
+#include "resp/session/client.h"
 
 namespace ram::resp {
 
@@ -12,7 +11,7 @@ namespace ram::resp {
 inline void on_failed(const Command& command, Client& client) {
   if (!command.has(kGuardsExec) || client.in_multi()) return;
   if (client.transaction == nullptr) client.transaction = std::make_unique<Transaction>();
-  client.transaction->is_blind = true;
+  client.transaction->has_failed_watch = true;
 }
 
 }  // namespace ram::resp

@@ -17,9 +17,9 @@ constexpr std::string_view kNoAuthentication = "NOAUTH Authentication required."
 constexpr std::string_view kWrongPassword =
     "WRONGPASS invalid username-password pair or user is disabled.";
 constexpr std::string_view kLocalOnly =
-    "DENIED this node has no password, so it serves its own machine alone, at 127.0.0.1 or ::1: "
-    "start it with --password-file, or give a user a password with ACL SETUSER; or start it with "
-    "--insecure, where everyone who reaches it is trusted";
+    "DENIED this node has no password, so it only serves clients at 127.0.0.1 or ::1: start it "
+    "with --password-file, or give a user a password with ACL SETUSER; on a trusted network, start "
+    "it with --insecure";
 
 std::string_view reason_of(access::Denial denial) {
   switch (denial) {
@@ -172,7 +172,7 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
     looked_up_to_ = fence_covers_;
   }
   if (is_guess && !front_.server().serves()) {  // a dump restores its users last
-    const bool told = refuse("LOADING waiting for " + std::string(kFoundingFromDump));
+    const bool told = refuse("LOADING waiting for " + std::string(kBootstrappingFromDump));
     return told ? Admission::kRefused : Admission::kWaits;
   }
   const std::string_view name = name_in_question(command, words);

@@ -140,7 +140,7 @@ void NodeCalls::complete(Completed::Write& write) {
   call.done = true;
   if (call.caller == nullptr) return release(write.call);
   call.result = std::move(write.result);
-  Tracked* const tracked = call.caller->client.tracked.get();
+  TrackingState* const tracked = call.caller->client.tracked.get();
   if (tracked != nullptr && call.result.ok()) tracked->wrote(call.result->revision);
   call.result_bytes = bytes_of(call.result);
   call.caller->result_bytes += call.result_bytes;

@@ -78,8 +78,8 @@ struct FrontOptions {
   // The same for what this front tries itself, as often as it must.
   Duration patience() const { return request_timeout.value_or(kClientPatience); }
 
-  // The cluster is to be founded from a dump, unless it is there: until then clients wait.
-  bool founds_from_dump = false;
+  // Unless the cluster exists already, it is bootstrapped from a dump. Clients wait until then.
+  bool bootstraps_from_dump = false;
 
   // How a connection reads until it says otherwise, and what it may not ask less than.
   Reads reads = Reads::kLocal;

@@ -72,7 +72,7 @@ void OutputBudget::sweep() {
   if (const uint64_t closed = std::exchange(evicted_, 0); closed > 0) {
     server_.log().warning("closed clients=" + std::to_string(closed) +
                           " that left most of their replies unread, the last one client=" +
-                          last_evicted_ + ": all together may leave " +
+                          last_evicted_ + ": all clients together may leave " +
                           std::to_string(options_.all_unread_bytes_max) + " bytes unread");
   }
   slow_clients_.sweep(server_.log());

@@ -141,7 +141,7 @@ bool Pipeline::dispatch() {
     return reject("ERR a key is at most " + std::to_string(kKeyBytesMax) + " bytes");
   }
   if (!command->has(kLoading) && !front_.server().serves()) {
-    return reject("LOADING waiting for " + std::string(kFoundingFromDump));
+    return reject("LOADING waiting for " + std::string(kBootstrappingFromDump));
   }
   if (client_.in_multi() && !command->has(kUnqueued)) return defer(*command, words);
 

@@ -44,7 +44,7 @@ bool Pipeline::dispatch_exec(const Command& command, Words words) {
   }
   if (const std::string why = connection_.login().lost_rights(*transaction); !why.empty())
     return refuse_exec(why);
-  if (transaction->is_blind) return refuse_exec({});
+  if (transaction->has_failed_watch) return refuse_exec({});
   execute(command, words, std::move(transaction), /*is_alone=*/false);
   return true;
 }

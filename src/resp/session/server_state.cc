@@ -16,8 +16,9 @@ namespace {
 
 std::string_view bootstrap_waits_for(const Node& node, bool has_dump) {
   const Moment now = node.moment();
-  const std::optional<Found> state = now.get(kFoundingTable, kFoundingKey);
-  return !has_dump && state && asks_for_dumps(state->value) ? kDumpIsMissing : kFoundingFromDump;
+  const std::optional<Found> state = now.get(kBootstrapTable, kBootstrapKey);
+  return !has_dump && state && asks_for_dumps(state->value) ? kDumpIsMissing
+                                                            : kBootstrappingFromDump;
 }
 
 }  // namespace
@@ -28,7 +29,7 @@ ServerState::ServerState(Node& node, const Clock& clock, Log& log, FrontOptions 
       log_(log),
       users_(options.users != nullptr ? options.users
                                       : std::make_shared<access::Users>(node, catalogue())),
-      bootstraps_from_dump_(options.founds_from_dump),
+      bootstraps_from_dump_(options.bootstraps_from_dump),
       resident_at_start_(resident_bytes()),
       acl_log_(log),
       next_client_id_(options.first_client_id),
@@ -122,7 +123,7 @@ void ServerState::post_to_other_fronts(const Front* self, const FrontInbox::Task
 
 bool ServerState::look_up_serves() const {
   const Moment now = node_.moment();
-  if (now.get(kFoundingTable, kFoundingKey)) return false;
+  if (now.get(kBootstrapTable, kBootstrapKey)) return false;
   if (now.revision() == 0) return !bootstraps_from_dump_;
   is_bootstrapped_ = true;
   return true;

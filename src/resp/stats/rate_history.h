@@ -1,4 +1,4 @@
-// How busy the front was in each of the last seconds: who looks now sees what was before.
+// Request rates and latencies of one front in each of the last seconds, for the web page.
 //
 // Loop thread of the front only.
 #pragma once

@@ -29,8 +29,8 @@ class RejectionLog {
     const uint64_t refused = tally_.take(now);
     if (refused == 0) return;
     log_.warning(
-        "refused clients: there are as many as this node takes; close some, or spread "
-        "them over more nodes clients_max=" +
+        "refused clients: this node has reached --max-clients; close some, or spread them over "
+        "more nodes clients_max=" +
         std::to_string(clients_max_) + " refused=" + std::to_string(refused));
   }
 
