@@ -1,5 +1,6 @@
 """CLIENT TRACKING: next to redis-server, and over three nodes, where a cache must end up right."""
 
+import itertools
 import random
 import shlex
 import threading
@@ -11,6 +12,7 @@ from support import Raw, nodes
 
 
 EVERYTHING = b">2\r\n$10\r\ninvalidate\r\n_\r\n"
+MARKS = itertools.count()
 
 
 class Cache:
@@ -101,10 +103,12 @@ class Tracking(unittest.TestCase):
             """What came of anything before is there when this has come."""
             last = EVERYTHING
             while last == EVERYTHING:  # then the mark is forgotten, too
-                read("GET", "a mark")
-                writer.ask("SET", "a mark", "1")
+                # A new key, or the late invalidation of an earlier mark could pass for this one.
+                mark = b"a mark %d." % next(MARKS)
+                read("GET", mark)
+                writer.ask("SET", mark, "1")
                 last = b""
-                while last != EVERYTHING and b"a mark" not in last:
+                while last != EVERYTHING and mark not in last:
                     news.append(last := reader.reply())
 
         catch_up()
