@@ -44,7 +44,7 @@ TEST(Run, ATraceInWordsChangesNothing) {
   options.trace = &words;
   options.trace_frames = true;
   EXPECT_EQ(run(options).trace_hash, silent.trace_hash);
-  EXPECT_NE(words.str().find("is founded"), std::string::npos);
+  EXPECT_NE(words.str().find("is bootstrapped"), std::string::npos);
 }
 
 TEST(Run, MeetsFaultsAndGetsThingsDone) {

@@ -59,7 +59,7 @@ TEST_F(PasswordFile, SaysWhatIsWrongWithIt) {
   EXPECT_EQ(wrong(""), " is empty; write a password on its first line");
   EXPECT_EQ(wrong("\r\n\n  \t\n"), " is empty; write a password on its first line");
   EXPECT_EQ(wrong("# secret\n"), " has no password: lines that begin with # are comments");
-  EXPECT_EQ(wrong("pw\0"sv), " is no text file: it has bytes that are zero");
+  EXPECT_EQ(wrong("pw\0"sv), " is not a text file: it contains zero bytes");
   EXPECT_EQ(wrong(std::string(70'000, 'x')), " has more than 65536 bytes; is it the right file?");
   EXPECT_EQ(read_passwords("/nowhere/at/all").status().message(),
             "/nowhere/at/all cannot be read: No such file or directory");

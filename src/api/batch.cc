@@ -284,7 +284,7 @@ BatchAccess::Expected BatchAccess::expected_of(const Batch& batch,
 Result<Parcel> BatchAccess::take(Batch batch) {
   if (batch.misplaced_) {
     return Status::invalid(
-        "if_unchanged() is of the whole batch: it has to be called before the first step()");
+        "if_unchanged() applies to the whole batch: it has to be called before the first step()");
   }
   if (batch.too_large_) {
     return Status::invalid("the batch exceeds a limit: a table's name has at most " +
@@ -303,7 +303,7 @@ Result<Parcel> BatchAccess::take(Batch batch) {
                               Level{batch.level_});
   if (transaction.size() > kTransactionBytesMax) {
     return Status::invalid("the batch takes more than " + std::to_string(kTransactionBytesMax) +
-                           " bytes; make it several, each a transaction of its own");
+                           " bytes; split it into several batches, each a separate transaction");
   }
   return transaction;
 }
@@ -335,11 +335,12 @@ Status failure_of(value::Outcome outcome) {
       return Status::invalid("the cluster has " + std::to_string(kTablesMax) +
                              " tables, which is the limit; put the data into existing ones");
     case value::Outcome::kTooLarge:
-      return Status::invalid("the batch's answers exceed " + std::to_string(kTransactionBytesMax) +
+      return Status::invalid("the batch's replies exceed " + std::to_string(kTransactionBytesMax) +
                              " bytes together; split it");
     case value::Outcome::kOverloaded:
       return Status::overloaded(
-          "others had too much answered or written again at that moment; try again after a pause");
+          "other transactions used up the shared budget for replies and rewritten values; try "
+          "again after a pause");
     case value::Outcome::kApplied:
     case value::Outcome::kConditionFailed:
     case value::Outcome::kNotANumber:

@@ -143,7 +143,8 @@ Status check_options(const WriteOptions& options) {
   if (!options.time_to_live) return {};
   return Status::invalid(
       "this call takes no time to live: it is for Table::put, insert, compare_and_set and update; "
-      "Table::expire gives a key that exists an end, and put() of a Batch or an Attempt takes one");
+      "Table::expire sets the TTL of an existing key, and put() of a Batch or an Attempt takes "
+      "one");
 }
 
 Result<BatchResult> Node::commit(Batch batch, WriteOptions options) {

@@ -37,7 +37,7 @@ inline Status check_read(std::string_view table, std::string_view key) {
 inline Status check_time_to_live(const WriteOptions& options) {
   if (!options.time_to_live || *options.time_to_live > Duration::zero()) return {};
   return Status::invalid("the time to live is " + std::to_string(options.time_to_live->count()) +
-                         " ns; it has to be more than 0, or empty for a key that stays");
+                         " ns; it has to be more than 0, or empty for a key without a TTL");
 }
 
 inline Status check_write(std::string_view table, std::string_view key, std::string_view value,

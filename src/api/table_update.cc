@@ -53,7 +53,7 @@ struct Update {
 };
 
 Status no_change() {
-  return Status::invalid("there is no function that changes the value; pass one");
+  return Status::invalid("the update function is empty; pass one");
 }
 
 }  // namespace

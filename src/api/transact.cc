@@ -26,13 +26,13 @@ namespace {
 using Program = std::function<void(Attempt&)>;
 
 Status check(const Program& program, const WriteOptions& options) {
-  if (!program) return Status::invalid("there is no program to run; pass one");
+  if (!program) return Status::invalid("the transaction function is empty; pass one");
   return check_options(options);
 }
 
 Status outrun() {
   return Status::unavailable(
-      "other writes came between, each time, until the deadline; not applied");
+      "the transaction kept conflicting with other writes until its deadline; not applied");
 }
 
 uint64_t seed_at(Instant now) {
@@ -93,7 +93,8 @@ class Trials {
     if (!done.ok()) return End(done.status());
     if (done->outcome == Outcome::kApplied) return End(done->revision);
     if (done->outcome != Outcome::kConditionFailed) {
-      return End(Status::invalid("an end is beyond 64 bits of milliseconds by the leader's clock"));
+      return End(Status::invalid(
+          "an expiry time is beyond 64 bits of milliseconds by the leader's clock"));
     }
     round_trips_.note(now() - sent_);
     return has_time() ? again() : End(outrun());
@@ -108,7 +109,7 @@ class Trials {
     if (status.perhaps_applied() || (status.ok() && left() <= Duration::zero())) {
       return End(
           Status::unavailable("no leader confirmed the time before the deadline; not applied; `ram "
-                              "status` shows who leads"));
+                              "status` shows the leader"));
     }
     if (!status.ok()) return End(status);
     is_fresh_ = true;

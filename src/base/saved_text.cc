@@ -90,7 +90,7 @@ Result<std::string> plain_text(std::string_view bytes) {
   }
   if (bytes.starts_with(kUtf8Mark)) bytes.remove_prefix(kUtf8Mark.size());
   if (bytes.find('\0') != std::string_view::npos) {
-    return Status::invalid("is no text file: it has bytes that are zero");
+    return Status::invalid("is not a text file: it contains zero bytes");
   }
   return with_plain_lines(bytes);
 }

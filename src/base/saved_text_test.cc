@@ -34,7 +34,7 @@ TEST(SavedText, IsTheSameHoweverItWasSaved) {
 }
 
 TEST(SavedText, SaysWhatIsNoText) {
-  EXPECT_EQ(text_of("ab\0c"s), "! is no text file: it has bytes that are zero");
+  EXPECT_EQ(text_of("ab\0c"s), "! is not a text file: it contains zero bytes");
   for (const std::string& broken :
        {"\xFF\xFE\x41"s, "\xFF\xFE\x3D\xD8"s, "\xFF\xFE\x00\xDE"s, "\xFF\xFE\x3D\xD8\x41\x00"s}) {
     EXPECT_EQ(text_of(broken), "! is cut off or damaged UTF-16; save it as UTF-8");

@@ -32,8 +32,8 @@ bool is_within(std::string_view text, std::string_view whole) {
 
 Status not_known() {
   return Status::invalid(
-      "what came after this place is not known here any more, or it is another cluster's; look at "
-      "the data anew, and watch from there");
+      "this watch position is no longer in this node's history, or belongs to another cluster; "
+      "read the data again, and watch from the new position");
 }
 
 }  // namespace
@@ -160,7 +160,7 @@ bool History::is_ahead(const Place& place) const {
 Result<History::Start> History::find(const std::optional<Place>& after) const {
   if (!keeps_any()) {
     return Status::unavailable(
-        "this node keeps nothing for those who watch (--watch-history 0); ask another one");
+        "this node keeps no watch history (--watch-history 0); use another node");
   }
   const std::lock_guard lock(mutex_);
   if (!closed_.ok()) return closed_;
@@ -179,11 +179,10 @@ History::Piece History::read(uint64_t from, uint64_t until) const {
   Piece piece;
   piece.first = std::max(from, first_);
   if (from < first_) {
-    piece.lost = from < restarted_
-                     ? why_restarted_
-                     : Status::overloaded(
-                           "this watch was so slow that changes are not kept any more which it had "
-                           "not heard (--watch-history)");
+    piece.lost = from < restarted_ ? why_restarted_
+                                   : Status::overloaded(
+                                         "this watch fell behind, and changes that it had not "
+                                         "received are no longer in the history (--watch-history)");
   }
   const uint64_t stop = std::min({until, next_number(), piece.first + kReadAtOnce});
   for (uint64_t number = piece.first; number < stop; ++number) {

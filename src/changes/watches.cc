@@ -131,8 +131,8 @@ Result<Watch> Watches::watch(Topic topic, const std::optional<Place>& after, Lis
   {
     const std::lock_guard lock(mutex_);
     if (bytes_ + bytes > kWatchesBytesMax) {
-      return Status::overloaded("this node has as many watches as it may have, " +
-                                std::to_string(kWatchesBytesMax >> 20) + " MiB of them");
+      return Status::overloaded("this node has reached its limit for watches, " +
+                                std::to_string(kWatchesBytesMax >> 20) + " MiB");
     }
     // Before: what is added from there on is rung for.
     listed_.fetch_add(1);

@@ -148,7 +148,7 @@ TEST_F(WatchesTest, WhoIsTooSlowHearsWhy) {
   const Watch late = watch({"t", "b", false}, "late");
   writer.write("t/b=1");
   const std::string all = hear();
-  EXPECT_TRUE(all.starts_with("slow:(this watch was so slow")) << all;
+  EXPECT_TRUE(all.starts_with("slow:(this watch fell behind")) << all;
   EXPECT_TRUE(all.ends_with("late:t/b=1 ")) << all;
   EXPECT_EQ(slow.place(), heard);
 }

@@ -96,15 +96,15 @@ size_t bytes_of(std::string_view name) {
 
 Result<Subscription> Audience::subscribe(TopicView topic, Listener listener) {
   if (topic.kind == ChannelKind::kPattern && topic.name.size() > kPatternBytesMax) {
-    return too_long("a pattern of channels", kPatternBytesMax);
+    return too_long("a channel pattern", kPatternBytesMax);
   }
   if (topic.name.size() > kKeyBytesMax) return too_long("a channel's name", kKeyBytesMax);
   auto ear = std::make_shared<Subscription::Inside>(weak_from_this(), topic, std::move(listener));
   const std::lock_guard lock(mutex_);
   if (!closed_.ok()) return closed_;
   if (bytes_ + bytes_of(topic.name) > kSubscriptionBytesMax) {
-    return Status::overloaded("this node has as many subscriptions as it may have, " +
-                              std::to_string(kSubscriptionBytesMax >> 20) + " MiB of them");
+    return Status::overloaded("this node has reached its limit for subscriptions, " +
+                              std::to_string(kSubscriptionBytesMax >> 20) + " MiB");
   }
   bytes_ += bytes_of(topic.name);
   topics_[ear->topic].push_back(ear);

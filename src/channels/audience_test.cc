@@ -128,7 +128,7 @@ TEST_F(AudienceTest, HasBounds) {
   EXPECT_TRUE(audience->subscribe({ChannelKind::kPattern, pattern}, listener("")).ok());
   EXPECT_EQ(
       audience->subscribe({ChannelKind::kPattern, pattern + "*"}, listener("")).status().message(),
-      "a pattern of channels has at most 256 bytes");
+      "a channel pattern has at most 256 bytes");
   std::vector<Subscription> many;
   for (;;) {
     Result<Subscription> made = audience->subscribe({ChannelKind::kPlain, name}, listener(""));

@@ -24,16 +24,16 @@ StateLoader::StateLoader(store::Store& store, Faults faults, Order order)
 StateLoader::~StateLoader() = default;
 
 Status StateLoader::add(std::string_view piece) {
-  if (stage_ == Stage::kBad) return Status::invalid("state: a piece before was bad");
+  if (stage_ == Stage::kBad) return Status::invalid("snapshot: an earlier piece was invalid");
   Reader reader(piece);
   const uint8_t version = reader.u8();
   const uint64_t number = reader.u64();
-  if (!reader.ok()) return Status::invalid("state: no piece");
+  if (!reader.ok()) return Status::invalid("snapshot: not a piece");
   if (version != kStateVersionOfLevelZero && version != kStateVersion) {
-    return Status::invalid("state: a version that is not known here");
+    return Status::invalid("snapshot: unknown format version");
   }
   if (number < next_number_) return {};
-  if (number > next_number_) return Status::invalid("state: a piece is missing");
+  if (number > next_number_) return Status::invalid("snapshot: a piece is missing");
   if (number == 0) version_ = version;
   const char* wrong = version == version_ ? nullptr : "pieces of several versions";
   while (wrong == nullptr && !reader.rest().empty()) {
@@ -41,7 +41,7 @@ Status StateLoader::add(std::string_view piece) {
   }
   if (wrong != nullptr) {
     stage_ = Stage::kBad;
-    return Status::invalid("state: " + std::string(wrong));
+    return Status::invalid("snapshot: " + std::string(wrong));
   }
   ++next_number_;
   return {};

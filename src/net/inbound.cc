@@ -79,7 +79,7 @@ Status Inbound::listen(const Address& address, std::string_view option) {
 void Inbound::add(std::unique_ptr<Stream> stream) {
   if (strangers_.size() >= options_.strangers_max) {
     const Handle oldest = strangers_.front();
-    close(*oldest, "too many connections wait to say who they are");
+    close(*oldest, "too many connections are waiting for their handshake");
   }
   strangers_.push_back(std::make_shared<Connection>(loop_, std::move(stream)));
   Connection& connection = *strangers_.back();
@@ -107,7 +107,7 @@ void Inbound::add(std::unique_ptr<Stream> stream) {
                            options_.security != nullptr ? options_.security->accept() : nullptr);
   connection.patience.start(options_.hello_timeout, [this, weak] {
     const Handle self = weak.lock();
-    close(*self, "it did not say who it is in time");
+    close(*self, "it sent no hello in time");
   });
 }
 
@@ -120,7 +120,7 @@ size_t Inbound::read(Connection& connection, std::string_view unread) {
     if (!taken.ok()) {
       if (tls::Session::begins(unread)) {
         end(connection,
-            "it speaks TLS, and this node was given nothing to prove itself with "
+            "it speaks TLS, and this node has no cluster secret or certificate "
             "(--cluster-secret-file)",
             kNotForClients);
       } else if (is_preamble_of_any_version(unread)) {
@@ -158,7 +158,7 @@ bool Inbound::take(Connection& connection, Frame frame) {
     return !connection.gone;
   }
   if (frame.kind != FrameKind::kHello) {
-    refuse(connection, "it did not say who it is");
+    refuse(connection, "it did not begin with a hello");
     return false;
   }
   const Result<Hello> hello = decode_hello(frame.body.view());
@@ -188,7 +188,7 @@ void Inbound::greet(Connection& connection, const Hello& hello) {
   const auto old = peers_.find(key);
   if (old == peers_.end() && peers_.size() >= options_.links_max) {
     return refuse(connection,
-                  "this node has " + std::to_string(peers_.size()) + " links, the most it takes");
+                  "this node has " + std::to_string(peers_.size()) + " links, which is the limit");
   }
   if (old != peers_.end()) {
     const Handle replaced = old->second;
@@ -216,11 +216,11 @@ Status Inbound::check_proof(const Connection& connection) const {
   if (options_.security == nullptr) return {};
   if (!connection.stream->sealed() && !options_.security->proof_is_optional()) {
     return Status::invalid(
-        "a peer has to prove here that it belongs to the cluster; start it with the "
-        "--cluster-secret-file of the others, or with certificates as they have");
+        "this node requires peers to authenticate; start the peer with the same "
+        "--cluster-secret-file as the others, or with a certificate of their CA");
   }
   if (PeerSecurity::fits(connection.stream->proof(), connection.info.source)) return {};
-  return Status::invalid("it showed the secret in the name of another node");
+  return Status::invalid("it authenticated with the id of another node");
 }
 
 // ---- closing ----
@@ -250,7 +250,8 @@ void Inbound::close(Connection& connection, std::string_view reason) {
               std::string(lane_name(connection.info.lane)) + ") is gone: " + told);
   } else if (connection.stream->closed() && connection.stream->bytes_received() == 0) {
     // A health check, or a peer that took another way to us.
-    log_.debug("connection from " + connection.info.from.text() + " left without a word: " + told);
+    log_.debug("connection from " + connection.info.from.text() +
+               " closed before its hello: " + told);
   } else if (!connection.refused) {
     strangers_log_.closed(loop_.now(), connection.info.from, told);
   }

@@ -148,7 +148,7 @@ TEST_F(InboundTest, RefusesWithAReasonWhatIsNoHello) {
     std::string reason;
   };
   for (const Case& one :
-       {Case{message("x"), "it did not say who it is"},
+       {Case{message("x"), "it did not begin with a hello"},
         Case{frame_bytes(FrameKind::kHello, "short"), "it sent a malformed hello"},
         Case{strange_lane, "it asked for lane 7, which is unknown here"}}) {
     const auto peer = connect();
@@ -174,7 +174,7 @@ TEST_F(InboundTest, ClosesWhoDoesNotSayHelloInTime) {
   slow->send(hello_of(kAlice).substr(0, 20));
   ASSERT_TRUE(until_closed(*silent));
   ASSERT_TRUE(until_closed(*slow));
-  EXPECT_EQ(log.count("it did not say who it is in time"), 1U) << log.all();
+  EXPECT_EQ(log.count("it sent no hello in time"), 1U) << log.all();
 }
 
 TEST_F(InboundTest, AHealthCheckLeavesNoLine) {
@@ -327,7 +327,7 @@ TEST_F(InboundTest, TakesNoMoreLinksThanItsLimit) {
   ASSERT_TRUE(until([&] { return ups.size() == 2; }));
   const auto third = connect();
   third->send(hello_of(NodeId(3)));
-  ASSERT_TRUE(until([&] { return log.count("this node has 2 links, the most it takes") == 1; }));
+  ASSERT_TRUE(until([&] { return log.count("this node has 2 links, which is the limit") == 1; }));
   // A known one may always come anew.
   const auto again = connect();
   again->send(hello_of(NodeId(1)));

@@ -151,7 +151,7 @@ size_t Link::read(std::string_view unread) {
   const size_t offered = unread.size();
   // What ends the stream, or us, is the last thing done here.
   if (up()) {
-    broke("it sends where it should only read");
+    broke("it sent data on a one-way link");
     return offered;
   }
   if (!greeted_) {

@@ -231,7 +231,7 @@ TEST_F(LinkTest, SurvivesAnyAnswer) {
   const size_t downs_before = downs.size();
   peer->send("more");
   ASSERT_TRUE(until([&] { return downs.size() > downs_before; }));
-  EXPECT_EQ(downs.back(), "it sends where it should only read");
+  EXPECT_EQ(downs.back(), "it sent data on a one-way link");
 }
 
 TEST_F(LinkTest, ARefusalIsLoggedOnceWithItsReasonAndAskedAgain) {

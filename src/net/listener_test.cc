@@ -40,8 +40,8 @@ TEST(Listener, SaysWhichAddressAndWhyAndWhatToDo) {
   const auto elsewhere = open("192.0.2.1:0");
   ASSERT_FALSE(elsewhere.ok());
   EXPECT_EQ(elsewhere.status().message(),
-            "--cluster-listen: 192.0.2.1:0 is no address of this machine; name one that it has, or "
-            "0.0.0.0 for all");
+            "--cluster-listen: 192.0.2.1:0 is not an address of this machine; name one that it "
+            "has, or 0.0.0.0 for all");
 
   const auto unknown = open("no-such-host.invalid:7379");
   ASSERT_FALSE(unknown.ok());

@@ -58,9 +58,8 @@ Status cannot_listen(const Endpoint& at, std::string_view option, int error) {
     case EADDRINUSE:
       return Status::unavailable(where + " is in use by another process; name a free port");
     case EADDRNOTAVAIL:
-      return Status::unavailable(where +
-                                 " is no address of this machine; name one that it has, or 0.0.0.0 "
-                                 "for all");
+      return Status::unavailable(
+          where + " is not an address of this machine; name one that it has, or 0.0.0.0 for all");
     case EACCES:
     case EPERM:
       return Status::unavailable(where +
@@ -99,8 +98,8 @@ Result<std::vector<ListeningSocket>> listen_at(Log& log, const Address& address,
   if (here_only && !address.is_loopback()) {
     log.warning(std::string(option) + ": on this machine " + address.host + " is " +
                 sockets.front().endpoint().host() +
-                ", which no other machine can reach; name the IP address that others dial, or mend "
-                "/etc/hosts");
+                ", which no other machine can reach; name the IP address that others dial, or "
+                "correct /etc/hosts");
   }
   return sockets;
 }

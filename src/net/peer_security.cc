@@ -20,8 +20,8 @@ Result<std::unique_ptr<PeerSecurity>> PeerSecurity::open(Loop& loop, Log& log,
   if (!takes_certificates) files = {.secrets = files.secrets, .secrets_text = files.secrets_text};
   if (options.tls_required && !has_secret && !takes_certificates) {
     return Status::invalid(
-        "cluster-tls: there is nothing that peers could prove themselves with; name a "
-        "cluster-secret-file, or tls-cert, tls-key and tls-ca");
+        "cluster-tls: peers have no way to authenticate; set a cluster-secret-file, or tls-cert, "
+        "tls-key and tls-ca");
   }
   if (options.secret_optional && !has_secret) {
     return Status::invalid("cluster-secret-optional: there is no cluster-secret-file");

@@ -109,7 +109,8 @@ TEST_F(PeerSecurityTest, NobodyElseIs) {
   dial(knowing("alice", kOther));
   EXPECT_EQ(trouble(), "it rejected this node's cluster secret (--cluster-secret-file)");
   dial(nullptr);
-  EXPECT_NE(trouble().find("refused by it: a peer has to prove here"), std::string::npos);
+  EXPECT_NE(trouble().find("refused by it: this node requires peers to authenticate"),
+            std::string::npos);
   EXPECT_EQ(inbound->links(), 0);
   EXPECT_EQ(heard, "");
 
@@ -117,7 +118,7 @@ TEST_F(PeerSecurityTest, NobodyElseIs) {
   listen(nullptr);
   dial(knowing("alice2", kSecret));
   EXPECT_EQ(trouble(), "it does not speak TLS on that port");
-  EXPECT_EQ(log.count("it speaks TLS, and this node was given nothing to prove itself with"), 1)
+  EXPECT_EQ(log.count("it speaks TLS, and this node has no cluster secret or certificate"), 1)
       << log.all();
 }
 
@@ -176,7 +177,7 @@ TEST_F(PeerSecurityTest, TheSecretIsShownInOnesOwnName) {
   end.stream->write(frame_bytes(FrameKind::kHello,
                                 encode(Hello{kBob, Lane::kControl, "127.0.0.1:1", "not alice"})));
   ASSERT_TRUE(run_until(loop, [&] { return !end.closed.empty(); }));
-  EXPECT_EQ(log.count("it showed the secret in the name of another node"), 1) << log.all();
+  EXPECT_EQ(log.count("it authenticated with the id of another node"), 1) << log.all();
   EXPECT_EQ(inbound->links(), 0);
 }
 
@@ -184,9 +185,9 @@ TEST_F(PeerSecurityTest, SaysWhatIsMissing) {
   const auto trouble_of = [this](const PeerSecurityOptions& options) {
     return PeerSecurity::open(loop, log, options).status().message();
   };
-  EXPECT_TRUE(trouble_of({.tls_required = true}).starts_with("cluster-tls: there is nothing"));
+  EXPECT_TRUE(trouble_of({.tls_required = true}).starts_with("cluster-tls: peers have no way"));
   EXPECT_TRUE(trouble_of({.files = {.certificate = "c", .key = "k"}, .tls_required = true})
-                  .starts_with("cluster-tls: there is nothing"));
+                  .starts_with("cluster-tls: peers have no way"));
   EXPECT_EQ(trouble_of({.secret_optional = true}),
             "cluster-secret-optional: there is no cluster-secret-file");
   EXPECT_EQ(trouble_of({.files = {.secrets = "/none"}}),

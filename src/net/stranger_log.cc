@@ -19,7 +19,7 @@ void StrangerLog::closed(Instant now, const Endpoint& from, std::string_view why
   }
   std::string line = "connection from " + from.text() + " closed: " + std::string(why);
   if (found != told_.end() && found->second.again > 0) {
-    line += " (as were " + std::to_string(found->second.again) + " since this was last said)";
+    line += " (as were " + std::to_string(found->second.again) + " since this was last logged)";
   }
   if (untold_ > 0) {
     line += " (and " + std::to_string(std::exchange(untold_, 0)) + " others before it, not shown)";

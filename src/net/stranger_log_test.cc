@@ -30,7 +30,7 @@ TEST(StrangerLog, TellsTheSameOnceAnHourWithHowOftenItWas) {
   ASSERT_EQ(log.lines.size(), 3U);
   EXPECT_EQ(log.lines[2],
             "connection from 192.0.2.1:1000 closed: it says GET (as were 3599 since this was last "
-            "said)");
+            "logged)");
 }
 
 TEST(StrangerLog, TellsAboutOneAMinuteWhenAllAreDifferent) {

@@ -375,7 +375,7 @@ void Stream::Inside::check_unread() {
   if (expected_now > unread.size() && !unread.empty()) unread.expect(expected_now);
   if (unread.size() <= options.unread_bytes_max) return;
   end("it sent more than " + std::to_string(options.unread_bytes_max) +
-      " bytes that make no whole request");
+      " bytes without completing a request");
 }
 
 void Stream::Inside::at_end() {

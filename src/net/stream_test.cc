@@ -193,7 +193,7 @@ TEST_F(StreamTest, ClosesAPeerThatSendsTooMuchThatIsNotConsumed) {
   right.stream->start(std::move(events), {.unread_bytes_max = 100'000});
   left.stream->write(std::string(300'000, 'x'));
   ASSERT_TRUE(run_until(loop, [&] { return !right.closed.empty(); }));
-  EXPECT_EQ(right.closed, "it sent more than 100000 bytes that make no whole request");
+  EXPECT_EQ(right.closed, "it sent more than 100000 bytes without completing a request");
 }
 
 TEST_F(StreamTest, SaysThatThePeerClosed) {

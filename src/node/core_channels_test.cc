@@ -162,7 +162,7 @@ TEST(MessagesOfAShortLog, AWholeStateEndsSubscriptions) {
   EXPECT_EQ(heard, "");
   village.cut_off(lost, false);
   ASSERT_TRUE(village.until([&] { return !heard.empty(); }));
-  EXPECT_EQ(heard, "this node fell behind and took over a whole state; messages were missed");
+  EXPECT_EQ(heard, "this node fell behind and installed a snapshot; messages were missed");
   EXPECT_TRUE(village.audience(lost).subscribe({ChannelKind::kPlain, "c"}, listener).ok());
 }
 

@@ -159,7 +159,7 @@ TEST_F(NodeCoreMembers, WhatCannotBeDoneIsRefusedWithAReason) {
   const size_t lost = follower();
   village.cut_off(lost, true);
   village.run(300ms);
-  EXPECT_NE(refused(transfer(village.leader(), "n" + std::to_string(lost))).find("silent"),
+  EXPECT_NE(refused(transfer(village.leader(), "n" + std::to_string(lost))).find("unreachable"),
             std::string::npos);
 }
 

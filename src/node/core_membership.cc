@@ -47,8 +47,8 @@ void NodeCore::Inside::start_founded(Instant now) {
   node_.leader_watch().restart(now);
   node_.replica().found(now, proposal.members);
   node_.log().info(
-      "the cluster is founded; members: " + std::to_string(proposal.members.servers.size()) +
-      ", with a vote: " + std::to_string(proposal.members.voters()));
+      "the cluster is bootstrapped; members: " + std::to_string(proposal.members.servers.size()) +
+      ", voters: " + std::to_string(proposal.members.voters()));
 }
 
 void NodeCore::Inside::install_snapshot(Instant now) {
@@ -110,7 +110,7 @@ void NodeCore::Inside::answer_from_sessions() {
 // The whole log counts: what nobody acknowledged may take effect, what anyone did must. Where a
 // state was on its way the log is gone: then it is the state before, which is whole.
 void NodeCore::Inside::found_anew(Instant now) {
-  snapshots_.abandon("this node goes on alone");
+  snapshots_.abandon("this node continues alone");
   const bool less = node_.options().mistakes.recovers_less || node_.replica().installing();
   node_.machine().found_anew(ClusterId{node_.draw_random(), node_.draw_random() | 1});
   if (!less) apply_up_to(node_.replica().last());

@@ -68,7 +68,7 @@ TEST_F(Memory, TheLeastThatAMemberAllowsIsForAll) {
 
 TEST_F(Memory, EachNodeWarnsOnceThatItIsNearlyFull) {
   begin(4 * kMiB);
-  constexpr std::string_view kWarning = "% of the memory that it may have";
+  constexpr std::string_view kWarning = "% of the memory limit";
   Status refused;
   const size_t all = fill(0, 1'000, refused);
   ASSERT_TRUE(village.until([&] { return village.lines_with(kWarning) == 3; }));

@@ -100,7 +100,7 @@ void NodeCore::Inside::follow_leadership(Instant now) {
           "there is one: " +
           reporter_.why_no_quorum(now));
     } else {
-      node_.log().info("a majority of the voters is there again");
+      node_.log().info("a majority of the voters is reachable again");
     }
   }
   if (!node_.leader_watch().is_news(node_.replica())) return;

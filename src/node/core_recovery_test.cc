@@ -62,7 +62,7 @@ TEST_F(NodeCoreRecovery, ASurvivorGoesOnWithAllItHasAndTheOthersJoinIt) {
       [&heard](const Result<Message>& message) { heard += message.status().message(); });
   const auto done = recover(survivor, true);
   ASSERT_TRUE(done->value().ok()) << done->value().status().message();
-  EXPECT_TRUE(heard.starts_with("this node goes on without the others")) << heard;
+  EXPECT_TRUE(heard.starts_with("this node continues without the others")) << heard;
   EXPECT_FALSE(village.core(survivor).cluster() == before);
   ASSERT_TRUE(village.until([&] { return status(survivor).state == NodeState::kOk; }));
   EXPECT_EQ(village.read(survivor, "k"), "v");

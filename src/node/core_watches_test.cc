@@ -101,7 +101,7 @@ TEST(WatchersOfAShortLog, AWholeStateEndsThem) {
     (void)village.watches(lost).tell();
     return !heard.empty();
   }));
-  EXPECT_EQ(heard, "this node fell behind and took over a whole state; changes were missed");
+  EXPECT_EQ(heard, "this node fell behind and installed a snapshot; changes were missed");
   EXPECT_TRUE(village.watches(lost).watch({}, {}, listener).ok());
 }
 

@@ -27,8 +27,8 @@ void LocalNode::enter(const machine::Parameters& parameters, consensus::Transpor
       parameters.clock_drift_permille != options_.parameters.clock_drift_permille ||
       parameters.owner_timeout != options_.parameters.owner_timeout) {
     log_.warning(
-        "the cluster was founded with other parameters than this node's flags say; "
-        "the cluster's hold");
+        "the cluster was bootstrapped with settings that differ from this node's flags; the "
+        "cluster's settings apply");
   }
   replica_ = std::make_unique<consensus::Replica>(options_.id, replica_options(parameters),
                                                   static_cast<uint32_t>(random_.next()), transport,

@@ -67,7 +67,8 @@ void NodeCore::Inside::start(Instant now) {
 // ---- calls ----
 
 Status NodeCore::Inside::refusal(Instant now) const {
-  if (membership_.spent()) return Status::joining("this node is about to start anew");
+  if (membership_.spent())
+    return Status::joining("this node is about to rejoin as a new incarnation");
   const bool unheard = node_.no_quorum(now);
   if (!node_.has_replica() || (unheard && !node_.is_member())) {
     return Status::joining(
@@ -120,7 +121,7 @@ void NodeCore::Inside::operate(Instant now, AdminKind kind, const std::string& n
 
 Status NodeCore::Inside::no_majority() {
   return Status::unavailable(
-      "no majority of the voters can be reached; `ram status` shows who is missing");
+      "no majority of the voters can be reached; `ram status` shows the missing nodes");
 }
 
 // ---- our clock (docs/internals/read-leases.md section 7) ----

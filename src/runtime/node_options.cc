@@ -88,7 +88,7 @@ Status check_listen(const NodeOptions& options) {
   if (!listen->is_loopback() && !peers_prove_themselves(options) && !options.insecure) {
     return Status::invalid(
         "cluster-listen: " + options.cluster_listen +
-        " is beyond loopback, and peers have to prove nothing: anyone who can reach it could read "
+        " is beyond loopback, and peers are not authenticated: anyone who can reach it could read "
         "and change everything; " +
         (options.tls_cert.empty()
              ? "give all nodes one secret (--cluster-secret-file)"
@@ -137,7 +137,7 @@ Status check_expect(const NodeOptions& options) {
     if (options.wait_for_join) return {};
     return Status::invalid(
         "expect: there is no join list (--join HOST:PORT), so this node would be a cluster of one; "
-        "name the nodes that found the cluster, or the name that stands for them");
+        "list the nodes that bootstrap the cluster, or a DNS name that resolves to them");
   }
   // An IP address with a port is one node's; a name may stand for any number.
   std::set<std::string> nodes;
@@ -147,11 +147,11 @@ Status check_expect(const NodeOptions& options) {
     nodes.insert(endpoint.front().text());
   }
   if (nodes.size() < options.expect) {
-    return Status::invalid("expect: the join list (--join) has the addresses of " +
-                           std::to_string(nodes.size()) + " of the " +
-                           std::to_string(options.expect) +
-                           " nodes that are to found the cluster; list all of them, or a name that "
-                           "stands for them, or leave expect out to join a cluster that is there");
+    return Status::invalid(
+        "expect: the join list (--join) has the addresses of " + std::to_string(nodes.size()) +
+        " of the " + std::to_string(options.expect) +
+        " nodes that are to bootstrap the cluster; list all of them, or a DNS name that resolves "
+        "to them, or leave expect out to join an existing cluster");
   }
   return {};
 }

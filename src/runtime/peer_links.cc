@@ -153,7 +153,7 @@ void PeerLinks::lives_at(NodeId peer, const std::string& address) {
       to.carrier.clear();
       to.link = dial(address, lane);
     } else if (to.link != nullptr && to.link->up()) {
-      to.link->redial("another node says that it lives there now");
+      to.link->redial("another node now advertises that address");
     }
   }
 }

@@ -145,9 +145,9 @@ Status Runtime::listen() {
   address_ = advertised.canonical().text();
   client_address_ = client_address(options_.advertise_client, advertised);
   if (lets_strangers_in(options_)) {
-    log_->warning("--insecure: whoever reaches " + address_ +
-                  ", where peers do, may join, read and change everything; with "
-                  "--cluster-secret-file only who knows the secret");
+    log_->warning("--insecure: anyone who can reach " + address_ +
+                  ", the peer address, can join, read and change everything; use "
+                  "--cluster-secret-file to authenticate peers");
   }
   name_ = options_.name.empty() ? advertised.text() : options_.name;
   return {};
@@ -296,7 +296,7 @@ void Runtime::pass() {
   core_->turn(now);
   if (core_->cluster()) directory_.reset();
   if (core_->spent()) {
-    log_->info("this node starts anew, as a new incarnation");
+    log_->info("this node restarts as a new incarnation");
     former_ = core_->former();
     make_core();
     if (leave_deadline_ != kNever) core_->leave();
@@ -339,9 +339,9 @@ void Runtime::turn_leaving(Instant now) {
     loop_->stop();
   } else if (late) {
     left_ = Status::unavailable(
-        "stopped without having left: within leave-timeout nobody took it "
-        "out of the cluster, which takes a majority of the other voters; "
-        "they count it as a voter still, until it comes back or is evicted");
+        "stopped without having left: this node was not removed within leave-timeout, since that "
+        "needs a majority of the other voters; they still count it as a voter until it comes back "
+        "or is evicted");
     log_->warning(left_.message());
     loop_->stop();
   }
@@ -529,8 +529,9 @@ Status Runtime::set_join(std::vector<std::string> addresses) {
 
 Result<std::shared_ptr<Listening::Inside>> Runtime::listen(
     std::function<void(const Event&)> listener) {
-  Status status = Status::overloaded("this node has as many listeners as it may have, " +
-                                     std::to_string(kListenersMax) + "; let one tell the others");
+  Status status = Status::overloaded("this node has reached its limit for listeners, " +
+                                     std::to_string(kListenersMax) +
+                                     "; let one listener forward to the others");
   if (listeners_taken_.fetch_add(1) < kListenersMax) {
     auto ear = std::make_shared<Listening::Inside>(std::move(listener));
     Call call = Listener{ear, {}};

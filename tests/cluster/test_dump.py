@@ -466,7 +466,7 @@ class Dump(unittest.TestCase):
 
         (before,) = self.founders(1, "--password-file", str(password))
         before.start()
-        nodes.wait_until(lambda: "founded" in before.log(), "it is a cluster")
+        nodes.wait_until(lambda: "bootstrapped" in before.log(), "it is a cluster")
         nodes.wait_until(lambda: "clients at" in before.log(), "it listens")
         admin = log_in(before, "of all")
         admin.call("ACL", "SETUSER", "reader", "on", ">pw", "~*", "+@read")

@@ -103,7 +103,8 @@ class Leaving(clients.Checks, unittest.TestCase):
             node.resume()
             self.assertTrue(node.is_ok())
             code, text, _ = nodes.run("leave", client_address(node))
-            self.assertEqual((code, text), (0, f"{client_address(node)} has left, and ended\n"))
+            self.assertEqual((code, text),
+                             (0, f"{client_address(node)} has left the cluster and exited\n"))
 
     def test_who_died_is_evicted_and_comes_back(self):
         with nodes.Nodes() as all_nodes:

@@ -146,7 +146,7 @@ class Recovery(unittest.TestCase):
             self.assertEqual(code, DONE, line)
             for node in survivors:
                 node.wait_ok()
-            self.assertEqual(sum("discards its state and joins" in node.log()
+            self.assertEqual(sum("discards its data and joins" in node.log()
                                  for node in survivors), 1)
             for node in dead:
                 node.start()

@@ -86,11 +86,11 @@ class Peers(clients.Checks, unittest.TestCase):
             other = all_nodes.add("other", ports[1], ports[3], join)
             other.told("--cluster-secret-file", secret_file(all_nodes.directory, "other", TWO))
             other.start()
-            nodes.wait_until(lambda: "refused by it: a peer has to prove here" in plain.log(),
+            nodes.wait_until(lambda: "refused by it: this node requires peers" in plain.log(),
                              "who has no secret is told so")
             nodes.wait_until(lambda: "it rejected this node's cluster secret" in
                              other.log(), "who has another secret is told so")
-            for stranger, why in ((plain, "a peer has to prove here that it belongs"),
+            for stranger, why in ((plain, "this node requires peers to authenticate"),
                                   (other, "it rejected this node's cluster secret")):
                 nodes.wait_until(lambda n=stranger, w=why: w in n.status()["waiting_for"],
                                  "its status says so, too")

@@ -75,7 +75,7 @@ int run_leave(const OperationFlags& flags) {
   if (!client->wait_until_closed()) {
     return fail(kFailed, "leave", flags.address + " has left and still runs; its log may say why");
   }
-  return finish("leave", flags.address + " has left, and ended\n");
+  return finish("leave", flags.address + " has left the cluster and exited\n");
 }
 
 // A member that was given no name has that of its address; it is evicted by both arguments.
@@ -87,7 +87,7 @@ int run_evict(const OperationFlags& flags, bool address_given) {
                     flags.name + " (or ram evict " + flags.name +
                     " HOST:PORT, if a member is named so)");
   }
-  return ask("evict", flags, {"RAM.EVICT", flags.name}, flags.name + " is a member no more");
+  return ask("evict", flags, {"RAM.EVICT", flags.name}, flags.name + " is no longer a member");
 }
 
 void add_node_address(CLI::App& app, OperationFlags& flags) {
@@ -109,7 +109,7 @@ CLI::App* add_verb(CLI::App& ram, const char* name, const char* about,
   }
   app->add_option("address", flags->address,
                   named ? "Client address (--listen) of any node of the cluster"
-                        : "Client address (--listen) of the node that is to leave")
+                        : "Client address (--listen) of the node that should leave")
       ->type_name("HOST:PORT")
       ->capture_default_str();
   add_credentials(*app, flags->credentials);
@@ -120,22 +120,22 @@ CLI::App* add_verb(CLI::App& ram, const char* name, const char* about,
 
 Verb add_leave(CLI::App& ram) {
   auto flags = std::make_shared<OperationFlags>();  // shared: with the function that reads it later
-  CLI::App* app = add_verb(ram, "leave", "Have a node leave its cluster, and end", flags,
+  CLI::App* app = add_verb(ram, "leave", "Make a node leave its cluster and exit", flags,
                            /*named=*/false, /*required=*/false);
   app->footer(
-      "As SIGTERM does: the others take over first, and nobody waits for the node. Started again,\n"
-      "it joins again. It fails if the node could not leave within its --leave-timeout, and ended\n"
-      "all the same, or if it does not answer: within 5 s, and within 5 s more than that.");
+      "Like SIGTERM: the others take over first, so no write waits for the node. If restarted, it\n"
+      "rejoins. The command fails if the node exited without leaving within its --leave-timeout,\n"
+      "or if it does not answer (5 s at first, then --leave-timeout plus 5 s).");
   return {app, [flags] { return run_leave(*flags); }};
 }
 
 Verb add_evict(CLI::App& ram) {
   auto flags = std::make_shared<OperationFlags>();
-  CLI::App* app = add_verb(ram, "evict", "Take a dead member out of its cluster", flags,
+  CLI::App* app = add_verb(ram, "evict", "Remove a dead member from its cluster", flags,
                            /*named=*/true, /*required=*/true);
   app->footer(
-      "It happens by itself after --evict-after. A node that is alive is not evicted: ram leave.\n"
-      "An evicted node that turns up again joins anew, by itself.");
+      "This happens automatically after --evict-after. For a running node, use ram leave.\n"
+      "A removed node that comes back rejoins automatically.");
   return {app, [flags, app] { return run_evict(*flags, app->count("address") > 0); }};
 }
 
@@ -143,7 +143,8 @@ Verb add_transfer(CLI::App& ram) {
   auto flags = std::make_shared<OperationFlags>();
   CLI::App* app = add_verb(ram, "transfer", "Move leadership to another node", flags,
                            /*named=*/true, /*required=*/false);
-  app->footer("Without --to, whoever is ready takes over. Writes wait for some round trips.");
+  app->footer(
+      "Without --to, any voter that is ready takes over. Writes pause for a few round trips.");
   return {app, [flags] {
             std::vector<std::string_view> words = {"RAM.TRANSFER"};
             if (!flags->name.empty()) words.push_back(flags->name);
@@ -154,16 +155,14 @@ Verb add_transfer(CLI::App& ram) {
 
 Verb add_raise(CLI::App& ram) {
   auto flags = std::make_shared<OperationFlags>();
-  CLI::App* app = ram.add_subcommand("raise", "Use what a new version brought, once all run it");
+  CLI::App* app =
+      ram.add_subcommand("raise", "Finalize an upgrade, once all nodes run the new version");
   add_node_address(*app, *flags);
   app->footer(
-      "After an upgrade node by node it happens by itself, when no older node was there for as\n"
-      "long as --evict-after. From then on no older version can join. Who holds it back is named;\n"
-      "one that is dead does so until it is evicted.");
-  return {app, [flags] {
-            return ask("raise", *flags, {"RAM.RAISE"},
-                       "the cluster uses what all its nodes understand");
-          }};
+      "After a rolling upgrade this happens automatically, once no older node has been a member\n"
+      "for --evict-after. From then on no older version can join. If a node blocks the upgrade,\n"
+      "the error names it. A dead node blocks it until it is removed (ram evict).");
+  return {app, [flags] { return ask("raise", *flags, {"RAM.RAISE"}, "the upgrade is finalized"); }};
 }
 
 Verb add_recover(CLI::App& ram) {
@@ -174,8 +173,8 @@ Verb add_recover(CLI::App& ram) {
       ->type_name("HOST:PORT")
       ->capture_default_str();
   app->add_flag("--others-are-dead", *dead,
-                "You made sure that the nodes that are missing do not run,\n"
-                "and are not merely out of reach");
+                "Confirm that the missing nodes are not running, rather\n"
+                "than just unreachable");
   add_credentials(*app, flags->credentials);
   app->footer(
       "Without the flag, it lists the missing nodes and the survivors, and changes nothing.\n"

@@ -156,7 +156,7 @@ TEST(ConfigFile, IsTakenAsEditorsSaveIt) {
        {"\xff\xfe#\0\n\0a\0=\0"s, "\xfe\xff\0#\0\n\0a\0="s, "#\0\r\0a\0=\0"s, "#\ra="s}) {
     EXPECT_TRUE(wrong_in(text).starts_with("ram.toml, line 2: ")) << wrong_in(text);
   }
-  EXPECT_EQ(wrong_in("a = 1\0"s), "ram.toml is no text file: it has bytes that are zero");
+  EXPECT_EQ(wrong_in("a = 1\0"s), "ram.toml is not a text file: it contains zero bytes");
   EXPECT_EQ(wrong_in("name = 'a'\n# K\xf6ln"),
             "ram.toml, line 2: it is not valid UTF-8; save the file as UTF-8");
   // As deep as it gets.

@@ -38,7 +38,8 @@ void EphemeralKeys::watch(Instant now, const char* why_lost, FenceAsker& asker) 
   if (why_lost != nullptr) {
     lose_all(why_lost);
   } else if (now >= until) {
-    lose_all("no leader has answered this node for so long that others may own their keys");
+    lose_all(
+        "no leader has answered this node for so long that its ephemeral keys may have new owners");
   } else {
     owners_->vouch(until);
   }
@@ -69,8 +70,8 @@ void EphemeralKeys::lose_all(const std::string& why) {
   const size_t lost = owners_->lose_all();
   if (lost == 0) return;
   log_.warning(why + ": " + std::to_string(lost) +
-               (lost == 1 ? " owner of keys is" : " owners of keys are") +
-               " told, and what they had goes");
+               (lost == 1 ? " owner of ephemeral keys is" : " owners of ephemeral keys are") +
+               " notified, and the keys are removed");
   end_owners();
 }
 
@@ -85,8 +86,8 @@ Status EphemeralKeys::admit(std::string_view transaction) const {
   for (value::Operation operation; reader.next(operation);) {
     if (operation.kind != value::OperationKind::kOwn || owners_->has(operation.owner)) continue;
     return Status::invalid(
-        "the owner has lost its keys, has gone, or is another node's; not applied; ask this node "
-        "for a new one");
+        "the owner has lost its keys, was closed, or belongs to another node; not applied; ask "
+        "this node for a new one");
   }
   return {};
 }

@@ -43,7 +43,7 @@ void Listeners::enter(ClusterId cluster, Revision revision) {
 }
 
 void Listeners::on_state(ClusterId cluster, Revision revision) {
-  const std::string why = "this node fell behind and took over a whole state; ";
+  const std::string why = "this node fell behind and installed a snapshot; ";
   if (!mistakes_.tells_no_gaps) {
     audience_.end_all(Status::unavailable(why + "messages were missed"));
   }
@@ -55,7 +55,7 @@ void Listeners::on_state(ClusterId cluster, Revision revision) {
 
 void Listeners::on_recovery() {
   audience_.end_all(Status::unavailable(
-      "this node goes on without the others; what only they had of the messages is lost"));
+      "this node continues without the others; messages that only they had are lost"));
 }
 
 void Listeners::close() {

@@ -13,12 +13,12 @@ std::string what_may_be(const AdminRequests::Pending& pending) {
   switch (pending.kind) {
     case AdminKind::kEvict:
       return pending.target_name +
-             " was still a member, and may be taken out yet, once a majority of the voters that "
-             "would remain is there";
+             " was still a member, and may still be removed, once a majority of the remaining "
+             "voters is reachable";
     case AdminKind::kTransfer:
-      return "leadership had not moved, and may yet";
+      return "leadership had not moved, but may still move";
     case AdminKind::kRaise:
-      return "the level had not risen, and may yet, once no member is about to come or go";
+      return "the level had not risen, but may still rise, once no membership change is pending";
   }
   return {};
 }
@@ -26,10 +26,10 @@ std::string what_may_be(const AdminRequests::Pending& pending) {
 Status undone(const AdminRequests::Pending& pending) {
   if (!pending.asked) {
     return Status::unavailable(
-        "not done: there is no leader to ask; `ram status` shows who is missing");
+        "not done: there is no leader to ask; `ram status` shows the missing nodes");
   }
   return Status::unknown_outcome("not done in time: " + what_may_be(pending) +
-                                 "; `ram status` tells");
+                                 "; check with `ram status`");
 }
 
 }  // namespace
@@ -37,7 +37,7 @@ Status undone(const AdminRequests::Pending& pending) {
 void AdminRequests::add(Pending pending) {
   if (open_.size() >= kErrandsMax) {
     pending.done(
-        Status::overloaded("too many operations on members are under way at this node; try again "
+        Status::overloaded("too many membership operations are in progress on this node; try again "
                            "when some are done"));
     return;
   }

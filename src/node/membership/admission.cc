@@ -88,17 +88,16 @@ std::string Admission::evict(Instant now, NodeId member, const Replica& replica)
   if (server == nullptr) return {};  // it is gone
   const std::string name = described_name(server->description);
   if (member == replica.id()) {
-    return name + " leads the cluster; `ram leave` at that node takes it out";
+    return name + " leads the cluster; `ram leave` at that node removes it";
   }
   if (!silent(now, member)) {
     // Who leads since a moment ago does not know yet; it is asked again.
     if (!heard_.contains(member)) return {};
     return name + " is alive, heard " + milliseconds_text(now - last_heard(member)) +
-           " ago; `ram leave` at that node takes it out";
+           " ago; `ram leave` at that node removes it";
   }
   if (!without(now, member, replica)) {
-    return "not without losing the cluster: a majority of the voters that would remain is not "
-           "there";
+    return "the cluster would lose its quorum: a majority of the remaining voters is unreachable";
   }
   evicted_[member] = now;
   return {};
@@ -133,7 +132,7 @@ JoinAnswer Admission::on_request(Instant now, NodeId joiner, const JoinRequest& 
         described_address(old->description) == described_address(request.description)) {
       return {JoinAnswer::Kind::kRefused, "",
               "the former incarnation of " + name + ", " + hex_of(old->id.value) +
-                  ", is to be given up first, after " + milliseconds_text(rules_.silence) +
+                  ", has to be removed first, after " + milliseconds_text(rules_.silence) +
                   " of silence"};
     }
     return {JoinAnswer::Kind::kRefused, "",
@@ -157,7 +156,7 @@ JoinAnswer Admission::on_request(Instant now, NodeId joiner, const JoinRequest& 
   });
   if (is_one_more(name) && !joiners_.contains(joiner) &&
       members.servers.size() + static_cast<size_t>(to_come) >= kMembersMax) {
-    return {JoinAnswer::Kind::kRefused, "", "the cluster has as many members as it may have"};
+    return {JoinAnswer::Kind::kRefused, "", "the cluster has the maximum number of members"};
   }
   Joiner& known = joiners_.try_emplace(joiner, Joiner{.first = now}).first->second;
   known.description = request.description;

@@ -195,7 +195,7 @@ TEST_F(AdmissionTest, AProcessThatIsBackAtOnceHearsHowLongItWaits) {
   const JoinAnswer answer = ask(7, description_of("n2"));
   EXPECT_EQ(answer.kind, JoinAnswer::Kind::kRefused);
   EXPECT_EQ(answer.reason,
-            "the former incarnation of n2, 0000000000000002, is to be given up first, after 500ms "
+            "the former incarnation of n2, 0000000000000002, has to be removed first, after 500ms "
             "of silence");
 }
 
@@ -277,7 +277,7 @@ TEST_F(AdmissionTest, AFullClusterTakesNoMore) {
   EXPECT_EQ(ask(100, description_of("last")).kind, JoinAnswer::Kind::kFetch);
   const JoinAnswer answer = ask(101, description_of("late"));
   EXPECT_EQ(answer.kind, JoinAnswer::Kind::kRefused);
-  EXPECT_THAT(answer.reason, HasSubstr("as many members as it may have"));
+  EXPECT_THAT(answer.reason, HasSubstr("the maximum number of members"));
   EXPECT_EQ(ask(100, description_of("last")).kind, JoinAnswer::Kind::kFetch);
 }
 
@@ -287,7 +287,7 @@ TEST_F(AdmissionTest, AFullClusterTakesWhoReplacesAMember) {
   EXPECT_EQ(ask(100, description_of("n2")).kind, JoinAnswer::Kind::kFetch);
   EXPECT_EQ(ask(101, description_of("n3")).kind, JoinAnswer::Kind::kFetch);
   const JoinAnswer late = ask(102, description_of("late"));
-  EXPECT_THAT(late.reason, HasSubstr("as many members as it may have"));
+  EXPECT_THAT(late.reason, HasSubstr("the maximum number of members"));
   EXPECT_EQ(change().find("n2-"), std::string::npos);
   EXPECT_EQ(ask(102, description_of("late")).kind, JoinAnswer::Kind::kRefused);
 }
@@ -457,7 +457,7 @@ TEST_F(AdmissionTest, NobodyIsGivenUpWhereTheRestWouldBeNoMajority) {
   found(3);
   pass(20 * kSilence, {});
   EXPECT_EQ(change(), "");
-  EXPECT_THAT(admission_.evict(group_->now, NodeId(2), leader()), HasSubstr("is not there"));
+  EXPECT_THAT(admission_.evict(group_->now, NodeId(2), leader()), HasSubstr("is unreachable"));
   pass(0ms, {3});
   EXPECT_EQ(change(), "n1 n3");
 }

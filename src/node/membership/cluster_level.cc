@@ -21,14 +21,14 @@ std::string ClusterLevel::why_too_new(std::string_view transaction) const {
   if (needed <= node_.machine().level()) return {};
   const std::string who = who_is_below(needed, node_.replica().latest());
   return "needs " + first_version_of(needed) + " on all nodes; " +
-         (who.empty() ? "all members run it by now: `ram raise` lets them use it" : who);
+         (who.empty() ? "all members now run it: `ram raise` finalizes the upgrade" : who);
 }
 
 // Who keeps the cluster from using what this version can do, for people; empty: nobody.
 std::string ClusterLevel::what_level_waits_for() const {
   if (node_.machine().level() >= kLevelOfThis) return {};
   const std::string who = who_is_below(kLevelOfThis, node_.replica().latest());
-  return who.empty() ? "all nodes understand more: `ram raise`, or --evict-after" : who;
+  return who.empty() ? "all nodes are upgraded: run `ram raise`, or wait for --evict-after" : who;
 }
 
 void ClusterLevel::watch_level(Instant now) {
@@ -50,7 +50,7 @@ void ClusterLevel::raise_to(Instant now, Level level) {
       level <= node_.level_in_log())
     return;
   node_.log().info("all nodes understand " + first_version_of(level) +
-                   ": from now on the cluster uses what it brought, and no older one can join");
+                   ": the upgrade is finalized, and no older version can join");
   SharedBytes record(machine::encode_raise(node_.id(), level, node_.slot().current().hash_seed()));
   submit_(now, record);
 }
@@ -75,7 +75,7 @@ std::string ClusterLevel::raise(Instant now) {
   for (const Admission::Candidate& candidate :
        membership_.admission().candidates(node_.replica())) {
     if (level_of(candidate.description) < level) {
-      return "not before all nodes can follow; " + what_runs(candidate.description) +
+      return "not all nodes are upgraded; " + what_runs(candidate.description) +
              ", and is about to join";
     }
   }

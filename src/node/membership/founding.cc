@@ -185,7 +185,8 @@ void Founding::propose_if_all_fresh(Instant now) {
   if (!members || members->find(self_.id) == nullptr || !name_taken_twice().empty()) return;
   if (!self_.known.empty() && (members->servers.size() == 1 || !members_seen(now).empty())) return;
   if (!alone()) {
-    log_.info("all of " + as_line(self_.list) + " are here and fresh: founding a cluster");
+    log_.info("all of " + as_line(self_.list) +
+              " are reachable and in no cluster: bootstrapping one");
   }
   propose(*std::move(members));
 }
@@ -333,7 +334,7 @@ void Founding::decide() {
   if (all([&](const consensus::Server& s) {
         return s.id == self_.id || withdrawn_.contains(s.id) || replaced_.contains(s.id);
       })) {
-    log_.warning("a founder went away before the cluster was founded: trying again");
+    log_.warning("a node was lost before the bootstrap finished: trying again");
     tell_members();
     abandoned_ = true;
     next_ask_ = kNever;

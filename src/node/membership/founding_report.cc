@@ -95,8 +95,8 @@ std::string Founding::differing() const {
     }
   }
   if (lists.empty()) return "";
-  return "the join lists of founders differ: ours is " + as_line(self_.list) + ", not so at " +
-         as_line(lists) + "; start all with the same --join";
+  return "the join lists of the bootstrapping nodes differ: ours is " + as_line(self_.list) +
+         ", not so at " + as_line(lists) + "; start all with the same --join";
 }
 
 std::string Founding::expected_missing() const {
@@ -112,7 +112,7 @@ std::string Founding::expected_missing() const {
   if (here.size() > self_.expect) {
     line = nodes(here.size()) + " that are in no cluster answer (" + as_line(here) +
            "), more than --expect " + std::to_string(self_.expect) + "; start all with --expect " +
-           std::to_string(here.size()) + ", or stop some until a cluster is founded";
+           std::to_string(here.size()) + ", or stop some until the cluster is bootstrapped";
   } else {
     line = std::to_string(here.size()) + " of the " + nodes(self_.expect) +
            " of --expect are here" + (here.empty() ? "" : ": " + as_line(here));
@@ -135,7 +135,7 @@ std::string Founding::listed_missing(Instant now) const {
       silent.push_back(address);
     } else if (answers_.contains(target->second.answer)) {
       otherwise = "the node that answers at " + address + " advertises " + target->second.answer +
-                  "; nodes that are to found a cluster are listed by what they advertise";
+                  "; to bootstrap a cluster, --join must list the advertised addresses";
     }
   }
   if (silent.empty() && members_seen(now).empty()) {
@@ -155,7 +155,8 @@ std::string Founding::waiting_for(Instant now) const {
       const std::string address = address_of(server.description);
       if (server.id != self_.id && !answers_.contains(address)) silent.push_back(address);
     }
-    return silent.empty() ? "the other founders' consent" : "no answer from " + as_line(silent);
+    return silent.empty() ? "the other nodes to accept the bootstrap"
+                          : "no answer from " + as_line(silent);
   }
   if (std::string two = two_clusters(now); !two.empty()) return two;
   if (twin_heard_ != Instant::min() && now - twin_heard_ < self_.complain_every) {
@@ -180,9 +181,8 @@ std::string Founding::waiting_for(Instant now) const {
   if (self_.expect != 0) return expected_missing();
   if (const std::string name = shared_name(); !name.empty()) {
     return name + " stands for " + std::to_string(behind_.at(name).size()) +
-           " addresses: a cluster is joined through it, and founded only with --expect; if there "
-           "is "
-           "none yet, start all its nodes with --expect N, N being how many they are";
+           " addresses: a cluster is joined through it, but bootstrapped only with --expect; if "
+           "there is none yet, start all its nodes with --expect N, where N is their number";
   }
   return listed_missing(now);
 }

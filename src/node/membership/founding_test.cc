@@ -250,8 +250,8 @@ TEST(Founding, RefusesListsThatDifferAndNamesBoth) {
   town.run(5s);
   EXPECT_EQ(town.house("a").founding->phase(), Phase::kFresh);
   EXPECT_EQ(town.house("a").founding->waiting_for(town.now()),
-            "the join lists of founders differ: ours is a,b,c, not so at c (it has b,c); start all "
-            "with the same --join");
+            "the join lists of the bootstrapping nodes differ: ours is a,b,c, not so at c (it has "
+            "b,c); start all with the same --join");
 }
 
 TEST(Founding, RefusesTwoNodesOfOneName) {
@@ -532,9 +532,9 @@ TEST(FoundingByName, NeverFoundsUnlessItIsSaidHowManyAndSaysWhatToType) {
   for (const std::string& address : town.list()) {
     EXPECT_EQ(town.house(address).founding->phase(), Phase::kFresh);
     EXPECT_EQ(town.house(address).founding->waiting_for(town.now()),
-              "town stands for 3 addresses: a cluster is joined through it, and founded only with "
-              "--expect; if there is none yet, start all its nodes with --expect N, N being how "
-              "many they are");
+              "town stands for 3 addresses: a cluster is joined through it, but bootstrapped only "
+              "with --expect; if there is none yet, start all its nodes with --expect N, where N "
+              "is their number");
   }
 }
 
@@ -626,7 +626,7 @@ TEST(FoundingByName, MoreThanExpectedFoundNothingAndAreTold) {
   EXPECT_EQ(town.house("a").founding->phase(), Phase::kFresh);
   EXPECT_EQ(town.house("a").founding->waiting_for(town.now()),
             "4 nodes that are in no cluster answer (a,b,c,d), more than --expect 3; start all with "
-            "--expect 4, or stop some until a cluster is founded");
+            "--expect 4, or stop some until the cluster is bootstrapped");
   town.crash("d");
   town.run(2 * kDeadAfter);
   EXPECT_TRUE(town.house("a").told);

@@ -46,7 +46,7 @@ std::vector<SharedBytes> HandOver::turn(const Context& context, MayLead may_lead
     }
     return {};
   }
-  log.info("leadership could not be handed over; this node goes on leading");
+  log.info("leadership could not be handed over; this node remains the leader");
   under_way_.reset();
   next_ = now + failover_after;
   held_bytes_ = 0;

@@ -34,12 +34,12 @@ Level common_level(const consensus::Configuration& members) {
 std::string first_version_of(Level level) {
   const auto number = static_cast<size_t>(level);
   return number < kFirstVersions.size() ? kFirstVersions[number]
-                                        : "a ram that has level " + number_of(level);
+                                        : "a version with level " + number_of(level);
 }
 
 std::string what_runs(const std::string& description) {
   const auto decoded = decode_description(description);
-  if (!decoded) return "a node says nothing of its version";
+  if (!decoded) return "a node does not report its version";
   return decoded->name + (decoded->holds ? " holds level " + number_of(decoded->level)
                                          : " runs " + decoded->version);
 }

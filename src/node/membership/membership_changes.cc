@@ -57,8 +57,8 @@ void Membership::manage(Instant now) {
   if (!next) return;
   if (removed && !removal_.rest_is_there(node_.context(now), removed, *next, rounds_)) return;
   node_.log().info("changing the members: " + what_changes(now, *next) + "; " +
-                   std::to_string(next->servers.size()) + " of them then, " +
-                   std::to_string(next->voters()) + " with a vote");
+                   std::to_string(next->servers.size()) + " members after the change, " +
+                   std::to_string(next->voters()) + " of them voting");
   if (!node_.replica().change(now, *next)) node_.log().debug("the change has to wait");
 }
 
@@ -123,13 +123,13 @@ std::string Membership::transfer_to(Instant now, NodeId member) {
   if (member == node_.id()) return {};
   if (member) {
     const Server* server = node_.replica().latest().find(member);
-    if (server == nullptr) return "the node is a member no more";
+    if (server == nullptr) return "the node is no longer a member";
     const auto description = decode_description(server->description);
     const std::string name = description ? description->name : "the node";
     if (server->role != Role::kVoter)
-      return name + " has no vote, and cannot lead; `ram status` shows who has one";
+      return name + " has no vote, and cannot lead; `ram status` lists the voters";
     if (admission_.silent(now, member)) {
-      return name + " is silent: nothing was heard of it for an election timeout";
+      return name + " is unreachable: it has not answered for an election timeout";
     }
     if (admission_.leaving(member)) return name + " is leaving";
     if (!may_lead(now, *server)) return name + " has a clock that misbehaved, as the leader's did";

@@ -234,22 +234,20 @@ void QuorumRecovery::meet(Instant now, const Peer& from, const Frame& frame) {
   if (std::holds_alternative<Refounded>(frame.message)) return;
   if (!others_.may_tell_of(now, from.address)) return;
   if (!node_.machine().parameters().goes_on_from(other)) {
-    node_.log().warning(
-        "the node at " + from.address + " is of another cluster, " + text_of(other) +
-        ", and not of this one, " + text_of(node_.cluster()) +
-        "; either may have data that the other has not: ram status shows how much. To "
-        "give one up, stop its nodes, and start them again with --join naming a node of "
-        "the other; else correct the addresses in --join");
+    node_.log().warning("the node at " + from.address + " is of another cluster, " +
+                        text_of(other) + ", and not of this one, " + text_of(node_.cluster()) +
+                        "; each may have data that the other lacks: ram status shows how much. To "
+                        "discard one, stop its nodes, and start them again with --join naming a "
+                        "node of the other; else correct the addresses in --join");
     // So that it says so as well. It has no other reason to call.
     node_.peers().post(from.address, from.id, membership_.founding().standing(Nonce(), ""));
     return;
   }
-  node_.log().warning(
-      "the node at " + from.address + " is of cluster " + text_of(other) +
-      ", from which this one, " + text_of(node_.cluster()) +
-      ", was recovered; it joins by itself, unless a majority of that cluster lives: then "
-      "there are two clusters; stop the nodes of one, and start them again with --join "
-      "naming a node of the other");
+  node_.log().warning("the node at " + from.address + " is of cluster " + text_of(other) +
+                      ", from which this one, " + text_of(node_.cluster()) +
+                      ", was recovered; it joins by itself, unless a majority of that cluster is "
+                      "running: then there are two clusters; stop the nodes of one, and start them "
+                      "again with --join naming a node of the other");
   tell_refounded(now, from, other);
 }
 
@@ -280,12 +278,12 @@ void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& he
     node_.log().warning(
         "the node at " + from.address + " was recovered from this cluster, " +
         text_of(node_.cluster()) + ", as " + text_of(heading.cluster) +
-        ", though a majority of this one lives: there are two clusters; stop the nodes of "
+        ", though a majority of this one is running: there are two clusters; stop the nodes of "
         "one, and start them again with --join naming a node of the other");
     return;
   }
   node_.log().warning("the cluster was recovered elsewhere, as " + text_of(heading.cluster) +
-                      "; this node discards its state and joins it");
+                      "; this node discards its data and joins it");
   if (recovery_) {
     const std::string where = "the node at " + from.address;
     // The delegate's result may have been lost, or it may have delegated in turn.

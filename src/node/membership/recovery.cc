@@ -162,9 +162,9 @@ Recovery::Verdict Recovery::decide_as_best(Instant now, const Self& self) const 
     if (answered && server.role == Role::kVoter) ++voters;
   }
   if (voters >= self.members.majority()) {
-    return refuse_recovery(std::to_string(voters) + " of " + std::to_string(self.members.voters()) +
-                           " voters are there, which is a majority: they elect a leader by "
-                           "themselves");
+    return refuse_recovery(
+        std::to_string(voters) + " of " + std::to_string(self.members.voters()) +
+        " voters are reachable, which is a majority: they elect a leader by themselves");
   }
   if (!request_.others_are_dead) return refuse_recovery(what_is_at_stake(self));
   if (undecided) return now < deadline_ ? Verdict() : already_recovering(name_of(undecided, self));

@@ -90,7 +90,7 @@ TEST_F(RecoverySurvey, DelegatesToTheBestLogEvenOfANonMember) {
 TEST_F(RecoverySurvey, IsRefusedWhileTheClusterLives) {
   hear(3, with_log(3, 10));
   hear(4, with_log(3, 10));
-  EXPECT_THAT(refusal(), HasSubstr("3 of 5 voters are there"));
+  EXPECT_THAT(refusal(), HasSubstr("3 of 5 voters are reachable"));
   Recovery::Survivor led = with_log(1, 1);
   led.report.answer.quorum = true;
   hear(99, led);

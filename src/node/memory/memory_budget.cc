@@ -84,7 +84,7 @@ void MemoryBudget::follow(const consensus::Configuration& members, const store::
   } else {
     log.info("the data may take " + std::to_string(limit.bytes >> 20) + " MiB at most, as " +
              (limit.whose.empty() ? "this node" : limit.whose) +
-             " allows no more (--max-memory): all nodes hold the same");
+             " allows no more (--max-memory): every node holds all the data");
   }
   limit_ = std::move(limit);
   may_have_to_evict_ = true;
@@ -96,8 +96,8 @@ void MemoryBudget::warn(size_t bytes, Log& log) {
   const bool was = std::exchange(nearly_full_, bytes > (nearly_full_ ? 80U : 90U) * hundredth);
   if (!nearly_full_ || was || when_full_ == WhenFull::kExpireFirst) return;
   log.warning("the data takes " + std::to_string(bytes / hundredth) +
-              " % of the memory that it may have; when that is full, writes are refused: delete "
-              "keys, or raise the limit on all nodes (CONFIG SET maxmemory, --max-memory)");
+              " % of the memory limit; at the limit, writes are refused: delete keys, or raise the "
+              "limit on all nodes (CONFIG SET maxmemory, --max-memory)");
 }
 
 void MemoryBudget::report(const consensus::Configuration* members, const store::Store& store,

@@ -75,8 +75,8 @@ Instant FenceAsker::expire(Instant now) {
   reads_ -= late.size();
   for (const Done& done : late) {
     done(
-        Status::unavailable("no leader confirmed this node's state before the deadline; "
-                            "`ram status` shows who leads"));
+        Status::unavailable("no leader confirmed this node's state before the deadline; `ram "
+                            "status` shows the leader"));
   }
   return next_deadline_;
 }

@@ -44,8 +44,8 @@ Instant WaitingReads::expire(Instant now) {
   std::vector<Done> late;
   entries_.take_late(now, next, late);
   for (const Done& done : late) {
-    refuse(Status::unavailable("a write of the key was under way until the deadline; `ram status` "
-                               "shows whom writes wait for"),
+    refuse(Status::unavailable("a write to the key was still pending at the deadline; `ram status` "
+                               "shows which node delays writes"),
            done);
   }
   return next;

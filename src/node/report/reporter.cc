@@ -109,7 +109,7 @@ NodeStatus Reporter::status(Instant now) const {
   if (membership_.departure().begun()) {
     status.state = NodeState::kLeaving;
     status.waiting_for =
-        node_.leads() ? "another member to take over" : "the leader to let this node go";
+        node_.leads() ? "another member to take over" : "the leader to remove this node";
   } else if (node_.no_quorum(now) && node_.is_member()) {
     status.state = NodeState::kNoQuorum;
     status.waiting_for = "a leader: " + why_no_quorum(now);

@@ -8,8 +8,8 @@
 namespace ram::node {
 namespace {
 
-constexpr const char* kTooOld = "the log does not reach so far back";
-constexpr const char* kTooSlow = "it did not get on while writers waited; begin another";
+constexpr const char* kTooOld = "the log no longer has those entries";
+constexpr const char* kTooSlow = "the transfer stalled while writers waited; start another";
 
 }  // namespace
 
@@ -58,10 +58,10 @@ void Backpressure::turn(const Context& context, const LogClaims::Surroundings& s
                    window * context.replica.latest().servers.size() < kRecordsInFlightMax;
   if (slowed_ ? window >= kRecordsInFlightMax : few) {
     slowed_ = !slowed_;
-    context.log.warning(slowed_ ? "writes are slowed, to what the node at " +
+    context.log.warning(slowed_ ? "writes are slowed to the pace of the node at " +
                                       context.peers.address_of(claims_.slowest()) +
-                                      " takes in: it receives a state, or has one and catches up"
-                                : "writes are slowed no more");
+                                      ", which is receiving a snapshot or catching up after one"
+                                : "writes are no longer slowed");
   }
   // At once where it begins or ends that nobody may send anything.
   if ((window == 0) != (told_window_ == 0)) beat(context);

@@ -58,7 +58,7 @@ bool SnapshotFetch::beat(Instant now, Duration failover_after) {
                                                4 * failover_after, 16 * failover_after);
   if (now - receiver.heard() >= patience) {
     log_.info("the snapshot from " + fetch_->source + " has stalled; asking another node");
-    peers_.post(fetch_->source, NodeId(), StateRefusal{receiver.nonce(), "it did not come"});
+    peers_.post(fetch_->source, NodeId(), StateRefusal{receiver.nonce(), "the transfer stalled"});
     return false;
   }
   if (now - std::max(receiver.heard(), receiver.asked()) >= carried + failover_after) {

@@ -188,7 +188,7 @@ std::optional<SnapshotTransfer::Snapshot> SnapshotTransfer::take(bool wanted) {
     give_up_fetching();
     return std::nullopt;
   }
-  source_.drop_all("this node's state is replaced", to_receivers());
+  source_.drop_all("this node is installing a snapshot", to_receivers());
   return Snapshot{std::move(token), std::move(loaded), fetch_.end()};
 }
 
@@ -260,7 +260,7 @@ void SnapshotTransfer::on_message(Instant now, const Peer& from, const Heading& 
                                   const StateRequest& request) {
   if (!node_.has_replica()) {
     node_.peers().post(from.address, from.id,
-                       StateRefusal{request.transfer, "this node has no state yet"});
+                       StateRefusal{request.transfer, "this node has no data yet"});
     return;
   }
   if (heading.cluster && heading.cluster != node_.cluster()) return;
@@ -288,7 +288,7 @@ void SnapshotTransfer::on_message(Instant, const Peer& from, const Heading&,
     source_.drop(refusal.transfer, refusal.reason, to_receivers());
   }
   if (!fetch_.is(refusal.transfer)) return;
-  node_.log().debug("no state from " + from.address + ": " + refusal.reason);
+  node_.log().debug("no snapshot from " + from.address + ": " + refusal.reason);
   give_up_fetching();
 }
 

@@ -20,17 +20,17 @@ bool StateSource::on_request(Instant now, NodeId receiver, const StateRequest& r
   auto found = transfers_.find(receiver);
   if (found == transfers_.end() || found->second.nonce != request.transfer) {
     if (request.from != 0) {
-      send(receiver, StateRefusal{request.transfer, "this transfer was given up; begin another"});
+      send(receiver, StateRefusal{request.transfer, "this transfer was aborted; start another"});
       return false;
     }
     if (found == transfers_.end() && transfers_.size() >= kStateTransfersMax) {
-      send(receiver,
-           StateRefusal{request.transfer, "this node gives out as many states as it may already"});
+      send(receiver, StateRefusal{request.transfer,
+                                  "this node is already sending the maximum number of snapshots"});
       return false;
     }
     Frozen frozen = freeze();
     if (!frozen.state || frozen.origin.index < request.at_least) {
-      send(receiver, StateRefusal{request.transfer, "this node's state is not recent enough yet"});
+      send(receiver, StateRefusal{request.transfer, "this node's data is not recent enough yet"});
       return false;
     }
     news = true;
@@ -143,7 +143,7 @@ void StateSource::on_time(Instant now, size_t bytes, const Send& send) {
     return now - transfer.asked > rules_.patience ||
            (crowded && transfer.bytes * to_read / Headway::kParts > bytes + kept_bytes_max_);
   };
-  drop_if(is_given_up, "this transfer was given up; begin another", send);
+  drop_if(is_given_up, "this transfer was aborted; start another", send);
 }
 
 bool StateSource::gives(NodeId receiver, Nonce transfer) const {

@@ -116,7 +116,7 @@ void OwnRecords::on_reply(Sequence sequence, const value::Reply& reply) {
 void OwnRecords::on_reply_lost() {
   if (const Done done = take_applied()) {
     done(Status::unknown_outcome(
-             "the write was applied, but its reply was lost: read what is there"),
+             "the write was applied, but its reply was lost: read the keys to see the result"),
          nullptr);
   }
 }
@@ -147,8 +147,8 @@ Instant OwnRecords::expire(Instant now) {
   }
   // Callbacks last: they may add writes.
   for (const Done& done : late) {
-    done(Status::unavailable("the write could not be sent before its deadline; not applied; "
-                             "`ram status` shows who leads"),
+    done(Status::unavailable("the write could not be sent before its deadline; not applied; `ram "
+                             "status` shows the leader"),
          nullptr);
   }
   for (const Done& done : unknown) {

@@ -54,7 +54,7 @@ TEST_F(WatchersTest, GoesOnAfterAPlace) {
 }
 
 TEST_F(WatchersTest, WhatCannotBeIsRefused) {
-  EXPECT_TRUE(say(one, "RAM.WATCH a AFTER 99").starts_with("-GONE what came after this place"));
+  EXPECT_TRUE(say(one, "RAM.WATCH a AFTER 99").starts_with("-GONE this watch position"));
   EXPECT_TRUE(say(one, "RAM.WATCH a AFTER x").starts_with("-ERR invalid watch position"));
   EXPECT_EQ(say(one, "RAM.WATCH a AFTER"), "-ERR syntax error");
   EXPECT_EQ(say(one, "RAM.UNWATCH a b"), "-ERR syntax error");
