@@ -41,7 +41,7 @@ class KeyEvents {
   std::string text() const;
 
   // Whether anything is told; and whether of keys that were looked for and not found.
-  bool any() const { return has('K') || has('E'); }
+  bool any() const { return letters_ != 0 && (has('K') || has('E')); }
   bool have_misses() const { return any() && has('m'); }
 
   void tell(const Deed& deed, Publish publish) const;

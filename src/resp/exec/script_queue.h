@@ -18,7 +18,7 @@ class ScriptQueue {
   size_t size() const { return jobs_.size(); }
   size_t bytes() const { return bytes_; }
 
-  void push(ScriptJob job) {
+  void push(ScriptJob&& job) {
     bytes_ += job.said->bytes;
     jobs_.push_back(std::move(job));
   }

@@ -116,7 +116,9 @@ void ScriptRunner::run(ScriptJob job) {
 void ScriptRunner::go() {
   if (!is_given_.exchange(false)) return;
   const std::lock_guard lock(mutex_);
-  for (Pool* const pool : all_) wake(*pool);
+  for (Pool* const pool : all_) {
+    if (!pool->jobs.empty()) wake(*pool);
+  }
 }
 
 bool ScriptRunner::kill() {
