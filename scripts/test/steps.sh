@@ -76,6 +76,7 @@ catch_injected_bugs() {
     splitread earlyapplied expire-renewed expire-by-clock expire-unseen time-from-uptime; do
     expect_caught "$bug" 2500 --seconds 10
   done
+  expect_caught owner-marked 2500 --seconds 10 --nodes 3
   # These need a subscriber at a node that receives a snapshot.
   for bug in message-gap change-gap; do
     expect_caught "$bug" 2000 --seconds 10

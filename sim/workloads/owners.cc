@@ -2,7 +2,7 @@
 //
 // An owner that holds by its own clock has its key, and nobody else believes to have it, whoever
 // crashed, was cut off, leads or has a slow clock. And in the end no key is left whose owner has
-// gone.
+// gone. An owner is told first: no node shows the removal of its key while it holds.
 //
 // Other clients delete one of the locks now and then. Its owner knows that after a read barrier.
 #include <algorithm>
@@ -31,6 +31,7 @@ class Locks final : public Workload {
   void act(Place& place, Random& random, Next next) override {
     const std::string key = "l" + std::to_string(random.below(kLocks));
     const std::shared_ptr<Lock> held = find(place, key);
+    check_none_removed(place);
     if (key == kDeletedLock && random.one_in(4)) {
       erase(place, key);
     } else if (held == nullptr) {
@@ -66,8 +67,8 @@ class Locks final : public Workload {
     std::string key;
     std::string token;
     Owner owner;
-    bool is_taken = false;  // as its node said
-    bool holds() const { return is_taken && owner.holds(); }
+    Revision revision = {};  // that took the key, as its node said; none: not yet
+    bool holds() const { return revision && owner.holds(); }
   };
 
   // Empty: there is no such key.
@@ -85,6 +86,21 @@ class Locks final : public Workload {
     const auto found = std::ranges::find_if(
         locks_, [&](const auto& lock) { return lock->place == &place && lock->key == key; });
     return found == locks_.end() ? nullptr : *found;
+  }
+
+  // Mutual exclusion alone rarely shows an early removal, as the owner's node tells the owner when
+  // it applies that removal, a moment after the other nodes.
+  void check_none_removed(const Place& place) {
+    if (!place.lives()) return;
+    const Revision shown = store::Reading(place.slot()).revision();
+    for (const auto& lock : locks_) {
+      if (lock->key == kDeletedLock || !lock->holds() || shown < lock->revision) continue;
+      if (!lock->place->lives() || lock->place->core().cluster() != place.core().cluster())
+        continue;
+      if (value_at(place, lock->key) == lock->token) continue;
+      fail(lock->key + " is gone at " + place.name() + ", while its owner at " +
+           lock->place->name() + " holds");
+    }
   }
 
   // For those who count revisions: a write of nobody, which perhaps has an effect.
@@ -133,16 +149,17 @@ class Locks final : public Workload {
                       node::NodeCore& core, Instant now) {
       core.submit(now, transaction, now + scene_.swarm.request_timeout,
                   [this, lock](const Status& status, const value::Reply* reply) {
-                    on_taken(lock.lock(),
-                             status.ok() && reply->outcome == value::Outcome::kApplied);
+                    const bool is_taken = status.ok() && reply->outcome == value::Outcome::kApplied;
+                    on_taken(lock.lock(), is_taken ? reply->revision : Revision());
                   });
     });
   }
 
-  void on_taken(const std::shared_ptr<Lock>& lock, bool is_taken) {
+  // No `revision`: it was not taken, or nobody knows.
+  void on_taken(const std::shared_ptr<Lock>& lock, Revision revision) {
     if (lock == nullptr) return;
-    lock->is_taken = is_taken;
-    if (!is_taken) {  // or nobody knows
+    lock->revision = revision;
+    if (!revision) {
       std::erase(locks_, lock);
       return;
     }

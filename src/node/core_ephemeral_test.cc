@@ -284,6 +284,16 @@ TEST_F(OwnedAndFailovers, EvictAfterGoesOnUnderEachNewLeaderToo) {
   EXPECT_LE(village.now() - begun, 3s);
 }
 
+TEST_F(Owned, TheKeysOfANodeThatCanSendButNotReceiveGo) {
+  const size_t leader = village.leader();
+  const size_t at = follower();
+  const Owner one = owner(at);
+  write(at, own(one, "a"));
+  for (const size_t from : {0U, 1U, 2U}) village.cut_one_way(from, at);
+  ASSERT_TRUE(village.until([&] { return is_gone(leader, "a"); }));
+  EXPECT_TRUE(lost_at);
+}
+
 // ---- the loss of a single key ----
 
 TEST_F(Owned, AnOwnerIsToldWhenAnotherNodeChangesItsKey) {
