@@ -60,7 +60,7 @@ Result<BatchResult> Node::Inside::commit(Batch batch, Instant deadline) {
                    [&waiter, &expected](const Status& status, const value::Reply* reply) {
                      waiter.set(result_of(status, reply, expected));
                    },
-                   allow_oom});
+                   allow_oom, std::move(writers)});
   return waiter.wait();
 }
 
