@@ -26,6 +26,14 @@ Result<Watch> Node::Inside::watch(changes::Topic topic, Callback<Result<Change>>
   if (options.after && may_wait && runtime->watches().history().is_ahead(*options.after)) {
     const Status fenced = pass(passage_of_all(Reads::kLocal), {.timeout = options.timeout});
     if (!fenced.ok()) return fenced;
+    // A write is visible to reads shortly before it is in the history. Between passes it is in
+    // both.
+    if (!runtime->on_own_thread() && runtime->watches().history().is_ahead(*options.after)) {
+      const Status passed = wait_for<Status>([this](Callback<Status> done) {
+        runtime->look([done = std::move(done)](const Status& status, auto, auto) { done(status); });
+      });
+      if (!passed.ok()) return passed;
+    }
   }
   return runtime->watch(std::move(topic), options.after, std::move(listener));
 }
