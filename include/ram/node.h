@@ -431,6 +431,7 @@ class RAM_EXPORT Node {
 
  private:
   friend class Table;
+  friend class TableAccess;
   struct Inside;
   explicit Node(std::unique_ptr<Inside> inside);
   std::unique_ptr<Inside> inside_;

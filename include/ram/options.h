@@ -149,12 +149,13 @@ struct NodeOptions {
 
 class Owner;
 
+// `{30s}` sets the timeout. For a TTL, pass ram::Ttl(30s) in place of the options (ttl.h).
 struct WriteOptions {
   // Empty: NodeOptions::request_timeout. Zero or less: at once.
   std::optional<std::chrono::nanoseconds> timeout = std::nullopt;
-  // Of Table::put, insert, compare_and_set and update alone: how long the key stays, rounded up to
-  // milliseconds; more than zero. kForever, or empty: until it is erased. But update(), if this is
-  // empty, leaves the key the end that it has.
+  // Only for Table::put, insert, compare_and_set, update and add: the key's TTL, rounded up to
+  // milliseconds; more than zero. kForever, or empty: no TTL. But if this is empty, update() and
+  // add() keep the TTL that the key has.
   std::optional<std::chrono::nanoseconds> time_to_live = std::nullopt;
   // Of the same alone: whose the key is, one of this node (owner.h). Null: nobody's.
   const Owner* owner = nullptr;

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <cstdint>
+#include <cstdio>
 #include <cstdlib>
 #include <optional>
 #include <string>
@@ -67,14 +68,24 @@ class [[nodiscard]] Status {
   std::string message_;
 };
 
-// A T, or the Status that says why there is none. Reading the value of a failed Result stops the
-// process.
+namespace detail {
+// Ends a program that has misused the interface, with a line on standard error.
+[[noreturn, gnu::cold, gnu::noinline]] inline void abort_with(const char* what,
+                                                              const Status& status) {
+  std::fprintf(stderr, "ram: %s%s%s\n", what, status.ok() ? "" : ": ", status.message().c_str());
+  std::fflush(stderr);
+  std::abort();
+}
+}  // namespace detail
+
+// A T, or the Status that says why there is none. Reading the value of a failed Result prints that
+// Status and aborts.
 template <class T>
 class [[nodiscard]] Result {
  public:
   Result(T value) : value_(std::move(value)) {}         // NOLINT: implicit on purpose
   Result(Status status) : status_(std::move(status)) {  // NOLINT: implicit on purpose
-    if (status_.ok()) std::abort();
+    if (status_.ok()) detail::abort_with("a Result was made of an OK Status and no value", status_);
   }
 
   bool ok() const { return value_.has_value(); }
@@ -91,7 +102,7 @@ class [[nodiscard]] Result {
 
  private:
   T& checked() {
-    if (!value_.has_value()) std::abort();
+    if (!value_.has_value()) detail::abort_with("the value of a failed Result was read", status_);
     return *value_;
   }
 

@@ -6,8 +6,8 @@
 //
 // Keys may end by themselves, on all nodes at one point, and never early:
 //
-//   ram::Result<bool> mine = locks.insert("job", "n1", {.time_to_live = 30s});  // nobody had it
-//   ram::Result<bool> seen = sessions.expire("bob", 30min);                      // he is there yet
+//   ram::Result<bool> mine = locks.insert("job", "n1", ram::Ttl(30s));  // true: it was absent
+//   ram::Result<bool> seen = sessions.expire("bob", ram::Ttl(30min));  // true: it exists
 //
 // A table comes to be with its first write. Reads are linearizable: they see every write that was
 // acknowledged, by whichever node, before the call. A write that returns OK is in the memory of a
@@ -37,7 +37,9 @@
 #include "ram/change.h"
 #include "ram/export.h"
 #include "ram/options.h"
+#include "ram/snapshot.h"
 #include "ram/status.h"
+#include "ram/ttl.h"
 #include "ram/until.h"
 
 namespace ram {
@@ -78,6 +80,12 @@ class RAM_EXPORT Table {
   Result<uint64_t> size(ReadOptions options = {}) const;
   void size(ReadOptions options, Callback<Result<uint64_t>> callback) const;
 
+  // A copy of the keys that begin with `prefix`, with their values, to iterate over.
+  //
+  // Cost: visits every key of the table, whatever the prefix. So it has no callback form, which
+  // would hold up the node. Moment::scan reads a large table without a copy.
+  Snapshot snapshot(std::string_view prefix = {}, ReadOptions options = {}) const;
+
   // Sets `key`, with the end that the options say and no other; returns the write's revision.
   Result<uint64_t> put(std::string_view key, std::string_view value, WriteOptions options = {});
   void put(std::string_view key, std::string_view value, WriteOptions options,
@@ -106,6 +114,13 @@ class RAM_EXPORT Table {
   void update(std::string_view key, std::string_view absent,
               std::function<std::string(std::string_view)> change, WriteOptions options,
               Callback<Result<std::string>> callback);
+
+  // Adds `delta` to the decimal number in `key`, which is 0 if absent; returns the sum. Concurrent
+  // calls never conflict. The key keeps its TTL, unless the options give a new one.
+  // kInvalid: the value or the sum is not a signed 64-bit integer.
+  Result<int64_t> add(std::string_view key, int64_t delta, WriteOptions options = {});
+  void add(std::string_view key, int64_t delta, WriteOptions options,
+           Callback<Result<int64_t>> callback);
 
   // Has `key` end then, whatever end it has now; one that is past erases it. kForever: as
   // persist(). Returns whether `key` existed.
@@ -142,10 +157,24 @@ class RAM_EXPORT Table {
   Result<Watch> watch_prefix(std::string_view prefix, Callback<Result<Change>> listener,
                              WatchOptions options = {}) const;
 
+  // Gives `listener` a snapshot of the keys that begin with `prefix`, and then every later change
+  // to them. Where a plain watch would end, this one continues with a new snapshot. With
+  // WatchOptions::after it resumes from there instead, and takes a first snapshot only if the
+  // node's history does not reach that position.
+  //
+  // Blocks until the first on_snapshot, in this thread, has returned.
+  // Errors: as a read and as Node::watch(); kOverloaded, on_snapshot took so long that the changes
+  // after it have left the history.
+  Result<SnapshotWatch> follow(std::string_view prefix, SnapshotListener listener,
+                               WatchOptions options = {}) const;
+
   const std::string& name() const { return name_; }
+  // A Table can stand for its name in the calls of Batch, Attempt and Moment.
+  operator std::string_view() const { return name_; }  // NOLINT: implicit on purpose
 
  private:
   friend class Node;
+  friend class TableAccess;
   Table(Node* node, std::string name) : node_(node), name_(std::move(name)) {}
 
   Node* node_;

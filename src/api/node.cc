@@ -1,5 +1,6 @@
 #include "ram/node.h"
 
+#include <mutex>
 #include <utility>
 
 #include "api/batch_access.h"
@@ -89,6 +90,8 @@ Node::~Node() {
   RAM_CHECK(!destroyed_by_its_own_callback);
   // Callbacks that end now may still ask us for something; inside_ must not be gone yet.
   (void)stop();
+  const std::lock_guard lock(inside_->life->mutex);
+  inside_->life->is_over = true;
 }
 
 Status Node::stop() {
@@ -137,14 +140,14 @@ Table Node::table(std::string_view name) {
 Status check_options(const WriteOptions& options) {
   if (options.owner != nullptr) {
     return Status::invalid(
-        "this call takes no owner: it is for Table::put, insert, compare_and_set and update; "
+        "this call takes no owner: it is for Table::put, insert, compare_and_set, update and add; "
         "Batch::own gives one to a key that exists");
   }
   if (!options.time_to_live) return {};
   return Status::invalid(
-      "this call takes no time to live: it is for Table::put, insert, compare_and_set and update; "
-      "Table::expire sets the TTL of an existing key, and put() of a Batch or an Attempt takes "
-      "one");
+      "this call takes no time to live: it is for Table::put, insert, compare_and_set, update and "
+      "add; Table::expire sets the TTL of an existing key, and put() of a Batch or an Attempt "
+      "takes one");
 }
 
 Result<BatchResult> Node::commit(Batch batch, WriteOptions options) {

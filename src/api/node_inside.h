@@ -7,6 +7,7 @@
 #include <chrono>
 #include <memory>
 #include <optional>
+#include <shared_mutex>
 #include <span>
 #include <string>
 #include <string_view>
@@ -26,6 +27,12 @@ namespace ram {
 // Not OK: `options` say how long a key is to stay, and the call sets no single one.
 Status check_options(const WriteOptions& options);
 
+// For a thread that may outlive a Node: it holds `mutex`, shared, while it calls the Node.
+struct NodeLife {
+  std::shared_mutex mutex;
+  bool is_over = false;
+};
+
 // Hidden: as a member of Node it would be exported from the shared library.
 struct [[gnu::visibility("hidden")]] Node::Inside {
   const HomeProcess home;
@@ -34,6 +41,7 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   std::unique_ptr<node::Runtime> runtime;
   Duration request_timeout{};
   Reads reads = Reads::kLocal;  // what no call asks less than
+  const std::shared_ptr<NodeLife> life = std::make_shared<NodeLife>();
 
   // When a call that begins now must have ended.
   Instant deadline(std::optional<std::chrono::nanoseconds> timeout) const {

@@ -33,6 +33,17 @@ Result<std::optional<std::string>> value_before(Result<BatchResult>&& done) {
   return std::move(done->answers.at(0).value);
 }
 
+Result<int64_t> sum_of(Result<BatchResult>&& done) {
+  if (!done.ok()) return done.status();
+  if (done->outcome == Outcome::kNotANumber) {
+    return Status::invalid("the value is not a decimal 64-bit integer; not applied");
+  }
+  if (done->outcome != Outcome::kApplied) {
+    return Status::invalid("the sum would overflow a 64-bit integer; not applied");
+  }
+  return done->answers.at(0).number;
+}
+
 Callback<Result<BatchResult>> then_status(Callback<Status> callback) {
   return [callback = std::move(callback)](const Result<BatchResult>& done) {
     callback(done.status());
@@ -65,6 +76,15 @@ Batch set_batch(std::string_view table, std::string_view key, uint64_t revision,
   if (revision == 0) return insert_batch(table, key, value, options);
   Batch batch;
   add_put(batch.if_revision(table, key, revision), table, key, value, options);
+  return batch;
+}
+
+Batch add_batch(std::string_view table, std::string_view key, int64_t delta,
+                const WriteOptions& options) {
+  Batch batch;
+  batch.add(table, key, delta);
+  if (options.time_to_live) batch.expire(table, key, *options.time_to_live);
+  if (options.owner != nullptr) batch.own(table, key, *options.owner);
   return batch;
 }
 
@@ -239,6 +259,20 @@ void Table::compare_and_set(std::string_view key, uint64_t revision, std::string
   }
   node_->commit(set_batch(name_, key, revision, value, options), rest_of(options),
                 then(revision_if_applied, std::move(callback)));
+}
+
+Result<int64_t> Table::add(std::string_view key, int64_t delta, WriteOptions options) {
+  if (Status status = check_write(name_, key, {}, options); !status.ok()) return status;
+  return sum_of(node_->commit(add_batch(name_, key, delta, options), rest_of(options)));
+}
+void Table::add(std::string_view key, int64_t delta, WriteOptions options,
+                Callback<Result<int64_t>> callback) {
+  if (!node_->inside_->admits(callback)) return;
+  if (Status status = check_write(name_, key, {}, options); !status.ok()) {
+    return callback(std::move(status));
+  }
+  node_->commit(add_batch(name_, key, delta, options), rest_of(options),
+                then(sum_of, std::move(callback)));
 }
 
 Result<bool> Table::erase(std::string_view key, WriteOptions options) {

@@ -65,7 +65,8 @@ LogLines::~LogLines() {
 
 // ---- TestCluster ----
 
-TestCluster::TestCluster(size_t size) {
+TestCluster::TestCluster(size_t size, std::function<void(NodeOptions&)> adjust)
+    : adjust_(std::move(adjust)) {
   for (const uint16_t port : free_ports(size)) {
     addresses_.push_back("127.0.0.1:" + std::to_string(port));
   }
@@ -93,6 +94,7 @@ NodeOptions TestCluster::options(size_t i) {
   options.leave_timeout = 0s;  // kill() is no farewell
   options.log_from = Severity::kDebug;
   options.log = log_.sink(name);
+  if (adjust_) adjust_(options);
   return options;
 }
 

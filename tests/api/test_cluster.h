@@ -38,7 +38,8 @@ class LogLines {
 class TestCluster {
  public:
   // Starts `size` nodes that found a cluster, n1 and up, and waits until all are ok.
-  explicit TestCluster(size_t size);
+  // `adjust` changes the options of each.
+  explicit TestCluster(size_t size, std::function<void(NodeOptions&)> adjust = nullptr);
 
   // From 0. Requires: it runs.
   Node& operator[](size_t i) { return *nodes_[i]; }
@@ -56,6 +57,7 @@ class TestCluster {
 
  private:
   LogLines log_;  // outlives the nodes
+  std::function<void(NodeOptions&)> adjust_;
   std::vector<std::string> addresses_;
   std::vector<std::unique_ptr<Node>> nodes_;
 };

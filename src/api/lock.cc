@@ -1,0 +1,166 @@
+// Lock and Election.
+//
+// Each try for a lock has an Owner of its own. Destroying that Owner removes the key if the try did
+// write it, so a try whose outcome is unknown, or that nobody waits for any more, needs no repair.
+
+#include "ram/lock.h"
+
+#include "api/stoppable_waiter.h"
+#include "api/table_access.h"
+#include "api/table_inside.h"
+
+namespace ram {
+namespace {
+
+using LockAnswer = Result<std::optional<uint64_t>>;
+
+// Sets `released` when `key` is removed, or when the watch ends and may have missed that.
+Result<Watch> watch_for_release(const Table& table, std::string_view key,
+                                const StoppableWaiter<bool>& released) {
+  return table.watch(key, [released](const Result<Change>& change) {
+    if (!change.ok() || !change->value) released.set(true);
+  });
+}
+
+Status wait_ended(std::string_view key, const WaitOptions& options, const std::string& obstacle) {
+  const char* const how = options.stop.stop_requested() ? "was cancelled" : "timed out";
+  return Status::unavailable("the wait for the lock '" + std::string(key) + "' " + how +
+                             (obstacle.empty() ? "" : ": " + obstacle));
+}
+
+}  // namespace
+
+// ---- Lock ----
+
+void Lock::request(std::string_view holder, Callback<LockAnswer> done) {
+  Result<Owner> owner =
+      TableAccess::node(table_).owner([lost = lost_]() mutable { lost.request_stop(); });
+  if (!owner.ok()) return done(owner.status());
+  // Another thread of this program that deletes the key takes the lock away like anybody else.
+  owner->require_written_by();
+  owner_ = std::move(*owner);
+  table_.compare_and_set(key_, 0, holder, {.owner = &*owner_}, std::move(done));
+}
+
+Result<std::optional<Lock>> Lock::try_acquire(const Table& table, std::string_view key,
+                                              std::string_view holder) {
+  Lock lock(table, key);
+  const auto answer = TableAccess::inside(table).wait_for<LockAnswer>(
+      [&](Callback<LockAnswer> done) { lock.request(holder, std::move(done)); });
+  if (!answer.ok()) {
+    if (answer.status().code() != Code::kInvalid || !lock.lost_.stop_requested()) {
+      return answer.status();
+    }
+    return Status::unavailable("this node cannot hold locks at present; not applied; try again");
+  }
+  const std::optional<uint64_t> token = *answer;
+  if (!token) return std::optional<Lock>();
+  lock.token_ = *token;
+  return std::optional(std::move(lock));
+}
+
+Result<Lock> Lock::acquire(const Table& table, std::string_view key, std::string_view holder,
+                           const WaitOptions& options) {
+  const auto& node = TableAccess::inside(table);
+  if (Status status = node.is_here(); !status.ok()) return status;
+  if (!node.runtime->may_stop_here()) {
+    return Status::invalid(
+        "waiting for a lock in a callback or watch listener would wait for itself; use another "
+        "thread");
+  }
+  const Instant deadline = node.runtime->after(options.timeout.value_or(Duration::max()));
+  const auto time_left = [&] { return deadline - node.runtime->now(); };
+
+  std::string obstacle;
+  do {
+    if (options.stop.stop_requested()) break;
+    // The watch comes first, so that it sees every release after the write below.
+    const StoppableWaiter<bool> released;
+    const Result<Watch> watch = watch_for_release(table, key, released);
+    if (!watch.ok()) {
+      const Code code = watch.status().code();
+      if (code != Code::kJoining && code != Code::kOverloaded) return watch.status();
+      obstacle = watch.status().message();
+      pause_before_retry(options.stop, time_left());
+      continue;
+    }
+
+    Lock lock(table, key);
+    const StoppableWaiter<LockAnswer> answered;
+    lock.request(holder, [answered](LockAnswer answer) { answered.set(std::move(answer)); });
+    const std::optional<LockAnswer> answer = answered.wait(options.stop, time_left());
+    if (!answer) {
+      if (obstacle.empty()) obstacle = "the cluster has not answered";
+      break;
+    }
+    const bool is_lost = !lock.holds();
+    lock.token_ = answer->ok() ? (*answer)->value_or(0) : 0;
+    if (lock.token_ != 0 && !is_lost) return lock;
+    lock.owner_.reset();
+
+    if (answer->ok()) {
+      obstacle = "somebody else holds it";
+      released.wait(options.stop, time_left());
+      continue;
+    }
+    // A write is also invalid if its owner is lost already, which passes.
+    const Code code = answer->status().code();
+    if (code == Code::kOutOfMemory || (code == Code::kInvalid && !is_lost)) return answer->status();
+    obstacle = answer->status().message();
+    pause_before_retry(options.stop, time_left());
+  } while (time_left() > Duration::zero());
+  return wait_ended(key, options, obstacle);
+}
+
+Batch Lock::batch() const {
+  Batch guarded;
+  guarded.if_revision(table_.name(), key_, token_);
+  return guarded;
+}
+
+bool Lock::holds_in(const Moment& moment) const {
+  const std::optional<Found> found = moment.get(table_.name(), key_);
+  return found && found->revision == token_;
+}
+
+bool Lock::wait_until_lost(const WaitOptions& options) const {
+  if (!holds()) return true;
+  const StoppableWaiter<bool> is_lost;
+  const std::stop_callback on_loss(lost(), [&is_lost] { is_lost.set(true); });
+  is_lost.wait(options.stop, options.timeout.value_or(Duration::max()));
+  return !holds();
+}
+
+Status Lock::release() {
+  const bool was_held = holds();
+  owner_.reset();
+  if (!was_held) return {};
+  return TableAccess::node(table_).commit(batch().erase(table_.name(), key_)).status();
+}
+
+// ---- Election ----
+
+Result<SnapshotWatch> Election::observe(
+    std::function<void(const std::optional<Entry>&)> listener) const {
+  if (!listener) return Status::invalid("the listener is empty; pass a function");
+  // Shared: a listener with state of its own must not be copied.
+  const auto tell = std::make_shared<decltype(listener)>(std::move(listener));
+  const auto load = [table = table_, key = key_, tell] {
+    std::optional<Entry> current;
+    const Place place = TableAccess::read(
+        table, [&](const Moment& moment) { current = entry_in(moment, table.name(), key); });
+    (*tell)(current);
+    return place;
+  };
+  const auto on_change = [tell](const Change& change) {
+    if (!change.value) return (*tell)(std::nullopt);
+    (*tell)(Entry{.value = std::string(*change.value), .revision = change.place.revision});
+  };
+  return TableAccess::follow(table_,
+                             {.topic = {.table = table_.name(), .key = key_, .is_prefix = false},
+                              .load = load,
+                              .on_change = on_change},
+                             {});
+}
+
+}  // namespace ram

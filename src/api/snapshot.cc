@@ -1,0 +1,174 @@
+// Table::snapshot and Table::follow.
+
+#include "ram/snapshot.h"
+
+#include <algorithm>
+#include <mutex>
+#include <optional>
+#include <shared_mutex>
+#include <stop_token>
+#include <thread>
+
+#include "api/stoppable_waiter.h"
+#include "api/table_access.h"
+#include "api/table_inside.h"
+#include "base/check.h"
+#include "base/home_process.h"
+
+namespace ram {
+
+// ---- snapshots ----
+
+Snapshot Table::snapshot(std::string_view prefix, ReadOptions options) const {
+  if (Status status = check_read(name_, prefix); !status.ok()) return Snapshot(std::move(status));
+  if (Status status = node_->fence(options); !status.ok()) return Snapshot(std::move(status));
+  std::vector<Snapshot::value_type> entries;
+  const auto copy = [&](std::string_view key, Found found) {
+    if (key.starts_with(prefix)) entries.emplace_back(key, found.value);
+  };
+  const Place place = TableAccess::read(*this, [&](const Moment& moment) {
+    constexpr size_t kKeysPerScan = 1'024;
+    uint64_t cursor = 0;
+    do {
+      cursor = moment.scan(name_, cursor, kKeysPerScan, copy);
+    } while (cursor != 0);
+  });
+  std::sort(entries.begin(), entries.end());
+  // A scan promises each key at least once.
+  entries.erase(std::unique(entries.begin(), entries.end()), entries.end());
+  return {std::move(entries), place};
+}
+
+// ---- a snapshot, then its changes ----
+
+// Changes come on the node's watch thread. This has a thread of its own to start over on, because
+// that waits for as long as the node has no quorum.
+struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
+  Inside(Table of, TableAccess::Followed what)
+      : table(std::move(of)),
+        node_life(TableAccess::inside(table).life),
+        followed(std::move(what)) {}
+
+  Status watch_after(const Place& place, std::optional<Duration> timeout) {
+    const auto listener = [this](const Result<Change>& change) {
+      change.ok() ? followed.on_change(*change) : interrupted.set(change.status());
+    };
+    Result<Watch> started =
+        TableAccess::inside(table).watch(followed.topic, listener, {place, timeout});
+    if (!started.ok()) return started.status();
+    const std::lock_guard lock(mutex);
+    std::swap(watch, *started);  // the old one is destroyed outside the lock
+    return {};
+  }
+
+  // Requires: a read barrier has passed.
+  Status load_and_watch() {
+    Status status = watch_after(followed.load(), std::nullopt);
+    if (status.code() != Code::kInvalid) return status;
+    return Status::overloaded(
+        "the changes since the snapshot left the node's history while the snapshot was being "
+        "handled; handle it faster, or raise watch_history_bytes");
+  }
+
+  // One try after an interruption. Nothing: there is no point in another.
+  std::optional<Status> start_over(const std::stop_token& stop) {
+    const std::shared_lock lock(node_life->mutex);
+    if (node_life->is_over) return std::nullopt;
+    Node& node = TableAccess::node(table);
+    const bool has_stopped = node.status().status().code() == Code::kUnavailable;
+    if (has_stopped) return std::nullopt;
+    const StoppableWaiter<Status> fenced;
+    node.fence({}, [fenced](Status status) { fenced.set(std::move(status)); });
+    std::optional<Status> status = fenced.wait(stop);
+    if (status && status->ok()) return load_and_watch();
+    return status;
+  }
+
+  void run(const std::stop_token& stop) {
+    while (const std::optional<Status> why = interrupted.wait(stop)) {
+      if (followed.on_interrupted) followed.on_interrupted(*why);
+      for (;; pause_before_retry(stop)) {
+        const std::optional<Status> status =
+            stop.stop_requested() ? std::nullopt : start_over(stop);
+        if (!status) return;
+        if (status->ok()) break;
+      }
+    }
+  }
+
+  const HomeProcess home;
+  const Table table;
+  const std::shared_ptr<NodeLife> node_life;
+  const TableAccess::Followed followed;
+  const StoppableWaiter<Status> interrupted;
+  // These come last: the thread ends first, then the watch, and then what they both use.
+  mutable std::mutex mutex;
+  Watch watch;  // under mutex
+  std::jthread thread;
+};
+
+SnapshotWatch::SnapshotWatch() = default;
+SnapshotWatch::SnapshotWatch(SnapshotWatch&& other) noexcept = default;
+
+SnapshotWatch& SnapshotWatch::operator=(SnapshotWatch&& other) noexcept {
+  SnapshotWatch before(std::move(other));
+  inside_.swap(before.inside_);
+  return *this;
+}
+
+SnapshotWatch::~SnapshotWatch() {
+  if (inside_ == nullptr) return;
+  if (inside_->home.is_elsewhere()) {
+    // After a fork its thread does not exist here, and its locks may be held for ever.
+    [[maybe_unused]] const Inside* const leaked = inside_.release();
+    return;
+  }
+  const bool destroyed_by_its_own_callback = inside_->thread.get_id() == std::this_thread::get_id();
+  RAM_CHECK(!destroyed_by_its_own_callback);
+}
+
+Place SnapshotWatch::place() const {
+  if (inside_ == nullptr || inside_->home.is_elsewhere()) return {};
+  const std::lock_guard lock(inside_->mutex);
+  return inside_->watch.place();
+}
+
+Result<SnapshotWatch> TableAccess::follow(const Table& table, Followed followed,
+                                          const WatchOptions& options) {
+  if (Status status = inside(table).may_block(); !status.ok()) return status;
+  if (Status status = check_read(table.name(), followed.topic.key); !status.ok()) return status;
+  SnapshotWatch result;
+  result.inside_ = std::make_unique<SnapshotWatch::Inside>(table, std::move(followed));
+  SnapshotWatch::Inside& watch = *result.inside_;
+
+  Status status;
+  if (options.after) status = watch.watch_after(*options.after, options.timeout);
+  if (!options.after || status.code() == Code::kInvalid) {
+    status = node(table).fence({.timeout = options.timeout});
+    if (status.ok()) status = watch.load_and_watch();
+  }
+  if (!status.ok()) return status;
+  watch.thread = std::jthread([&watch](const std::stop_token& stop) { watch.run(stop); });
+  return result;
+}
+
+Result<SnapshotWatch> Table::follow(std::string_view prefix, SnapshotListener listener,
+                                    WatchOptions options) const {
+  if (!listener.on_snapshot || !listener.on_change) {
+    return Status::invalid("on_snapshot or on_change is empty; pass a function for each");
+  }
+  auto load = [table = *this, prefix = std::string(prefix),
+               on_snapshot = std::move(listener.on_snapshot)] {
+    const Snapshot current = table.snapshot(prefix, {.reads = Reads::kStale});
+    on_snapshot(current);
+    return current.place();
+  };
+  return TableAccess::follow(*this,
+                             {.topic = {.table = name_, .key = std::string(prefix)},
+                              .load = std::move(load),
+                              .on_change = std::move(listener.on_change),
+                              .on_interrupted = std::move(listener.on_interrupted)},
+                             options);
+}
+
+}  // namespace ram
