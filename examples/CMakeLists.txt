@@ -1,11 +1,18 @@
 # Small programs over the public interface alone; ctest runs them.
-foreach(example IN ITEMS feature_flags keep lock registry seats)
+foreach(example IN ITEMS feature_flags keep leader lock registry seats)
   add_executable(example_${example} ${example}.cc)
+  target_include_directories(example_${example} PRIVATE "${PROJECT_SOURCE_DIR}")
   target_link_libraries(example_${example} PRIVATE ram_flags ram::ram)
   ram_precompile(example_${example} ram_precompiled)
   if(RAM_TESTS)
     add_dependencies(unit_tests example_${example})
-    add_test(NAME example_${example} COMMAND example_${example})
-    ram_test_properties(example_${example} quick 30)
   endif()
 endforeach()
+
+if(RAM_TESTS)
+  # These end by themselves.
+  foreach(example IN ITEMS feature_flags keep seats)
+    add_test(NAME example_${example} COMMAND example_${example})
+    ram_test_properties(example_${example} quick 30)
+  endforeach()
+endif()

@@ -162,7 +162,7 @@ int main(int count, char** words) {
     const auto visits = nodes[0]->table("visits").put("bob", "7");
     if (!visits.ok()) return fail(visits.status());
     const auto session =
-        nodes[1]->table("sessions").put("bob", "token", {.time_to_live = std::chrono::hours(1)});
+        nodes[1]->table("sessions").put("bob", "token", ram::Ttl(std::chrono::hours(1)));
     if (!session.ok()) return fail(session.status());
     if (ram::Status kept = keep(*nodes[2], path); !kept.ok()) return fail(kept);
   }

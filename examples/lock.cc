@@ -1,74 +1,46 @@
-// A lock that its holder cannot leave behind, and what it guards: an account that only the holder
-// may change.
-//
-// The lock belongs to an owner, and goes when that goes, however it does. But holding a lock proves
-// little to others once the holder stood still: someone else may have it by now. So each change
-// names the revision at which the lock was taken, and has no effect if that is no longer so.
+// Processes take turns to change an account, under a lock. Run several (example.h), and kill one
+// while it holds the lock: the others go on, and no deposit is lost.
 
 #include <chrono>
 #include <cstdio>
-#include <optional>
 #include <string>
-#include <utility>
+#include <thread>
 
+#include "examples/example.h"
 #include "ram/ram.h"
+
+using namespace std::chrono_literals;
 
 namespace {
 
-int fail(const ram::Status& status) {
-  std::fprintf(stderr, "lock: %s\n", status.message().c_str());
-  return 1;
-}
+ram::Status deposit(ram::Node& node, const ram::Lock& lock) {
+  const ram::Table accounts = node.table("accounts");
+  const auto before = accounts.get("balance");
+  if (!before.ok()) return before.status();
+  std::this_thread::sleep_for(100ms);  // slow work, which is why this is no transaction
+  const std::string balance = std::to_string(std::stoll(before->value_or("0")) + 1);
 
-// The token of the lock, or nothing if someone has it.
-ram::Result<std::optional<uint64_t>> acquire(ram::Table& locks, const ram::Owner& owner) {
-  return locks.compare_and_set("account", 0, "taken", {.owner = &owner});
-}
-
-// Adds to the balance if `token` still is the lock's; returns whether it did.
-ram::Result<bool> deposit(ram::Node& node, uint64_t token, int64_t amount) {
-  ram::Batch batch;
-  batch.if_revision("locks", "account", token).add("accounts", "balance", amount);
-  const ram::Result<ram::BatchResult> done = node.commit(std::move(batch));
+  // This process may have been paused for so long that another has the lock. Then the batch fails.
+  const auto done = node.commit(lock.batch().put(accounts, "balance", balance));
   if (!done.ok()) return done.status();
-  return done->outcome == ram::Outcome::kApplied;
+  std::puts(done->outcome == ram::Outcome::kApplied ? ("balance " + balance).c_str()
+                                                    : "lost the lock");
+  return {};
 }
 
 }  // namespace
 
-int main() {
-  ram::NodeOptions options;
-  options.cluster_listen = "127.0.0.1:0";
-  options.log_from = ram::Severity::kWarning;
-  auto node = ram::Node::start(options);
-  if (!node.ok()) return fail(node.status());
-  if (ram::Status ok = (*node)->wait_until_ok(std::chrono::minutes(1)); !ok.ok()) return fail(ok);
+int main(int argc, char** argv) {
+  const example::CtrlC ctrl_c;
+  const auto started = example::join(argc, argv, ctrl_c.token());
+  if (!started.ok()) return example::fail(started.status());
+  ram::Node& node = **started;
 
-  ram::Table locks = (*node)->table("locks");
-  auto alice = (*node)->owner([] { std::puts("alice has lost the lock"); });
-  const auto bob = (*node)->owner();
-  if (!alice.ok() || !bob.ok()) return fail(alice.ok() ? bob.status() : alice.status());
-  const auto alices = acquire(locks, *alice);
-  if (!alices.ok() || !*alices) return fail(alices.status());
-  const auto first = deposit(**node, **alices, 100);
-  if (!first.ok()) return fail(first.status());
-
-  // Alice goes, and bob has the lock a moment later.
-  { const ram::Owner gone = std::move(*alice); }
-  std::optional<uint64_t> bobs;
-  while (!bobs) {
-    const auto taken = acquire(locks, *bob);
-    if (!taken.ok()) return fail(taken.status());
-    bobs = *taken;
+  for (;; std::this_thread::sleep_for(100ms)) {
+    const ram::Result<ram::Lock> lock =
+        ram::Lock::acquire(node.table("locks"), "account", node.name(), {.stop = ctrl_c.token()});
+    if (!lock.ok()) return ctrl_c.token().stop_requested() ? 0 : example::fail(lock.status());
+    std::printf("locked with token %s\n", std::to_string(lock->fencing_token()).c_str());
+    if (const ram::Status done = deposit(node, *lock); !done.ok()) example::fail(done);
   }
-  // What she had sent before comes late.
-  const auto late = deposit(**node, **alices, 100);
-  if (!late.ok()) return fail(late.status());
-
-  const auto balance = (*node)->table("accounts").get("balance");
-  if (!balance.ok()) return fail(balance.status());
-  std::printf("alice's deposit %s, her late one %s; the balance is %s\n",
-              *first ? "counted" : "did not count", *late ? "counted" : "did not",
-              (*balance)->c_str());
-  return **balance == "100" ? 0 : 1;
 }

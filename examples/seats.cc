@@ -1,20 +1,15 @@
 // Seats in a train, and who sits where: two tables that must never disagree, changed by programs
 // that read both, decide, and write both. Whoever else books meanwhile, at whichever node, no seat
-// is sold twice and nobody has two.
+// is sold twice and nobody has two. Run it alone, or as several processes (example.h).
 
-#include <chrono>
 #include <cstdio>
 #include <optional>
 #include <string>
 
+#include "examples/example.h"
 #include "ram/ram.h"
 
 namespace {
-
-int fail(const ram::Status& status) {
-  std::fprintf(stderr, "seats: %s\n", status.message().c_str());
-  return 1;
-}
 
 // The seat that `who` has afterwards: the one from before, or the first that is free; nothing: none
 // is left.
@@ -40,18 +35,15 @@ ram::Result<std::optional<std::string>> book(ram::Node& node, const std::string&
 
 }  // namespace
 
-int main() {
-  ram::NodeOptions options;
-  options.cluster_listen = "127.0.0.1:0";
-  options.log_from = ram::Severity::kWarning;
-  auto node = ram::Node::start(options);
-  if (!node.ok()) return fail(node.status());
-  if (ram::Status ok = (*node)->wait_until_ok(std::chrono::minutes(1)); !ok.ok()) return fail(ok);
+int main(int argc, char** argv) {
+  const auto started = example::join(argc, argv);
+  if (!started.ok()) return example::fail(started.status());
+  ram::Node& node = **started;
 
   std::string seats;
   for (const char* who : {"alice", "bob", "alice", "carol", "dave"}) {
-    const auto seat = book(**node, who);
-    if (!seat.ok()) return fail(seat.status());
+    const auto seat = book(node, who);
+    if (!seat.ok()) return example::fail(seat.status());
     std::printf("%s sits in %s\n", who, seat->value_or("no seat").c_str());
     seats += seat->value_or("-");
   }

@@ -55,7 +55,7 @@ LAYERS = {
     "cli": {"cli", "options", "resp", "access", "http", "tls", "base", "public"},
     "sim": {"sim", "node", "machine", "value", "store", "changes", "channels", "owners", "lease",
             "consensus", "base", "public"},
-    "examples": {"public"},
+    "examples": {"examples", "public"},
 }
 
 # The folders of a layer, and which of its other folders each may include. Tests may include all.

@@ -8,3 +8,9 @@ ram_test(NAME public_api
           messages_test.cc misuse_test.cc node_test.cc owners_test.cc snapshots_test.cc
           table_test.cc transact_test.cc watches_test.cc test_cluster.cc ${files}
   DEPENDS api TIMEOUT 120)
+
+# One entry each: they mostly wait, so they run side by side.
+foreach(example IN ITEMS lock leader registry seats rollout)
+  ram_script_test(NAME example_processes_${example} TIMEOUT 300
+    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_examples.py -k ${example})
+endforeach()
