@@ -59,7 +59,7 @@ class Hollow(RedisProtocol):
     """Three that send what ram's nodes send, and do nothing else: hollow.cc."""
 
     PROGRAM = pathlib.Path(servers.RAM).parent / "bench" / "bench_hollow"
-    title = "three hollow nodes"
+    title = "three no-op nodes"
     holds_data = False
 
     def __init__(self, directory: pathlib.Path) -> None:
@@ -259,7 +259,7 @@ def start(wanted: Sequence[str], binaries: Sequence[str], all_nodes: Any,
     if "hollow" in wanted and Hollow.PROGRAM.exists():
         yield Hollow(directory)
     elif "hollow" in wanted:
-        print(f"no hollow nodes: ./test --only build makes {Hollow.PROGRAM}", file=sys.stderr)
+        print(f"no-op nodes skipped: ./test --only build makes {Hollow.PROGRAM}", file=sys.stderr)
     if set(wanted) <= {"ram", "hollow"}:
         return
     programs = debian.Programs(folder)

@@ -109,8 +109,7 @@ class Machine:
         spent = [after - before for before, after in zip(self._before, self._spent())]
         stolen = spent[7] / max(1, sum(spent))
         return (f"{model[1] if model else os.uname().machine}, {len(os.sched_getaffinity(0))} "
-                f"processors; a load of {self._load:.1f} before it began, {stolen:.0%} of the time "
-                "stolen by other machines")
+                f"CPUs; load average {self._load:.1f} at the start, {stolen:.0%} steal time")
 
 
 # ---- what is said of it ----

@@ -1,6 +1,6 @@
 // A whole state as bytes, in pieces: from a node that goes on applying, into a new store.
 //
-// Grammar (base/codec.h has u8, u64, varint, bytes; docs/formats/state.md has worked bytes):
+// Grammar (base/codec.h has u8, u64, varint, bytes; docs/formats/snapshot.md has worked bytes):
 //
 //   state   = piece*, numbered 0, 1, 2, ...
 //   piece   = version:u8  number:u64  item*             1 at level 0, else 2

@@ -80,7 +80,7 @@ TEST(StateCodec, AStateComesBackAsItWas) {
   }
 }
 
-// The bytes of version 1, as in docs/formats/state.md: those of commit aa66af5, and of every
+// The bytes of version 1, as in docs/formats/snapshot.md: those of commit aa66af5, and of every
 // cluster of level 0.
 const std::string& golden() {
   // clang-format off

@@ -1,6 +1,6 @@
 // What a transaction answers: how it ended, and an answer to each of its operations.
 //
-// Answers travel only with a state (docs/formats/state.md):
+// Answers travel only with a state (docs/formats/snapshot.md):
 //
 //   answers = answer*, where answer = 0:u8 (nothing) | 1:u8 number:zigzag | 2:u8 value:bytes
 //                                    | 3:u8 outcome:u8 (from level 1 on)
