@@ -24,7 +24,7 @@ bool quiet_winner(Script& s) {
 }
 
 TEST(Elections, AQuietWinnerWaitsForWhomItsVotersAnswered) {
-  expect_caught("optself", quiet_winner);
+  expect_caught("optself", quiet_winner, without_silence_marks());
 }
 
 // A new leader whose clock is fast, and the old one, which reads on.

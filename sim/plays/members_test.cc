@@ -74,7 +74,7 @@ bool removed_leader(Script& s) {
 TEST(Members, ALeaderThatReadsBeforeItsBarrierIsCommitted) {
   Swarm swarm = Script::swarm();
   for (node::CoreLimits& limits : swarm.limits) limits.replication_bytes = 2'000;
-  expect_caught("origleader", removed_leader, swarm);
+  expect_caught("origleader", removed_leader, without_silence_marks(swarm));
 }
 
 // The same, and it is a member that the new leader grants a lease: it has its barrier, nobody else.

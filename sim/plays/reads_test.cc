@@ -124,7 +124,7 @@ TEST(Reads, AReaderThatLooksAtItsLeaseLast) {
   times.lease = 500ms;
   times.backoff_min = times.backoff_max = Duration(0);
   swarm.lease_times = times;
-  expect_caught("pendingfirst", reader_of_one_that_was_behind, swarm);
+  expect_caught("pendingfirst", reader_of_one_that_was_behind, without_silence_marks(swarm));
 }
 
 // A message that comes late has an older entry of a key than the one that its readers wait for.

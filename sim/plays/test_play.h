@@ -41,6 +41,13 @@ inline Script::Lost entries_from(const Place& place) {
   };
 }
 
+// For plays in which the log must stand still while a member is cut off. From level 2 on, the
+// leader logs a silence mark for it. The lease rules are the same at all levels.
+inline Swarm without_silence_marks(Swarm swarm = Script::swarm()) {
+  swarm.levels.assign(swarm.places(), kLevelOne);
+  return swarm;
+}
+
 // Plays on dice that fit: a play ends early, with false, if others are elected than it is about.
 using Play = bool (*)(Script& script);
 

@@ -73,11 +73,11 @@ struct Reader {
 
   template <class Number>
   std::string number(Number& target) const {
-    if (!is_number(typed)) return wrong("is not a number; write for example 5");
+    if (!is_number(typed)) return wrong("is not a whole number; write for example 1");
     uint64_t value = 0;
     const auto [end, error] = std::from_chars(typed.data(), typed.data() + typed.size(), value);
     if (error != std::errc() || !std::in_range<Number>(value)) {
-      return wrong("is too large; write for example 5");
+      return wrong("is too large; write for example 1");
     }
     target = static_cast<Number>(value);
     return {};
@@ -137,7 +137,12 @@ struct Reader {
       field.set(options, static_cast<size_t>(found - field.words.begin()));
       return {};
     }
-    return wrong("is not a valid value; write " + joined(field.words, " or "));
+    const std::string lower = to_lower(typed);
+    const bool is_policy = lower.starts_with("allkeys-") || lower.starts_with("volatile-");
+    return wrong(std::string(is_policy ? "is not supported: ram evicts only keys with a TTL, "
+                                         "soonest expiry first, and has no LRU or LFU"
+                                       : "is not a valid value") +
+                 "; write " + joined(field.words, " or "));
   }
 };
 

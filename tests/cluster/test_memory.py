@@ -181,6 +181,20 @@ class Refusing(FullCluster):
         self.fill()
         self.assertEqual(ask("RAM.ONCE", "clean-up", "DEL", "20000:5"), 1)
 
+    def test_the_dump_of_a_full_cluster_restores_under_the_same_limit(self):
+        self.fill()
+        others = self.enterContext(nodes.Nodes())
+        dump = str(others.directory / "full.ram")
+        self.assertEqual(nodes.run("dump", f"127.0.0.1:{self.node.client_port}", "-o", dump)[0], 0)
+        restored, = others.cluster(1, (*self.FLAGS, "--found-from", dump))
+        self.assertEqual(restored.ask("DBSIZE"), self.node.ask("DBSIZE"))
+        client, peer = nodes.free_ports(2)
+        code, _, error = nodes.run("serve", "--listen", f"127.0.0.1:{client}", "--cluster-listen",
+                                   f"127.0.0.1:{peer}", "--max-memory", "1MiB",
+                                   "--found-from", dump)
+        self.assertEqual(code, 1)
+        self.assertIn("a larger --max-memory", error)
+
     def test_only_scripts_with_the_flag_may_exceed_the_limit(self):
         self.fill()
         plain = "return redis.call('SET', KEYS[1], ARGV[1])"

@@ -243,14 +243,13 @@ class Status(OneLine):
             asked, dead = (node for node in cluster if node is not leader)
             dead.kill()
 
-            def silent():
-                code, text, _ = nodes.run("status", f"127.0.0.1:{asked.client_port}")
-                self.assertEqual(code, DONE)
-                self.assertIn(f"as the leader {leader.name} knows them", text)
-                return "silent" in self.rows(text)[dead.name]
-            nodes.wait_until(silent, "the follower's status says who is silent")
-            self.assertEqual(self.members_as_leader_knows(leader, asked)[dead.name]["state"],
-                             "silent")
+            nodes.wait_until(
+                lambda: self.members_as_leader_knows(leader, asked)[dead.name]["state"] == "silent",
+                "the follower's status says who is silent")
+            code, text, _ = nodes.run("status", f"127.0.0.1:{asked.client_port}")
+            self.assertEqual(code, DONE)
+            self.assertIn(f"as the leader {leader.name} knows them", text)
+            self.assertIn("silent", self.rows(text)[dead.name])
 
     def test_a_stopped_node_is_named_as_the_one_that_delays_writes(self):
         with nodes.Nodes() as all_nodes:

@@ -79,6 +79,11 @@ class Health(unittest.TestCase):
                 writer.ask("SET", f"key:{i}", "v" * 300_000)
         for node in cluster:
             self.wait_for(node, DEGRADED, "degraded: memory is full")
+        self.assertEqual(status(other, "--wait", "--allow-full")[0], OK)
+        other.pause()
+        nodes.wait_until(lambda: status(leader, "--check", "--allow-full")[0] == DEGRADED,
+                         "full memory does not hide an unreachable voter")
+        other.resume()
         writer.ask("FLUSHALL")
         for node in cluster:
             self.wait_for(node, OK, "ok")

@@ -28,6 +28,7 @@ struct StatusFlags {
   bool check = false;
   bool wait = false;
   bool allow_degraded = false;
+  bool allow_full = false;
   std::string timeout = "1m";
   CredentialFlags credentials;
 };
@@ -106,6 +107,7 @@ int health_exit_code(const StatusFlags& flags, const StatusReport& report) {
     case resp::ClusterHealth::kOk:
       return kDone;
     case resp::ClusterHealth::kDegraded:
+      if (flags.allow_full && report.is_only_memory_full()) return kDone;
       return flags.allow_degraded && report.serves() ? int{kDone} : kExitDegraded;
     case resp::ClusterHealth::kDown:
       break;
@@ -147,6 +149,9 @@ Result<StatusReport> wait_for_health(const StatusFlags& flags, const Credentials
 int run_status(const StatusFlags& flags) {
   if (flags.allow_degraded && !flags.check && !flags.wait) {
     return fail(kWrongUsage, "status", "--allow-degraded needs --check or --wait");
+  }
+  if (flags.allow_full && !flags.check && !flags.wait) {
+    return fail(kWrongUsage, "status", "--allow-full needs --check or --wait");
   }
   if (flags.wait && flags.address.find(':') == std::string::npos && parse_duration(flags.address)) {
     return fail(kWrongUsage, "status",
@@ -196,6 +201,9 @@ Verb add_status(CLI::App& ram) {
   app->add_flag("--allow-degraded", flags->allow_degraded,
                 "With --check or --wait: succeed if this node's state is\n"
                 "ok, even if the cluster is degraded");
+  app->add_flag("--allow-full", flags->allow_full,
+                "With --check or --wait: succeed if full memory is the only\n"
+                "fault. Use it in a rolling restart");
   add_credentials(*app, flags->credentials);
   app->footer(
       "Examples:\n"

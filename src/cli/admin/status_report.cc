@@ -124,9 +124,11 @@ void StatusReport::complete_health() {
       unreachable.push_back(member.text("name"));
     }
   }
-  if (unreachable.empty() || health() != resp::ClusterHealth::kOk) return;
+  const bool is_full = is_only_memory_full();
+  if (unreachable.empty() || (health() != resp::ClusterHealth::kOk && !is_full)) return;
   status_.set("health", "degraded");
-  status_.set("health_reason", resp::unreachable_reason(unreachable));
+  status_.set("health_reason", resp::unreachable_reason(unreachable) +
+                                   (is_full ? "; " + std::string(resp::kMemoryIsFull) : ""));
 }
 
 resp::ClusterHealth StatusReport::health() const {
@@ -134,6 +136,10 @@ resp::ClusterHealth StatusReport::health() const {
     if (status_.text("health") == resp::cluster_health_name(health)) return health;
   }
   return resp::ClusterHealth::kDown;
+}
+
+bool StatusReport::is_only_memory_full() const {
+  return status_.text("health_reason") == resp::kMemoryIsFull;
 }
 
 std::string StatusReport::health_line() const {

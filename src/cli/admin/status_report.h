@@ -42,6 +42,7 @@ class StatusReport {
   void set_tables(TableSizes tables) { tables_ = std::move(tables); }
 
   resp::ClusterHealth health() const;
+  bool is_only_memory_full() const;
   // "ok", or such as "degraded: voter n3 is unreachable".
   std::string health_line() const;
   // Whether the node's state is `ok`.

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/text.h"
 #include "cli/client/credentials.h"
 #include "cli/client/resp_client.h"
 #include "cli/common/flags.h"
@@ -130,7 +131,13 @@ Status dump(RespClient& node, const DumpFlags& flags) {
   }
 }
 
-int run_dump(const DumpFlags& flags) {
+int run_dump(DumpFlags flags) {
+  if (flags.output == "-") flags.output.clear();
+  if (flags.address.ends_with(".ram") || flags.address.starts_with("/") ||
+      flags.address.starts_with("./")) {
+    return fail(kWrongUsage, "dump",
+                "this is a file, not an address; write --output " + printable(flags.address));
+  }
   if (flags.output.empty() && isatty(STDOUT_FILENO) != 0) {
     return fail(kWrongUsage, "dump", "standard output is a terminal; write ram dump > FILE");
   }

@@ -342,6 +342,11 @@ DumpBootstrap::Committed DumpBootstrap::commit(const Batch& edits, uint64_t revi
     Batch batch = edits;
     revision == 0 ? batch.if_absent(kBootstrapTable, kBootstrapKey)
                   : batch.if_revision(kBootstrapTable, kBootstrapKey, revision);
+    // The dump of a full cluster must load under the same limit, beside the bootstrap's own key.
+    if (const Result<NodeStatus> status = node_.status();
+        status.ok() && status->memory_bytes <= status->memory_bytes_max) {
+      batch.allow_oom();
+    }
     Result<BatchResult> done = node_.commit(std::move(batch));
     if (done.ok()) {
       if (result != nullptr) *result = *done;
@@ -349,7 +354,9 @@ DumpBootstrap::Committed DumpBootstrap::commit(const Batch& edits, uint64_t revi
     }
     const Code code = done.status().code();
     if (code == Code::kInvalid || code == Code::kOutOfMemory) {
-      options_.give_up(done.status().message());
+      options_.give_up(code == Code::kInvalid ? done.status().message()
+                                              : "the data does not fit into the memory limit; "
+                                                "start all nodes with a larger --max-memory");
       return Committed::kFailed;
     }
     // Unknown: once more does no harm, as all of it says what is to be, not what is to be added.

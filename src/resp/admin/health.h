@@ -42,4 +42,7 @@ std::string cluster_health_reason(const NodeStatus& status);
 // "voter n3 is unreachable". Requires: at least one name.
 std::string unreachable_reason(const std::vector<std::string>& voters);
 
+// One of the reasons of cluster_health_reason().
+inline constexpr std::string_view kMemoryIsFull = "memory is full";
+
 }  // namespace ram::resp
