@@ -5,6 +5,7 @@ import os
 import resource
 import subprocess
 import unittest
+import uuid
 from concurrent.futures import ThreadPoolExecutor
 
 import nodes
@@ -240,6 +241,54 @@ class Refusing(FullCluster):
             with self.assertRaisesRegex(resp.CommandError, "^ERR CONFIG SET failed"):
                 other.ask("CONFIG", "SET", "maxmemory", wrong)
         self.assertEqual(other.status()["memory_bytes_max"], 2 * MIB)
+
+
+class ChangedLimit(FullCluster):
+    def cache_script(self, size):
+        source = f"return '{uuid.uuid4()}' --" + "x" * size
+        with self.assertRaisesRegex(resp.CommandError, "^NOSCRIPT"):
+            self.node.ask("EVALSHA", hashlib.sha1(source.encode()).hexdigest(), 0)
+        self.node.ask("EVAL", source, 0)
+        return memory_info(self.node)["used_memory_scripts"]
+
+    def test_the_script_cache_follows_the_lowest_limit_of_all_nodes(self):
+        for _ in range(10):
+            self.cache_script(20_000)
+        self.addCleanup(self.cluster[1].ask, "CONFIG", "SET", "maxmemory", "4mb")
+        self.cluster[1].ask("CONFIG", "SET", "maxmemory", "1mb")
+        nodes.wait_until(lambda: self.cache_script(20_000) < MIB / 15, "the cache has shrunk")
+
+    def test_oom_names_a_script_cache_that_a_lowered_limit_has_left_too_large(self):
+        for node in self.cluster:
+            self.addCleanup(node.ask, "CONFIG", "SET", "maxmemory", "4mb")
+            node.ask("CONFIG", "SET", "maxmemory", "0")
+        nodes.wait_until(lambda: self.cache_script(200_000) > MIB, "the cache has grown")
+        self.node.ask("CONFIG", "SET", "maxmemory", "1mb")
+        with self.assertRaisesRegex(resp.NotApplied, "^OOM .*run SCRIPT FLUSH"):
+            self.node.ask("SET", "k", "v")
+        self.node.ask("SCRIPT", "FLUSH")
+        self.wait_for_data_below(MIB // 2)
+        self.assertEqual(self.node.ask("SET", "k", "v"), b"OK")
+
+    def test_config_get_shows_a_limit_whose_client_has_gone(self):
+        with nodes.Nodes() as all_nodes:
+            cluster = all_nodes.cluster(3, self.FLAGS)
+            leader = nodes.leader_of(cluster)
+            followers = [node for node in cluster if node is not leader]
+            with leader.connect() as setter, leader.connect() as other:
+                setter_id = setter.call("CLIENT", "ID")
+                for node in followers:
+                    node.pause()
+                setter.send("CONFIG", "SET", "maxmemory", "2mb")
+                nodes.wait_until(lambda: b"cmd=config|set" in other.call("CLIENT", "LIST"),
+                                 "the command waits for a quorum")
+                self.assertEqual(other.call("CLIENT", "KILL", "ID", setter_id), 1)
+            for node in followers:
+                node.resume()
+            nodes.wait_equal_digests(cluster)
+            # An election may have discarded the change.
+            nodes.wait_until(lambda: int(leader.ask("CONFIG", "GET", "maxmemory")[1]) ==
+                             leader.status()["memory_bytes_max"], "CONFIG GET shows the limit")
 
 
 class Evicting(FullCluster):

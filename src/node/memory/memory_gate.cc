@@ -105,8 +105,11 @@ Status MemoryGate::refusal(Action action) const {
                                  "again when it has ended");
   }
   std::string message = "the memory limit of " + whose + " is reached; ";
-  if (const int64_t scripts = table_bytes(store_, value::kScriptsTable); scripts > data_ / 4) {
-    message += "loaded scripts take " + kibibytes(scripts) + ": run SCRIPT FLUSH, or ";
+  // The script cache can be this large after the limit was lowered.
+  const int64_t scripts =
+      table_bytes(store_, value::kScriptsTable) + table_bytes(store_, value::kScriptCacheTable);
+  if (scripts > data_ / 4) {
+    message += "scripts take " + kibibytes(scripts) + ": run SCRIPT FLUSH, or ";
   }
   if (has_keys_of_clients(store_)) message += "delete keys, or ";
   return Status::out_of_memory(message + raise);

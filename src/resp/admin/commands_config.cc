@@ -56,6 +56,10 @@ std::string patience(const Front& front) {
   return std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(most).count());
 }
 
+std::string own_memory_limit(const Front& front) {
+  return std::to_string(front.server().memory()->own_limit());
+}
+
 constexpr std::string_view kNoDisk = "nothing is written to disk; `ram dump` makes a backup";
 constexpr std::string_view kScriptsEnd =
     "a script is stopped after request-timeout, and blocks no other client";
@@ -101,9 +105,7 @@ constexpr Parameter kParameters[] = {
     {.name = "maxclients",
      .value = [](const Front& front) { return std::to_string(front.options().clients_max); },
      .option = "max-clients"},
-    {.name = "maxmemory",
-     .value = [](const Front& front) { return std::to_string(front.options().memory_bytes_max); },
-     .option = kMemoryOption},
+    {.name = "maxmemory", .value = own_memory_limit, .option = kMemoryOption},
     {.name = "maxmemory-policy",
      .value = [](const Front& front) { return std::string(policy_of(front.options())); },
      .fixed = "start the node again with --when-full"},
@@ -145,9 +147,10 @@ std::vector<std::pair<std::string, std::string>> all_settings(Front& front) {
                                          ? kept->second
                                          : parameter.value(front));
   }
+  const bool has_new_limit =
+      front.server().memory()->own_limit() != front.options().memory_bytes_max;
   for (auto& option : front.server().program_options()) {
-    const auto kept = front.options().settings.find(option.first);
-    if (kept != front.options().settings.end()) option.second = kept->second;
+    if (option.first == kMemoryOption && has_new_limit) option.second = own_memory_limit(front);
     if (option.first != kOutputLimitName) all.push_back(std::move(option));
   }
   return all;
@@ -235,18 +238,11 @@ void set_key_events(Node& node, const std::string& letters, const WriteOptions& 
 void set_shared(ControlCall& call, const SharedSettings& shared) {
   const WriteOptions options{.timeout = call.read_options().timeout};
   const std::optional<uint64_t> limit = shared.memory_limit;
-  Front* const front = &call.front();  // outlives the reply, which is made on its thread
-  const auto answer = [front, limit, finish = call.later()](const Status& status) {
-    finish([front, limit, status](Reply& reply) {
-      if (!status.ok()) return reply.error(status);
-      if (limit) {
-        front->change_options([limit](FrontOptions& next) {
-          next.memory_bytes_max = *limit;
-          next.settings[std::string(kMemoryOption)] = std::to_string(*limit);
-        });
-      }
-      reply.ok();
-    });
+  // The reply is not written if the client has gone, so the limit is noted before it.
+  const auto answer = [memory = call.server().memory(), limit,
+                       finish = call.later()](const Status& status) {
+    if (status.ok() && limit) memory->on_own_limit_set(*limit);
+    finish([status](Reply& reply) { status.ok() ? reply.ok() : reply.error(status); });
   };
   const auto set_limit = [&node = call.node(), limit, options, answer](const Status& so_far) {
     if (!so_far.ok() || !limit) return answer(so_far);
@@ -345,10 +341,10 @@ const Command kRows[] = {
     row("config|set", "name value [name value ...]", -4, kAlways, "O(n), n: options",
         "Changes settings of this node until it stops: `loglevel`, `maxclients`, `maxmemory`, "
         "`request-timeout`, `client-output-buffer-limit`, `slowlog-*` and "
-        "`tracking-table-max-keys`. If one value is invalid, nothing changes. The lowest "
-        "`maxmemory` of all members applies to the cluster. `notify-keyspace-events` applies to "
-        "all nodes, for the tables 0 to 15, with Redis' letters and channels. These two need a "
-        "quorum. Any other setting can only be set to its current value.",
+        "`tracking-table-max-keys`. The lowest `maxmemory` of all nodes limits the data on every "
+        "node. `notify-keyspace-events` takes Redis' letters, and applies to the tables 0 to 15 on "
+        "all nodes. Setting `maxmemory` or `notify-keyspace-events` needs a quorum. Any other "
+        "setting accepts only its current value. If one value is invalid, nothing changes.",
         "OK", config_set),
 };
 

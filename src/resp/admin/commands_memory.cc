@@ -43,7 +43,7 @@ void stats(ControlCall& call, Reply&) {
       uint64_t keys = 0;
       for (const TableInfo& table : tables) keys += table.size;
       const std::pair<std::string_view, uint64_t> fields[] = {
-          {"peak.allocated", std::max(front->server().memory_peak_bytes(), used)},
+          {"peak.allocated", std::max(front->server().memory()->peak(), used)},
           {"total.allocated", used},
           {"startup.allocated", 0},  // the data alone are counted
           {"clients.normal", front->server().totals().unread_bytes.get()},

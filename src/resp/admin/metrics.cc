@@ -69,7 +69,7 @@ Value leave_timeout(const MetricSource& source) {
 }
 
 Value memory_peak(const MetricSource& source) {
-  return std::max(source.front.server().memory_peak_bytes(), source.node.memory_bytes);
+  return std::max(source.front.server().memory()->peak(), source.node.memory_bytes);
 }
 
 // As Redis writes it. The data and their index are what counts as used. The program, the log and

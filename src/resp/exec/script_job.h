@@ -78,7 +78,7 @@ struct ScriptJob {
   Reads reads;
   bool names_events = false;  // as UpdateCall
   bool asks_for_looks = false;
-  size_t memory_limit = 0;  // of this node, which sizes the script cache; 0: none
+  size_t memory_limit = 0;  // of the cluster, which sizes the script cache; 0: none
   std::shared_ptr<const access::User> user;
   // Also known where `user` is null: an EXEC runs again after a conflict, and it may be off by
   // then.

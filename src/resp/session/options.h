@@ -106,7 +106,7 @@ struct FrontOptions {
 
   // Shown by INFO.
   std::string allocator = "libc";
-  // Of this node, for CONFIG GET; 0: not known.
+  // That this node was started with; 0: not known. See MemoryFigures for the current limits.
   size_t memory_bytes_max = 0;
   // For INFO and CONFIG GET.
   WhenFull when_full = WhenFull::kRefuse;

@@ -31,6 +31,7 @@ ServerState::ServerState(Node& node, const Clock& clock, Log& log, FrontOptions 
                                       : std::make_shared<access::Users>(node, catalogue())),
       bootstraps_from_dump_(options.bootstraps_from_dump),
       resident_at_start_(resident_bytes()),
+      memory_(std::make_shared<MemoryFigures>(options.memory_bytes_max)),
       acl_log_(log),
       next_client_id_(options.first_client_id),
       options_(std::make_shared<const FrontOptions>(std::move(options))),
@@ -149,9 +150,7 @@ void ServerState::sweep(Instant now) {
   const std::shared_ptr<const FrontOptions> current = options();
   if (current->on_sweep) current->on_sweep(totals_.commands_per_second.get(), client_count());
   acl_log_.sweep(now);
-  node_.status([peak = memory_peak_](const Result<NodeStatus>& status) {
-    if (status.ok() && status->memory_bytes > *peak) *peak = status->memory_bytes;
-  });
+  memory_->refresh(node_);
 }
 
 }  // namespace ram::resp

@@ -23,6 +23,7 @@
 #include "base/log.h"
 #include "ram/node.h"
 #include "resp/session/front_inbox.h"
+#include "resp/session/memory_figures.h"
 #include "resp/session/options.h"
 #include "resp/session/shared_total.h"
 #include "resp/stats/acl_log.h"
@@ -107,8 +108,7 @@ class ServerState {
   NodeStatus as_served(NodeStatus status) const;
   // Null: another client is running a dump.
   DumpPermit permit_dump(uint64_t client);
-  // The most that the node's data took at any sweep().
-  uint64_t memory_peak_bytes() const { return *memory_peak_; }
+  const std::shared_ptr<MemoryFigures>& memory() const { return memory_; }
   // The resident size of the process when the server started, with hardly any data.
   uint64_t resident_at_start() const { return resident_at_start_; }
 
@@ -125,9 +125,7 @@ class ServerState {
   const bool bootstraps_from_dump_;
   const uint64_t resident_at_start_;
   mutable std::atomic<bool> is_bootstrapped_ = false;  // serves() will always be true
-  // Written only by the node's thread. Shared: the node may answer when this is gone.
-  const std::shared_ptr<std::atomic<uint64_t>> memory_peak_ =
-      std::make_shared<std::atomic<uint64_t>>(0);
+  const std::shared_ptr<MemoryFigures> memory_;
   SlowLog slow_log_;
   AclLog acl_log_;
   Totals totals_;
