@@ -26,7 +26,7 @@ void transfer(ControlCall& call, Reply& error) {
     return error.error(wrong_arity(*find_command("ram.transfer")));
   }
   if (call.words.size() > 1 && call.words[1].empty()) {
-    return error.error("ERR the name is empty; leave it out, and whoever is ready takes over");
+    return error.error("ERR the name is empty; omit it to transfer to any voter that is ready");
   }
   call.node().transfer(call.words.size() > 1 ? call.words[1] : std::string_view(), {},
                        answer_status(call.later()));
@@ -74,9 +74,9 @@ const Command kRows[] = {
         "The error names a member that runs an older version or holds the level.",
         "OK, once the level is raised", raise, "0.2.0"),
     row("ram.recover", "[OTHERS-ARE-DEAD]", -1, kByOperators, {}, "O(1)",
-        "Recovers from a permanent loss of quorum: the survivor with the most data continues as a "
-        "cluster of one, whichever survivor is asked. Without OTHERS-ARE-DEAD it changes nothing, "
-        "and the error lists the missing nodes and the survivors.",
+        "Recovers from a permanent loss of quorum. Send it to any surviving node. The survivor "
+        "with the most recent data then continues as a cluster of one. Without OTHERS-ARE-DEAD "
+        "nothing changes, and the error lists the missing nodes and the survivors.",
         "bulk: what was done", recover),
     row("ram.transfer", "[name]", -1, kByOperators | kAsksOthers, {}, "O(1)",
         "Transfers leadership to the named voter, or to any voter that is ready.",

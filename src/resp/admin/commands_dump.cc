@@ -87,8 +87,11 @@ void in(WriteCall& call, Reply& error) {
   if (!is_clients_table(call.words[1])) return error.error(kNoTable);
   const Command* const command = find_command(words);
   if (command == nullptr) return error.error(unknown_command(words));
-  if (command == find_command("acl|setuser")) {
-    return error.error("ERR the users of a dump are restored by ram load --users");
+  // Dumps wrap their users in RAM.IN, so that neither Redis nor a pipe into ram applies them.
+  if (command->has(kAdmin)) {
+    return error.error(
+        "ERR RAM.IN runs no administrative command; restore the users of a dump with ram load "
+        "--users");
   }
   const auto* const write = std::get_if<WriteHandler>(&command->handler);
   const KeySpecs& keys = command->keys;

@@ -94,6 +94,7 @@ TEST_F(Dump, HasTheUsersLast) {
   EXPECT_EQ(commands.back(), "ECHO ram dump whole, keys: 1");
   const std::string before = ask("ACL LIST");
   ask("ACL SETUSER bob reset");
+  EXPECT_TRUE(ask(user).ends_with("ram load --users\r\n"));
   EXPECT_NE(ask("ACL LIST"), before);
   EXPECT_EQ(ask(user.substr(user.find("ACL"))), "+OK\r\n");
   EXPECT_EQ(ask("ACL LIST"), before);

@@ -94,8 +94,8 @@ const Command kRows[] = {
         publish, "0.2.0")
         .inspected_by(needs_of_publish),
     row("pubsub", "subcommand ...", -2, kContainer, "",
-        "The subscriptions in the whole cluster. Nodes exchange them with their heartbeats, every "
-        "tenth of `--failover-after`.",
+        "The subscriptions in the whole cluster. A client that disconnects is counted for up to a "
+        "tenth of `--failover-after` longer.",
         "", {}, "0.2.0"),
     row("pubsub|channels", "[pattern]", -2, kFlags, "O(n), n: channels",
         "The channels that have subscribers.", "array", channels, "0.2.0"),

@@ -207,10 +207,11 @@ const Command kRows[] = {
     row("ram.own", "key value [NX|XX]", -3, kWrite | kDenyOom | kFast | kOwns | kRepliesRevision,
         one_key(use::kModify), "O(1)",
         "Sets an ephemeral key, which is deleted when this connection ends for any reason: within "
-        "a second, or after `--owner-timeout` if its node dies. With NX only if the key is absent, "
-        "with XX only if it exists. Any other write to the key, or a new TTL, makes it an ordinary "
-        "key. A connection that may have lost its keys is closed before anybody else can own them. "
-        "Not allowed in scripts.",
+        "a second, or after `--owner-timeout` if its node dies. NX sets it only if it is absent, "
+        "XX only if it exists. Any other write to the key, or a new TTL, makes it an ordinary key. "
+        "The node closes the connection if another client deletes or writes the key. A node that "
+        "is cut off closes the connection before the cluster deletes the key. Not allowed in "
+        "scripts.",
         "integer: the revision of the write, usable as a fencing token. Null if NX or XX prevented "
         "the write",
         own, "0.2.0"),

@@ -212,31 +212,33 @@ constexpr uint32_t kAboutUs = kLoading | kStale;
 
 const Command kRows[] = {
     row("sentinel", "subcommand ...", -2, kContainer, "",
-        "What clients of Redis' Sentinel ask, to find a node, and another when that one dies "
-        "(docs/operating/clients.md). Any name of the master is accepted; `MASTERS` lists "
-        "`--master-name`.",
+        "Answers as a Redis Sentinel does, so that clients can find a node and fail over "
+        "(docs/operating/clients.md). Any master name is accepted.",
         "", {}, "0.2.0"),
     row("sentinel|ckquorum", "name", 3, kAboutUs, "O(n), n: members",
-        "Whether a majority of the voters is there.", "a line that begins with OK, or `NOQUORUM`",
-        check_quorum, "0.2.0"),
+        "Checks that a majority of the voters is reachable.",
+        "a line that begins with OK, or `NOQUORUM`", check_quorum, "0.2.0"),
     row("sentinel|get-master-addr-by-name", "name", 3, kAboutUs, "O(n), n: members",
-        "Which node to use: the one that leads; while nobody does, the one that is asked.",
-        "array: host, port; null if this node does not serve", get_master_address, "0.2.0"),
+        "The address of the master: the leader, or this node while there is no leader.",
+        "array: host, port; null if this node cannot serve clients", get_master_address, "0.2.0"),
     help_row("sentinel|help"),
-    row("sentinel|master", "name", 3, kAboutUs, "O(n), n: members", "The same, with what is known.",
-        "map; an error if this node does not serve", master, "0.2.0"),
-    row("sentinel|masters", "", 2, kAboutUs, "O(n), n: members", "The same, as a list of one.",
-        "array of maps; empty if this node does not serve", masters, "0.2.0"),
-    row("sentinel|myid", "", 2, kAboutUs, "O(1)", "The id of this incarnation.", "bulk", my_id,
-        "0.2.0"),
+    row("sentinel|master", "name", 3, kAboutUs, "O(n), n: members",
+        "The address and state of the master.", "map; an error if this node cannot serve clients",
+        master, "0.2.0"),
+    row("sentinel|masters", "", 2, kAboutUs, "O(n), n: members",
+        "Like SENTINEL MASTER, as a list with one entry. Its name is `--master-name`.",
+        "array of maps; empty if this node cannot serve clients", masters, "0.2.0"),
+    row("sentinel|myid", "", 2, kAboutUs, "O(1)",
+        "The ID of this node, which changes when the node restarts.", "bulk", my_id, "0.2.0"),
     row("sentinel|replicas", "name", 3, kAboutUs, "O(n), n: members",
-        "The other nodes. They take every command, too, and are never stale.", "array of maps",
-        replicas, "0.2.0"),
-    row("sentinel|sentinels", "name", 3, kAboutUs, "O(n), n: members",
-        "Who else can be asked: all other nodes, where they serve clients.", "array of maps",
-        sentinels, "0.2.0"),
-    row("sentinel|slaves", "name", 3, kAboutUs, "O(n), n: members", "The same as REPLICAS.",
+        "All nodes but the master. Unlike Redis replicas, they accept writes, and their reads are "
+        "not stale.",
         "array of maps", replicas, "0.2.0"),
+    row("sentinel|sentinels", "name", 3, kAboutUs, "O(n), n: members",
+        "The other nodes, each of which answers as a Sentinel on its client port.", "array of maps",
+        sentinels, "0.2.0"),
+    row("sentinel|slaves", "name", 3, kAboutUs, "O(n), n: members",
+        "The same as SENTINEL REPLICAS.", "array of maps", replicas, "0.2.0"),
 };
 
 }  // namespace sentinel_family

@@ -583,7 +583,7 @@ TEST_F(Commands, OperationsOnMembersEndAsTheNodeSays) {
   EXPECT_EQ(ask("RAM.RAISE"), "-ERR nothing to raise: n2 runs 0.1.0\r\n");
   EXPECT_EQ(ask("RAM.RECOVER"), "-ERR missing: n2, n3\r\n");
   EXPECT_EQ(ask("RAM.TRANSFER \"\""),
-            "-ERR the name is empty; leave it out, and whoever is ready takes over\r\n");
+            "-ERR the name is empty; omit it to transfer to any voter that is ready\r\n");
   EXPECT_EQ(ask("RAM.TRANSFER a b"),
             "-ERR wrong number of arguments for 'ram.transfer' command\r\n");
   EXPECT_EQ(ask("RAM.RECOVER others-are-dead x"), "-ERR syntax error\r\n");
