@@ -12,6 +12,10 @@ if(NOT PROJECT_IS_TOP_LEVEL AND ram_parent_version STREQUAL "")
   endforeach()
 endif()
 
+option(RAM_SERVER "Give a parent project ram::server; a top-level build always has it" OFF)
+if(PROJECT_IS_TOP_LEVEL)
+  set(RAM_SERVER ON)
+endif()
 option(RAM_TESTS "Build the tests and the fuzz replays" ${PROJECT_IS_TOP_LEVEL})
 option(RAM_BENCH "Build the benchmarks, where Google Benchmark is found" OFF)
 option(RAM_FUZZ "Build the fuzz targets with libFuzzer; needs clang" OFF)
@@ -44,15 +48,21 @@ foreach(layer IN LISTS ram_library_layers)
 endforeach()
 include(cmake/library.cmake)
 
-# A parent project gets the library alone.
+if(RAM_SERVER)
+  include(cmake/lua.cmake)
+  set(ram_server_layers access script resp http server)
+  foreach(layer IN LISTS ram_server_layers)
+    add_subdirectory(src/${layer})
+  endforeach()
+  include(cmake/server_library.cmake)
+endif()
+
+# A parent project gets the libraries alone.
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 
-include(cmake/lua.cmake)
-foreach(layer IN ITEMS access script resp http cli)
-  add_subdirectory(src/${layer})
-endforeach()
+add_subdirectory(src/cli)
 # The simulator runs a cluster in one thread: the thread sanitizer has nothing to say of it.
 if(RAM_TESTS AND NOT RAM_SANITIZE MATCHES "thread")
   add_subdirectory(sim)

@@ -32,11 +32,13 @@ ram_dependency(libuv DEBIAN libuv1-dev MODULE libuv)
 ram_dependency(openssl DEBIAN libssl-dev MODULE openssl TARGET OpenSSL::SSL FIND OpenSSL 3)
 ram_dependency(spdlog DEBIAN libspdlog-dev MODULE spdlog TARGET spdlog::spdlog FIND spdlog)
 ram_dependency(xxhash DEBIAN libxxhash-dev MODULE libxxhash)
-# For the server alone.
-if(PROJECT_IS_TOP_LEVEL)
-  ram_dependency(cli11 DEBIAN libcli11-dev TARGET CLI11::CLI11 FIND CLI11)
+if(RAM_SERVER)
   ram_dependency(liblzf DEBIAN liblzf-dev MODULE liblzf)
   ram_dependency(libmicrohttpd DEBIAN libmicrohttpd-dev MODULE libmicrohttpd)
+endif()
+# For the `ram` binary alone.
+if(PROJECT_IS_TOP_LEVEL)
+  ram_dependency(cli11 DEBIAN libcli11-dev TARGET CLI11::CLI11 FIND CLI11)
   # Built with Meson, toml++ has a pkg-config file; built with CMake, it has only a CMake package.
   pkg_check_modules(ram_pc_tomlplusplus QUIET tomlplusplus)
   if(ram_pc_tomlplusplus_FOUND)

@@ -1,5 +1,5 @@
 # Installs the server, the manual, the monitoring files and the third-party notices. They form the
-# component `server`, which is what the tarball contains. cmake/library.cmake installs the library.
+# component `server`, which is what the tarball contains. The libraries install themselves.
 
 # Removes the debug sections, which are most of an installed file. Function names stay, for reading
 # a core dump. Further arguments go to install().
@@ -13,6 +13,7 @@ function(ram_strip_installed file)
 endfunction()
 
 ram_strip_installed("${CMAKE_INSTALL_LIBDIR}/${ram_package_file}")
+ram_strip_installed("${CMAKE_INSTALL_LIBDIR}/${ram_server_file}" COMPONENT server_library)
 install(TARGETS ram RUNTIME DESTINATION "${CMAKE_INSTALL_BINDIR}" COMPONENT server)
 ram_strip_installed("${CMAKE_INSTALL_BINDIR}/ram" COMPONENT server)
 

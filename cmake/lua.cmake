@@ -60,8 +60,11 @@ set(ram_lua_includes
     lapi lcode ldebug ldo ldump lfunc lgc llex lmem lobject lopcodes lparser lstate lstring ltable
     ltm lundump lvm lzio lauxlib lbaselib lmathlib lstrlib ltablib)
 list(TRANSFORM ram_lua_includes REPLACE ".+" "#include \"\\0.c\"\n")
+# C++ does not mangle the names of variables. These would clash with a program's own static Lua.
+set(ram_lua_renames luaO_nilobject_ luaP_opmodes luaP_opnames luaT_typenames luaX_tokens)
+list(TRANSFORM ram_lua_renames REPLACE ".+" "#define \\0 ram_\\0\n")
 # <stdio.h> first: Lua has a macro named getline.
-string(JOIN "" ram_lua_includes "#include <stdio.h>\n#include <new>\n"
+string(JOIN "" ram_lua_includes "#include <stdio.h>\n#include <new>\n" ${ram_lua_renames}
        "#include \"script/lua_hooks.h\"\n" ${ram_lua_includes})
 file(CONFIGURE OUTPUT "${ram_lua_generated}/lua.cc" CONTENT "${ram_lua_includes}")
 

@@ -35,7 +35,8 @@ set(ram_may_link_resp access api script net tls value base)
 # What the tests of resp have in the place of a node.
 set(ram_may_link_resp_fake machine value store changes channels owners base)
 set(ram_may_link_http access resp api net base)
-set(ram_may_link_cli options resp access http api tls base)
+set(ram_may_link_server options resp access http api tls base)
+set(ram_may_link_cli server options resp access http api tls base)
 set(ram_may_link_sim node base store value machine changes channels owners lease consensus)
 
 # ---- what all targets share ----

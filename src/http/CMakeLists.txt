@@ -1,4 +1,4 @@
-# What browsers, Prometheus and probes see. The `ram` binary links it, the library does not.
+# What browsers, Prometheus and probes see.
 set(page "${CMAKE_CURRENT_BINARY_DIR}/page.cc")
 add_custom_command(OUTPUT "${page}"
   COMMAND "${CMAKE_COMMAND}" -D "TO=${page}" -P "${CMAKE_CURRENT_SOURCE_DIR}/join_page.cmake"

@@ -197,7 +197,7 @@ Status check_options(const NodeOptions& options) {
   }
   if (Status status = check_join(options.join); !status.ok()) return status;
   if (Status status = check_expect(options); !status.ok()) return status;
-  if (Status status = check_ranges(ServeOptions{options}); !status.ok()) return status;
+  if (Status status = check_ranges(ServeOptions{{options}}); !status.ok()) return status;
   if (Status status = check_choices(options); !status.ok()) return status;
   return check_memory(options);
 }

@@ -10,6 +10,9 @@ ram_target_basics(packet_switch)
 add_executable(hand_off hand_off.cc)
 ram_target_basics(hand_off)
 target_link_libraries(hand_off PRIVATE Threads::Threads)
+add_executable(embedded_server embedded_server.cc)
+target_link_libraries(embedded_server PRIVATE ram_flags ram::server)
+ram_precompile(embedded_server ram_precompiled)
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # ram_cluster_test(PART [LABELS ...] [TIMEOUT seconds] [ENVIRONMENT name=value ...] [FILE part])
@@ -38,6 +41,7 @@ foreach(part IN ITEMS
     tls systemd)
   ram_cluster_test(${part})
 endforeach()
+ram_cluster_test(embedded ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
 # These two run the last released version, which is built first.
 ram_cluster_test(upgrade_0_2)
 ram_cluster_test(security)

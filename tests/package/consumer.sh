@@ -18,9 +18,16 @@ try_consumer() {
   expect_blue "$project/build/plugin_host" "$project/build/libplugin.so"
 }
 
-# Sets the array $flags to what pkg-config says of the ram that is installed under $1.
+# Fails if the project $scratch/$1 has looked for the libraries that only the server needs.
+expect_no_server_dependencies() {
+  if grep -E 'microhttpd|lzf' "$scratch/$1/build/CMakeCache.txt"; then
+    fail "the plain library has looked for the server's dependencies"
+  fi
+}
+
+# Sets the array $flags to what pkg-config says of module $2 (ram) that is installed under $1.
 read_pkg_config() {
   PKG_CONFIG_PATH=$(dirname "$(find "$1" -name ram.pc)")${PKG_CONFIG_PATH:+:$PKG_CONFIG_PATH}
   export PKG_CONFIG_PATH
-  read -ra flags <<<"$(pkg-config --cflags --libs ram)"
+  read -ra flags <<<"$(pkg-config --cflags --libs "${2:-ram}")"
 }

@@ -14,12 +14,12 @@
 #include "cli/bench/bench.h"
 #include "cli/bench/bench_report.h"
 #include "cli/client/client_address.h"
-#include "cli/common/descriptors.h"
 #include "cli/common/interrupt.h"
 #include "cli/common/progress.h"
 #include "cli/common/verb.h"
 #include "options/spelling.h"
 #include "options/units.h"
+#include "server/descriptors.h"
 
 namespace ram::cli {
 namespace {
@@ -151,7 +151,7 @@ int run_bench_verb(const BenchFlags& flags) {
   const Result<BenchPlan> plan = plan_of(flags);
   if (!plan.ok()) return fail("bench", plan.status());
   const size_t files = flags.connections + plan->threads * kFilesPerThread + kOtherFiles;
-  if (const uint64_t most = raise_descriptors(files); most < files) {
+  if (const uint64_t most = server::raise_descriptors(files); most < files) {
     return fail(kFailed, "bench",
                 std::to_string(flags.connections) + " connections need " + std::to_string(files) +
                     " open files, and this process is limited to " + std::to_string(most) +

@@ -1,3 +1,1 @@
-ram_folder(
-  SOURCES descriptors.cc flags.cc interrupt.cc output.cc progress.cc usage_error.cc
-  TESTS descriptors_test.cc)
+ram_folder(SOURCES flags.cc interrupt.cc output.cc progress.cc usage_error.cc)

@@ -6,6 +6,7 @@
 
 #include "base/limits.h"
 #include "options/units.h"
+#include "server/descriptors.h"
 
 namespace ram::cli {
 namespace {
@@ -21,18 +22,16 @@ Status check_address_space(const MemoryRoom& room) {
                              " to start; raise ulimit -v");
 }
 
-ClientShare fit_client_limit(size_t wanted,
-                             const std::function<void(Severity, std::string_view)>& log) {
-  const uint64_t have = raise_descriptors(kDescriptorsWanted);
-  const ClientShare share = client_share(have);
+void raise_client_limit(size_t wanted, const std::function<void(Severity, std::string_view)>& log) {
+  const uint64_t have = server::raise_descriptors(server::kDescriptorsWanted);
+  const server::ClientShare share = server::client_share(have);
   if (share.taken < wanted) {
     log(Severity::kWarning, "this process may open " + std::to_string(have) + " files, but needs " +
-                                std::to_string(kDescriptorsWanted) + " for " +
+                                std::to_string(server::kDescriptorsWanted) + " for " +
                                 std::to_string(kClientsMax) + " clients and the peers; " +
                                 "it accepts only " + std::to_string(share.taken) +
                                 " clients; raise the hard limit (ulimit -Hn)");
   }
-  return share;
 }
 
 size_t fit_memory_limit(size_t wanted, bool chosen, const MemoryRoom& room,

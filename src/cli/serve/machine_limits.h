@@ -8,7 +8,6 @@
 #include <string_view>
 
 #include "base/memory_room.h"
-#include "cli/common/descriptors.h"
 #include "ram/severity.h"
 #include "ram/status.h"
 
@@ -17,9 +16,8 @@ namespace ram::cli {
 // kUnavailable, with a line, if `room` is too small for the program and the stacks of its threads.
 Status check_address_space(const MemoryRoom& room);
 
-// Raises the limit on open files as far as it can, and returns the clients' share.
-ClientShare fit_client_limit(size_t wanted,
-                             const std::function<void(Severity, std::string_view)>& log);
+// Raises the limit on open files as far as it can, and warns if `wanted` clients do not fit.
+void raise_client_limit(size_t wanted, const std::function<void(Severity, std::string_view)>& log);
 
 // The memory limit for data: `wanted`, lowered to what fits unless the operator has `chosen` it.
 size_t fit_memory_limit(size_t wanted, bool chosen, const MemoryRoom& room,

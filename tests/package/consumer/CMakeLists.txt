@@ -1,7 +1,9 @@
 # A project that uses ram: a program, and a plug-in with its host.
 #
 # WAY says how it takes ram: `installed`, `fetch` (FROM a git URL) or `subdirectory` (FROM a
-# folder). It sets no C++ standard, as ram::ram has to bring its own.
+# folder). With SERVER it also has a program that uses ram::server.
+#
+# It sets no C++ standard, as ram::ram has to bring its own.
 
 cmake_minimum_required(VERSION 3.25)
 project(consumer LANGUAGES CXX)
@@ -19,6 +21,11 @@ function(settings out)
   set(${out} "${text}" PARENT_SCOPE)
 endfunction()
 
+if(SERVER)
+  set(RAM_SERVER ON)
+  set(components COMPONENTS server)
+endif()
+
 settings(before)
 if(WAY STREQUAL "fetch")
   include(FetchContent)
@@ -27,7 +34,7 @@ if(WAY STREQUAL "fetch")
 elseif(WAY STREQUAL "subdirectory")
   add_subdirectory(${FROM} ram)
 else()
-  find_package(ram 0.1 REQUIRED)
+  find_package(ram 0.1 REQUIRED ${components})
 endif()
 settings(after)
 if(NOT before STREQUAL after)
@@ -39,6 +46,13 @@ add_library(spdlog::spdlog ALIAS own_spdlog)
 
 add_executable(consumer main.cc)
 target_link_libraries(consumer PRIVATE ram::ram)
+
+if(SERVER)
+  add_executable(server server.cc)
+  target_link_libraries(server PRIVATE ram::server)
+elseif(TARGET ram::server)
+  message(FATAL_ERROR "ram::server exists, but this project has not asked for it")
+endif()
 
 add_library(plugin MODULE plugin.cc)
 target_link_libraries(plugin PRIVATE ram::ram)

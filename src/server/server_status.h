@@ -1,6 +1,6 @@
-// What `ram serve` reports to the other members about its servers (NodeOptions::server_status).
+// What a server reports to the other members about itself (NodeOptions::server_status).
 //
-// Thread-safe: the node reads it, the RESP server's thread and main's write it.
+// Thread-safe: the node reads it, the RESP server's thread and the one that starts it write it.
 #pragma once
 
 #include <cstdint>
@@ -10,7 +10,7 @@
 
 #include "ram/options.h"
 
-namespace ram::cli {
+namespace ram::server {
 
 class SharedServerStatus {
  public:
@@ -33,4 +33,4 @@ class SharedServerStatus {
   ServerStatus status_;
 };
 
-}  // namespace ram::cli
+}  // namespace ram::server

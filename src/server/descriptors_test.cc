@@ -1,11 +1,11 @@
-#include "cli/common/descriptors.h"
+#include "server/descriptors.h"
 
 #include <gtest/gtest.h>
 #include <sys/resource.h>
 
 #include <algorithm>
 
-namespace ram::cli {
+namespace ram::server {
 namespace {
 
 // What it may open, and what it may allow itself; put back at the end.
@@ -74,4 +74,4 @@ TEST(ClientShare, IsAFewHoweverLittleThereIs) {
 }
 
 }  // namespace
-}  // namespace ram::cli
+}  // namespace ram::server

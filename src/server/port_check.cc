@@ -1,4 +1,4 @@
-#include "cli/serve/port_check.h"
+#include "server/port_check.h"
 
 #include <netdb.h>
 #include <sys/socket.h>
@@ -12,7 +12,7 @@
 
 #include "base/host.h"
 
-namespace ram::cli {
+namespace ram::server {
 namespace {
 
 using AddressInfo = std::unique_ptr<addrinfo, decltype(&freeaddrinfo)>;
@@ -102,4 +102,4 @@ Status check_port_is_free(const Listening& part) {
   return {};
 }
 
-}  // namespace ram::cli
+}  // namespace ram::server

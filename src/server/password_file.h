@@ -12,7 +12,7 @@
 #include "ram/severity.h"
 #include "ram/status.h"
 
-namespace ram::cli {
+namespace ram::server {
 
 class PasswordFile {
  public:
@@ -41,4 +41,4 @@ class PasswordFile {
   std::shared_ptr<access::Users> users_;
 };
 
-}  // namespace ram::cli
+}  // namespace ram::server

@@ -1,9 +1,9 @@
-#include "cli/serve/port_check.h"
+#include "server/port_check.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace ram::cli {
+namespace ram::server {
 namespace {
 
 using testing::HasSubstr;
@@ -38,4 +38,4 @@ TEST(PortCheck, DifferentPlacesAreFine) {
 }
 
 }  // namespace
-}  // namespace ram::cli
+}  // namespace ram::server

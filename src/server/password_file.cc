@@ -1,4 +1,4 @@
-#include "cli/serve/password_file.h"
+#include "server/password_file.h"
 
 #include <utility>
 
@@ -6,7 +6,7 @@
 #include "access/password_file.h"
 #include "base/saved_text.h"
 
-namespace ram::cli {
+namespace ram::server {
 
 Result<std::shared_ptr<PasswordFile>> PasswordFile::open(const std::string& path, const Log& log) {
   std::shared_ptr<PasswordFile> file(new PasswordFile(path, log));
@@ -51,4 +51,4 @@ void PasswordFile::look() {
   if (followed_.changed()) read();
 }
 
-}  // namespace ram::cli
+}  // namespace ram::server

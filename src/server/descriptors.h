@@ -1,7 +1,5 @@
 // File descriptors: each client and each link of a peer takes one, and a shell allows 1024 at
 // first.
-//
-// For main's thread, before others start.
 #pragma once
 
 #include <cstddef>
@@ -9,7 +7,7 @@
 
 #include "base/limits.h"
 
-namespace ram::cli {
+namespace ram::server {
 
 // File descriptors that clients leave to peers and to the rest: event loops, listeners, name
 // lookups, the log. Where a process may open less than twice as many, clients have half of it.
@@ -19,8 +17,11 @@ inline constexpr size_t kDescriptorsWanted =
 // However few there are.
 inline constexpr size_t kClientsMin = 4;
 
+// How many files this process may open; 0 if that is not known.
+uint64_t descriptor_limit();
+
 // Raises what this process may open towards `wanted`, as far as it may by itself; returns what it
-// may open now.
+// may open now. Only for a process that is ram's own, before it starts threads.
 uint64_t raise_descriptors(uint64_t wanted);
 
 struct ClientShare {
@@ -32,4 +33,4 @@ struct ClientShare {
 // out.
 ClientShare client_share(uint64_t descriptors);
 
-}  // namespace ram::cli
+}  // namespace ram::server

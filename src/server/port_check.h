@@ -10,7 +10,7 @@
 
 #include "ram/status.h"
 
-namespace ram::cli {
+namespace ram::server {
 
 // Where a part of this process is to listen, and the option that says so.
 struct Listening {
@@ -30,4 +30,4 @@ Status check_address_is_here(const Listening& part);
 // say what is wrong.
 Status check_port_is_free(const Listening& part);
 
-}  // namespace ram::cli
+}  // namespace ram::server

@@ -1,16 +1,21 @@
-#include "cli/common/descriptors.h"
+#include "server/descriptors.h"
 
 #include <sys/resource.h>
 
 #include <algorithm>
 
-namespace ram::cli {
+namespace ram::server {
 namespace {
 
 // Of the clients' descriptors, one in so many is for those that are one too many.
 constexpr uint64_t kRejectedShare = 8;
 
 }  // namespace
+
+uint64_t descriptor_limit() {
+  rlimit limit{};
+  return getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur : 0;
+}
 
 uint64_t raise_descriptors(uint64_t wanted) {
   rlimit limit{};
@@ -30,4 +35,4 @@ ClientShare client_share(uint64_t descriptors) {
           .rejected = rejected};
 }
 
-}  // namespace ram::cli
+}  // namespace ram::server

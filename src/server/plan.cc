@@ -1,0 +1,183 @@
+#include "server/plan.h"
+
+#include <algorithm>
+#include <chrono>
+#include <filesystem>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <utility>
+
+#include "base/host.h"
+#include "base/memory_room.h"
+#include "base/stderr_log.h"
+#include "options/option_table.h"
+#include "server/descriptors.h"
+#include "tls/context.h"
+
+namespace ram::server {
+namespace {
+
+using LogFunction = decltype(NodeOptions::log);
+
+bool is_on_loopback(std::string_view address) {
+  const auto parts = split_host_port(address);
+  return parts && is_loopback(parts->host);
+}
+
+// Whether other machines can reach this node in no other way.
+bool only_with_tls(const ServerOptions& options) {
+  return !options.tls_listen.empty() && is_on_loopback(options.listen) &&
+         !is_on_loopback(options.tls_listen);
+}
+
+// Whether what others are told of this node speaks TLS.
+bool advertises_tls(const ServerOptions& options) {
+  if (options.tls_listen.empty()) return false;
+  const auto port = [](const std::string& address) {
+    return address.substr(address.rfind(':') + 1);
+  };
+  const std::string tls_port = port(options.tls_listen);
+  return only_with_tls(options) ||
+         (port(options.advertise_client) == tls_port && port(options.listen) != tls_port);
+}
+
+// By default a client is answered after a failover, and before it would send its command again.
+std::chrono::nanoseconds client_timeout_of(const ServerOptions& options) {
+  return options.client_timeout.value_or(std::clamp<std::chrono::nanoseconds>(
+      3 * options.failover_after, resp::kClientPatience,
+      std::max<std::chrono::nanoseconds>(resp::kClientPatience, options.request_timeout)));
+}
+
+// One log for the threads of all parts. A function that was written for a Node expects one caller.
+LogFunction shared_log(const ServerOptions& options) {
+  LogFunction log = options.log;
+  if (!log) {
+    log = [to = std::make_shared<StderrLog>(Severity::kDebug)](
+              Severity severity, std::string_view line) { to->write(severity, line); };
+  }
+  struct Shared {
+    std::mutex mutex;
+    LogFunction log;
+  };
+  const auto shared = std::make_shared<Shared>();  // shared: by the copies of the function below
+  shared->log = std::move(log);
+  return [shared, least = options.log_from](Severity severity, std::string_view line) {
+    if (severity < least) return;
+    const std::lock_guard lock(shared->mutex);
+    shared->log(severity, line);
+  };
+}
+
+Status check_values(const ServerOptions& options) {
+  if (Status bad = check_ranges(ServeOptions{options}); !bad.ok()) return bad;
+  const std::chrono::nanoseconds timeout = client_timeout_of(options);
+  if (timeout > std::chrono::nanoseconds(0) && timeout <= std::chrono::hours(24)) return {};
+  return Status::invalid("client-timeout: out of range; it must be above 0 and at most 24h");
+}
+
+resp::ServerOptions front_of(const ServerOptions& options) {
+  resp::ServerOptions front;
+  front.listen = options.listen;
+  front.tls_listen = options.tls_listen;
+  front.tls = {.certificate = options.tls_cert,
+               .key = options.tls_key,
+               .authorities = options.tls_ca,
+               .key_password = options.tls_key_password_file,
+               .requires_client_certificates = options.tls_auth_clients};
+  tls::Files of_peers = front.tls;
+  of_peers.secrets = options.cluster_secret_file;
+  of_peers.secrets_text = options.cluster_secret;
+  front.node_tells_of_tls = tls::peers_show_certificates(of_peers, options.cluster_secret_optional);
+  front.advertises_tls = advertises_tls(options);
+  front.insecure = options.insecure;
+  front.limits.clients_max = options.clients_max;
+  front.limits.output_limits =
+      OutputBufferLimits().with(options.client_output_buffer_limit).value_or(OutputBufferLimits());
+  front.limits.memory_bytes_max = options.memory_bytes_max;
+  front.limits.when_full = options.when_full;
+  front.limits.reads = options.reads;
+  front.limits.master_name = options.master_name;
+  front.limits.redis_version = options.redis_version;
+  front.limits.request_timeout = client_timeout_of(options);
+  front.limits.leave_timeout = options.leave_timeout;
+  front.limits.all_unread_bytes_max = unread_room(memory_room().bytes);
+  return front;
+}
+
+http::ServerOptions page_of(const ServerOptions& options) {
+  return {
+      .listen = options.http_listen,
+      .site = {.hosts = {options.http_listen, options.listen, options.advertise,
+                         options.advertise_client, options.advertise_http, options.cluster_listen},
+               .insecure = options.insecure},
+      .advertise = options.advertise_http};
+}
+
+// The RESP server reads these files only after the node has joined its cluster.
+Status check_tls(const resp::ServerOptions& front) {
+  const tls::Files& files = front.tls;
+  if (files.requires_client_certificates &&
+      (front.tls_listen.empty() || files.authorities.empty())) {
+    return Status::invalid(
+        "--tls-auth-clients: client certificates need a TLS port and a CA; add --tls-listen and "
+        "--tls-ca");
+  }
+  if (files.certificate.empty()) return {};
+  for (const std::string& path :
+       {files.certificate, files.key, files.authorities, files.key_password}) {
+    std::error_code missing;
+    if (std::filesystem::is_fifo(path, missing)) return {};  // it can be read only once
+  }
+  NoLog log;
+  const Result<tls::Credentials> credentials = tls::read_credentials(files, log);
+  return credentials.ok() ? tls::Context::for_clients(*credentials).status() : credentials.status();
+}
+
+Status check_parts(const Plan& plan) {
+  if (Status bad = resp::Server::check(plan.front); !bad.ok()) return bad;
+  if (Status bad = check_tls(plan.front); !bad.ok()) return bad;
+  if (!plan.page.listen.empty()) {
+    if (Status bad = http::Server::check(plan.page); !bad.ok()) return bad;
+  }
+  const std::vector<Listening> parts = listeners_of(plan.options);
+  if (Status same = check_ports_differ(parts); !same.ok()) return same;
+  for (const Listening& part : parts) {
+    if (Status taken = check_port_is_free(part); !taken.ok()) return taken;
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<Plan> make_plan(ServerOptions options) {
+  if (Status bad = check_values(options); !bad.ok()) return bad;
+  options.log = shared_log(options);
+  const ClientShare clients = client_share(descriptor_limit());
+  options.clients_max = std::min(clients.taken, options.clients_max);
+  if (options.advertise_client.empty()) {
+    options.advertise_client = only_with_tls(options) ? options.tls_listen : options.listen;
+  }
+  Result<std::shared_ptr<PasswordFile>> passwords =
+      PasswordFile::open(options.password_file, options.log);
+  if (!passwords.ok()) return passwords.status();
+
+  Plan plan{.options = options,
+            .front = front_of(options),
+            .page = page_of(options),
+            .passwords = std::move(*passwords)};
+  plan.front.log = plan.page.log = options.log;
+  plan.front.limits.clients_rejected_max = clients.rejected;
+  if (Status bad = check_parts(plan); !bad.ok()) return bad;
+  return plan;
+}
+
+std::vector<Listening> listeners_of(const ServerOptions& options) {
+  return {{"cluster-listen", options.cluster_listen},
+          {"listen", options.listen},
+          {"tls-listen", options.tls_listen},
+          {"http-listen", options.http_listen}};
+}
+
+}  // namespace ram::server

@@ -1,0 +1,30 @@
+// Turns ServerOptions into the options of each part of a server, and checks them. A node joins its
+// cluster as soon as it starts, so mistakes have to be found before that.
+#pragma once
+
+#include <memory>
+#include <vector>
+
+#include "http/server.h"
+#include "ram/server_options.h"
+#include "ram/status.h"
+#include "resp/server.h"
+#include "server/password_file.h"
+#include "server/port_check.h"
+
+namespace ram::server {
+
+struct Plan {
+  ServerOptions options;  // with the defaults filled in
+  resp::ServerOptions front;
+  http::ServerOptions page;  // without an address: none
+  std::shared_ptr<PasswordFile> passwords;
+};
+
+// Reads the password and TLS files, and tries the ports. The node checks its own options when it
+// starts. Errors: kInvalid; kUnavailable, a port is taken.
+Result<Plan> make_plan(ServerOptions options);
+
+std::vector<Listening> listeners_of(const ServerOptions& options);
+
+}  // namespace ram::server

@@ -1,0 +1,64 @@
+#include "ram/server.h"
+
+#include <utility>
+
+#include "base/check.h"
+#include "base/home_process.h"
+#include "server/plan.h"
+#include "server/service.h"
+
+namespace ram {
+
+// Hidden: as a member of Server it would be exported from the shared library.
+struct [[gnu::visibility("hidden")]] Server::Inside {
+  const HomeProcess home;
+  std::unique_ptr<server::Service> service;
+};
+
+Result<std::unique_ptr<Server>> Server::start(ServerOptions options) {
+  Result<server::Plan> plan = server::make_plan(std::move(options));
+  if (!plan.ok()) return plan.status();
+  Result<std::unique_ptr<server::Service>> service = server::Service::start(std::move(*plan));
+  if (!service.ok()) return service.status();
+  auto inside = std::make_unique<Inside>();
+  inside->service = std::move(*service);
+  return std::unique_ptr<Server>(new Server(std::move(inside)));
+}
+
+Server::Server(std::unique_ptr<Inside> inside) : inside_(std::move(inside)) {}
+
+Server::~Server() {
+  if (inside_->home.is_elsewhere()) {
+    // A child of fork() has none of the threads, so it cannot join them.
+    [[maybe_unused]] const Inside* const leaked = inside_.release();
+    return;
+  }
+  const bool destroyed_by_a_callback = stop().code() == Code::kInvalid;
+  RAM_CHECK(!destroyed_by_a_callback);
+}
+
+Node& Server::node() {
+  return inside_->service->node();
+}
+
+Status Server::stop() {
+  Status left = node().stop();
+  // In a callback and in a child of fork(), the node has refused and still runs.
+  if (left.code() == Code::kInvalid || inside_->home.is_elsewhere()) return left;
+  inside_->service->close_ports();
+  return left;
+}
+
+std::string Server::address() const {
+  return inside_->service->front().address();
+}
+
+std::string Server::tls_address() const {
+  return inside_->service->front().tls_address();
+}
+
+std::string Server::http_address() const {
+  return inside_->service->http_address();
+}
+
+}  // namespace ram
