@@ -64,8 +64,10 @@ class Trials {
     // Not movable.
     std::unique_ptr<Attempt> attempt(new Attempt(node_.attempt()));
     program_(*attempt);
-    if (std::optional<Batch> first = attempt->prepare(time_)) {
+    const bool skips_preparation = cannot_write_ && !attempt->changes();
+    if (std::optional<Batch> first = skips_preparation ? std::nullopt : attempt->prepare(time_)) {
       is_preparing_ = true;
+      only_reads_ = !attempt->changes();
       return *std::move(first);
     }
     if (attempt->changes()) {
@@ -106,6 +108,11 @@ class Trials {
   bool has_time() const { return left() > round_trips_.needed(patience_); }
 
   Next on_prepared(const Status& status) {
+    // A node that takes no writes, as while it leaves, still answers reads.
+    if (!status.ok() && only_reads_) {
+      cannot_write_ = true;
+      return Duration::zero();
+    }
     if (status.perhaps_applied() || (status.ok() && left() <= Duration::zero())) {
       return End(
           Status::unavailable("no leader confirmed the time before the deadline; not applied; `ram "
@@ -131,6 +138,8 @@ class Trials {
   RoundTrips round_trips_;
   CallTime time_;
   bool is_preparing_ = false;        // the commit under way is not the program's
+  bool only_reads_ = false;          // the attempt that it prepares
+  bool cannot_write_ = false;        // such a commit has failed
   Instant sent_{};                   // the last commit
   std::unique_ptr<Attempt> unsure_;  // changed nothing, and may have seen an old moment
   bool is_fresh_ = false;  // a Moment taken now shows what was acknowledged before the call

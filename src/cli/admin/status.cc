@@ -130,11 +130,17 @@ Result<StatusReport> wait_for_health(const StatusFlags& flags, const Credentials
   const auto left = [&] {
     return std::chrono::ceil<milliseconds>(timeout - (steady_clock::now() - start));
   };
+  bool has_hinted = false;
   while (true) {
     Result<StatusReport> report = ask_node(
         flags, credentials, std::clamp<milliseconds>(left(), kLastAttemptTimeout, kStatusTimeout));
     if (report.ok() ? health_exit_code(flags, *report) == kDone : is_permanent(report.status())) {
       return report;
+    }
+    // This is probably a missing flag, but a node that is stopping can look the same.
+    if (!has_hinted && report.status().message().find("--tls-ca") != std::string::npos) {
+      has_hinted = true;
+      note("status", "still waiting: " + report.status().message());
     }
     if (left() <= milliseconds(0)) {
       const std::string waiting = report.ok() ? report->waiting_for() : "";

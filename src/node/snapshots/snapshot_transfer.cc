@@ -7,6 +7,7 @@
 #include "base/slowest_link.h"
 #include "consensus/entry_log.h"
 #include "consensus/message_codec.h"
+#include "node/memory/memory_limit.h"
 #include "node/peer/member_description.h"
 
 namespace ram::node {
@@ -195,6 +196,9 @@ std::optional<SnapshotTransfer::Snapshot> SnapshotTransfer::take(bool wanted) {
 // ---- to receivers ----
 
 void SnapshotTransfer::keep_sending(Instant now) {
+  if (const auto limit = limit_set_by(node_.id(), node_.slot().current())) {
+    source_.set_memory_limit(*limit);
+  }
   source_.on_time(now, node_.state_bytes(), to_receivers());
   report_transfers(now);
   backpressure_.beat(node_.context(now));

@@ -72,6 +72,7 @@ class StateSource {
   bool turn(const Send& send);
   // Gives up what is to be given up; with each heartbeat. `bytes`: what the state takes now.
   void on_time(Instant now, size_t bytes, const Send& send);
+  void set_memory_limit(size_t bytes) { rules_.memory_bytes_max = bytes; }
   std::vector<Standing> standings() const;
   bool gives(NodeId receiver, Nonce transfer) const;
   // It would be in vain.

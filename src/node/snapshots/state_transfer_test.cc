@@ -286,6 +286,9 @@ TEST(StateTransfer, KeepsFewerOldVersionsWhereMemoryIsShort) {
     EXPECT_LT(source.store_.memory_bytes(), rules.memory_bytes_max) << "writes would be refused";
   }
   EXPECT_EQ(source.standing().room, 0u);
+  source.source_.set_memory_limit(SIZE_MAX);
+  source.source_.on_time(at(0s), source.bytes(), source.send_);
+  EXPECT_GT(source.standing().room, 0u) << "a raised limit leaves more room";
 }
 
 TEST(StateTransfer, WhoIsGivenUpIsTold) {

@@ -184,7 +184,7 @@ void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, bool writes, Scri
   } else if (done.perhaps_applied()) {  // which is not true of the jobs' own writes
     work_apart(jobs,
                Status::unavailable("no leader confirmed the time before the deadline; not applied; "
-                                   "`ram status` shows who leads"),
+                                   "`ram status` shows the leader"),
                tries, later);
   } else {
     work_apart(jobs, done, tries, later);
