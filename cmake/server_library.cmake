@@ -23,9 +23,10 @@ if(BUILD_SHARED_LIBS)
   # libram.so hides its lower layers, so this library gets its own copy of what it uses of them.
   # It reaches the node only through the public interface.
   ram_link(ram_server_library PRIVATE "options;net;tls;value;base" "")
-  target_link_options(ram_server_library PRIVATE "LINKER:--version-script=${ram_exports}")
+  set(ram_server_exports "${PROJECT_SOURCE_DIR}/cmake/server_exports.map")
+  target_link_options(ram_server_library PRIVATE "LINKER:--version-script=${ram_server_exports}")
   set_target_properties(ram_server_library PROPERTIES
-    LINK_DEPENDS "${ram_exports}" INSTALL_RPATH "$ORIGIN")
+    LINK_DEPENDS "${ram_server_exports}" INSTALL_RPATH "$ORIGIN")
 endif()
 
 if(NOT PROJECT_IS_TOP_LEVEL)
