@@ -3,7 +3,7 @@ ram_layer(NAME sim
           place.cc receivers.cc report.cc run.cc runner.cc script.cc sim_transport.cc stage.cc
           swarm.cc world.cc
           checkers/agreement.cc checkers/claims.cc checkers/linearizable.cc checkers/model.cc
-          checkers/revision_order.cc checkers/serializable.cc
+          checkers/revision_order.cc checkers/serializable.cc checkers/votes.cc
           workloads/attempts.cc workloads/calls.cc workloads/deadlines.cc workloads/expiry.cc
           workloads/history.cc workloads/invariants.cc workloads/messages.cc workloads/owners.cc
           workloads/registers.cc workloads/scans.cc workloads/watches.cc
@@ -14,6 +14,6 @@ ram_test(NAME sim
           checkers/linearizable_test.cc checkers/revision_order_test.cc
           checkers/serializable_test.cc
           plays/elections_test.cc plays/leases_test.cc plays/members_test.cc plays/memory_test.cc
-          plays/reads_test.cc plays/recovery_test.cc
+          plays/reads_test.cc plays/recovery_test.cc plays/votes_test.cc
           workloads/history_test.cc
   DEPENDS sim)

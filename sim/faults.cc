@@ -469,7 +469,8 @@ void Faults::end(Place& place) {
   // What it sent may be on its way, or wait for one that is paused.
   if (const consensus::Replica* replica = place.core().replica()) {
     for (const consensus::Server& server : replica->committed().servers) {
-      if (replica->latest().find(server.id) == nullptr) {
+      const consensus::Server* then = replica->latest().find(server.id);
+      if (then == nullptr || then->role < server.role) {
         doomed_[server.id] = world_.now() + seconds(10);
       }
     }

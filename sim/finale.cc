@@ -19,6 +19,9 @@ using Ending = StoreOperation::Ending;
 // After healing everything is well within this time, or the run has failed.
 constexpr Duration kHealMax = seconds(60);
 
+// A standby has taken over the vote of a dead voter within this time (docs/concepts/failover.md).
+constexpr Duration kTakeoverMax = seconds(10);
+
 // The keys of an owner that has gone are gone within this time (docs/concepts/locks.md). Where
 // writes are slow, so many more of its node may follow, one after the other: a removal is one,
 // which waits for another (node/ephemeral/ephemeral_keys.cc), and for those two of an owner that
@@ -38,7 +41,8 @@ std::string Finale::amiss() {
     if (!place->lives()) return place->name() + " is away";
     living.insert(place->id());
   }
-  size_t voters = std::min<size_t>(places_.size(), swarm_.parameters.voters_max);
+  size_t voters =
+      std::min<size_t>(places_.size() - swarm_.non_voting.size(), swarm_.parameters.voters_max);
   // One who joins a cluster of one gets no vote: the loss of either would stop both.
   if (places_.size() == 2 && swarm_.founders == 1) voters = 1;
   for (const auto& place : places_) {
@@ -277,6 +281,47 @@ void Finale::last_upgrades() {
     if (world_.now() > give_up) world_.fail("all are new, and the cluster is not");
     advance(milliseconds(5));
   }
+}
+
+// A voter dies and stays away. Its vote moves, so the cluster survives the death of another one.
+void Finale::last_takeover() {
+  if (world_.failed() || swarm_.founders < 3) return;
+  const auto voters = [this] {
+    std::vector<Place*> found;
+    for (const auto& place : places_) {
+      if (place->lives() && place->core().status(place->clock().now()).role > NodeRole::kStandby) {
+        found.push_back(place.get());
+      }
+    }
+    return found;
+  };
+  const std::vector<Place*> before = voters();
+  const bool has_standby = places_.size() - swarm_.non_voting.size() > before.size();
+  if (!has_standby && before.size() != 4) return;
+  Random random = world_.stream("last takeover");
+  Place& first = *before[random.below(before.size())];
+  const NodeId dead = first.id();
+  world_.line("CRASH ", first.name(), ", a voter that stays away");
+  first.crash();
+  const auto has_moved = [&](const auto& place) {
+    if (!place->lives()) return true;
+    if (place->core().replica() == nullptr) return false;
+    const consensus::Configuration& members = place->core().replica()->committed();
+    const consensus::Server* server = members.find(dead);
+    return (server == nullptr || server->role == consensus::Role::kStandby) &&
+           members.voters() == before.size() - (has_standby ? 0 : 1);
+  };
+  const WorldTime give_up = world_.now() + kTakeoverMax;
+  while (!world_.failed() && !std::ranges::all_of(places_, has_moved)) {
+    if (world_.now() > give_up) world_.fail("a dead voter keeps its vote" + describe_nodes());
+    advance(milliseconds(20));
+  }
+  if (world_.failed()) return;
+  const std::vector<Place*> after = voters();
+  Place& second = *after[random.below(after.size())];
+  world_.line("CRASH ", second.name(), ", another voter");
+  second.crash();
+  get_well();
 }
 
 // Whatever its outcome.

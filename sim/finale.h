@@ -42,6 +42,7 @@ class Finale {
   void last_detour();
   void last_acts();
   void last_upgrades();
+  void last_takeover();
   void last_owner();
   void last_ends();
   void last_looks();

@@ -103,6 +103,8 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"recover-twice", &mistakes.recovers_twice, true},
       {"recover-members-only", &mistakes.recovers_members_only, true},
       {"heed-heirs", &mistakes.heeds_heirs, true},
+      {"promote-non-voting", &mistakes.promotes_non_voting, true},
+      {"keep-dead-voters", &mistakes.keeps_dead_voters, true},
       {"no-f1", &safeguards.f1, false},
       {"no-f2", &safeguards.f2, false},
       {"no-f3", &safeguards.f3, false},

@@ -2,10 +2,13 @@
 
 #include <algorithm>
 #include <memory>
+#include <string>
+#include <utility>
 
 #include "sim/ambush.h"
 #include "sim/checkers/agreement.h"
 #include "sim/checkers/claims.h"
+#include "sim/checkers/votes.h"
 #include "sim/faults.h"
 #include "sim/finale.h"
 #include "sim/levels.h"
@@ -78,6 +81,7 @@ class Run {
     finale_.last_election();
     finale_.last_detour();
     finale_.last_upgrades();
+    finale_.last_takeover();
     finale_.last_acts();
     finale_.last_owner();
     finale_.last_ends();
@@ -177,6 +181,7 @@ class Run {
     loss_.look(place);
     agreement_.look(place.id(), place.core());
     claims_.look(world_.now(), world_.tick(), place);
+    if (std::string wrong = votes_.look(place); !wrong.empty()) world_.fail(std::move(wrong));
     levels_.look(place);
     ambush_.look();
     if (world_.events() % 8 == 0) place.core().check_invariants();
@@ -257,6 +262,7 @@ class Run {
   History history_;
   Stage stage_;
   Claims claims_;
+  Votes votes_{swarm_};
   SimNetwork& network_;
   Places& places_;
   Calls calls_;

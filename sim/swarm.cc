@@ -212,6 +212,14 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
       swarm.levels.push_back(levels.one_in(3) ? kLevelOfThis : old);
     }
   }
+  Random votes = world.stream("votes");
+  for (size_t i = swarm.founders; i < swarm.places(); ++i) {
+    if (votes.one_in(3) && swarm.founders >= 3 && swarm.levels.empty()) swarm.non_voting.insert(i);
+  }
+  if (!votes.one_in(3)) {
+    const auto timeouts = static_cast<int>(votes.between(1, 2));
+    for (node::CoreLimits& limits : swarm.limits) limits.timeouts_before_demotion = timeouts;
+  }
   // The engine takes each rejection for news and sends all that follows again. Without order a long
   // tail in small messages, of which many are overtaken and rejected, would multiply without end.
   if (swarm.bursts && !swarm.ordered) {
@@ -232,19 +240,19 @@ std::string describe(const Swarm& swarm) {
     text << "by a name with " << swarm.doors_twice << " addresses twice and " << swarm.doors_dead
          << " dead, ";
   }
-  text << swarm.joiners << " joiners, " << (swarm.ordered ? "ordered" : "loose") << " network of "
-       << ms(swarm.calm.delay_min) << " to " << ms(swarm.calm.delay_max) << ", overtaken "
-       << swarm.calm.overtaken << ", rough: late " << swarm.rough.late << " loss "
-       << swarm.rough.loss << " repeat " << swarm.rough.repeat << "; faults every "
-       << ms(swarm.fault_every) << ":" << (swarm.partitions ? " partitions" : "")
-       << (swarm.one_way_cuts ? " one-way" : "") << (swarm.mutes ? " mutes" : "")
-       << (swarm.flaky ? " flaky" : "") << (swarm.crashes ? " crashes" : "")
-       << (swarm.founding_crashes ? " founding-crashes" : "") << (swarm.pauses ? " pauses" : "")
-       << (swarm.drift ? " drift" : "") << (swarm.wall_jumps ? " wall-jumps" : "")
-       << (swarm.ambushes ? " ambushes" : "") << (swarm.operations ? " operations" : "")
-       << (swarm.losses ? " losses" : "") << (swarm.orphans ? " orphans" : "")
-       << (swarm.levels.empty() ? "" : " upgrades") << "; failover "
-       << ms(swarm.parameters.failover_after) << ", leases "
+  text << swarm.joiners << " joiners (" << swarm.non_voting.size() << " non-voting), "
+       << (swarm.ordered ? "ordered" : "loose") << " network of " << ms(swarm.calm.delay_min)
+       << " to " << ms(swarm.calm.delay_max) << ", overtaken " << swarm.calm.overtaken
+       << ", rough: late " << swarm.rough.late << " loss " << swarm.rough.loss << " repeat "
+       << swarm.rough.repeat << "; faults every " << ms(swarm.fault_every) << ":"
+       << (swarm.partitions ? " partitions" : "") << (swarm.one_way_cuts ? " one-way" : "")
+       << (swarm.mutes ? " mutes" : "") << (swarm.flaky ? " flaky" : "")
+       << (swarm.crashes ? " crashes" : "") << (swarm.founding_crashes ? " founding-crashes" : "")
+       << (swarm.pauses ? " pauses" : "") << (swarm.drift ? " drift" : "")
+       << (swarm.wall_jumps ? " wall-jumps" : "") << (swarm.ambushes ? " ambushes" : "")
+       << (swarm.operations ? " operations" : "") << (swarm.losses ? " losses" : "")
+       << (swarm.orphans ? " orphans" : "") << (swarm.levels.empty() ? "" : " upgrades")
+       << "; failover " << ms(swarm.parameters.failover_after) << ", leases "
        << (swarm.parameters.leases ? ms(swarm.times().lease) : "off") << " at drift "
        << swarm.parameters.clock_drift_permille << ", voters " << swarm.parameters.voters_max
        << ", passes of " << ms(swarm.pass_max) << ", clients " << swarm.clients << " thinking "

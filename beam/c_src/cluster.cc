@@ -128,11 +128,14 @@ Term start(ErlNifEnv* env, const Term* arguments) {
   map.read("leave_timeout", options.leave_timeout);
   map.read("evict_after", options.evict_after);
   map.read("max_voters", options.voters_max);
+  options.memory_bytes_max = SIZE_MAX;  // without the key, the limit of the other members applies
   map.read("max_memory", options.memory_bytes_max);
+  options.memory_bytes_max_is_set = true;
   map.read("watch_history", options.watch_history_bytes);
   map.read("clock_drift", options.clock_drift);
   map.read("hold_level", options.hold_level);
   map.read("leases", options.leases, {"false", "true"});
+  map.read("non_voting", options.non_voting, {"false", "true"});
   map.read("reads", options.reads, {"local", "leader", "quorum"});
   map.read("when_full", options.when_full, {"refuse", "expire_first"});
   map.read("log_level", options.log_from, {"debug", "info", "warning", "error"});

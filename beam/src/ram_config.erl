@@ -23,6 +23,7 @@ settings() ->
       owner_timeout => milliseconds,
       leave_timeout => milliseconds,
       evict_after => milliseconds,
+      non_voting => {one_of, [true, false]},
       max_voters => {integer, 1, 15},
       max_memory => bytes,
       watch_history => bytes,
@@ -67,8 +68,13 @@ describe(ip) -> "an IP address as a tuple";
 describe(text) -> "a string";
 describe(addresses) -> "a list of strings of the form HOST:PORT".
 
+%% @doc A non-voting node expects nothing, so discovery never chooses it as a founder.
 -spec expect() -> pos_integer() | undefined.
-expect() -> application:get_env(ram, expect, undefined).
+expect() ->
+    case application:get_env(ram, non_voting, false) of
+        true -> undefined;
+        _ -> application:get_env(ram, expect, undefined)
+    end.
 
 -spec join() -> [binary()].
 join() -> [text(Address) || Address <- application:get_env(ram, join, [])].
@@ -89,13 +95,16 @@ node_options() ->
                                {ok, Value} <- [application:get_env(ram, Name)]]),
     case listen_ip(Given) of
         {ok, Ip} ->
-            Defaults = #{listen => address(Ip, maps:get(port, Given, 0)),
-                         name => node_name(),
-                         max_memory => ram_nif:available_memory() div ?MEMORY_SHARE},
+            Defaults = (default_limit(Given))#{listen => address(Ip, maps:get(port, Given, 0)),
+                                               name => node_name()},
             with_secret(maps:merge(Defaults, Given), Ip);
         {error, _} = Error ->
             Error
     end.
+
+%% A non-voting node adopts the cluster's memory limit.
+default_limit(#{non_voting := true}) -> #{};
+default_limit(_) -> #{max_memory => ram_nif:available_memory() div ?MEMORY_SHARE}.
 
 %% Without a name, the node is called by its address.
 node_name() when node() =:= nonode@nohost -> <<>>;

@@ -145,6 +145,13 @@ struct NodeOptions {
   // Called on the node's thread several times a second; must not block. Empty: the node reports no
   // server.
   std::function<ServerStatus()> server_status;
+
+  // This node holds all the data, reads and writes, but never votes, leads or bootstraps a cluster.
+  // So its crash cannot cost the cluster its quorum. It needs `join` or `wait_for_join`, and adopts
+  // the cluster's memory limit unless it sets `memory_bytes_max`.
+  bool non_voting = false;
+  // `memory_bytes_max` counts as set if it differs from its default, or if this is true.
+  bool memory_bytes_max_is_set = false;
 };
 
 class Owner;

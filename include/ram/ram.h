@@ -1,4 +1,5 @@
-// ram: a consistent distributed in-memory table. Includes the whole public interface.
+// ram: a consistent distributed in-memory table. Includes the whole public interface, except the
+// optional server.h.
 #pragma once
 
 #include "ram/async.h"

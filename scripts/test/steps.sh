@@ -63,6 +63,9 @@ catch_injected_bugs() {
     owner-early owner-unaware owner-late owner-robbed ttl-drift ttl-old-time overdue-seen; do
     expect_caught "$bug" 200 --seconds 10
   done
+  for bug in promote-non-voting keep-dead-voters; do
+    expect_caught "$bug" 200 --seconds 10
+  done
   # Pub/sub, watches and recovery (src/node/node_core.h).
   for bug in message-early change-early; do
     expect_caught "$bug" 100 --seconds 10

@@ -81,14 +81,20 @@ TEST(CoreHealth, AFailoverReportsOnlyTheOldLeaderLostAndNeverFound) {
     ObservedCluster cluster(size);
     const size_t dead = cluster.settle();
     cluster.village.kill(dead);
-    cluster.run(1s);
+    cluster.run(550ms);
+    const Events unreachable{"n" + std::to_string(dead)};
+    for (size_t at = 0; at < size; ++at) {
+      if (at == dead) continue;
+      EXPECT_EQ(cluster.status(at).unreachable_voters, unreachable);
+    }
+    cluster.run(1s);  // a standby takes over the vote, if there is one
     for (size_t at = 0; at < size; ++at) {
       if (at == dead) continue;
       EXPECT_EQ(cluster.take_about_cluster(at),
                 (Events{named_event("member-lost", dead),
                         named_event("leader-changed", cluster.village.leader())}))
           << at << " of " << size;
-      EXPECT_EQ(cluster.status(at).unreachable_voters, Events{"n" + std::to_string(dead)});
+      EXPECT_EQ(cluster.status(at).unreachable_voters, size == 7 ? Events{} : unreachable);
     }
   }
 }

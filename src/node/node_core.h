@@ -67,6 +67,7 @@ struct CoreLimits {
   size_t expired_per_round = kExpiredPerRecordMax;
   size_t message_entries = kMessageEntriesMax;
   size_t replication_bytes = kReplicationBytesMax;
+  int timeouts_before_demotion = 6;  // election timeouts for which a voter may be unreachable
 };
 
 // Mistakes that tests make on purpose, to see that they are caught.
@@ -94,6 +95,9 @@ struct Mistakes {
   bool recovers_twice = false;         // and although another has, or is about to
   bool recovers_members_only = false;  // the best survivor refuses unless it is a member
   bool heeds_heirs = false;  // with a quorum, too, a word that others went on moves a node
+  // Of votes:
+  bool promotes_non_voting = false;
+  bool keeps_dead_voters = false;  // no standby takes over the vote of an unreachable voter
   MemoryFaults memory;
   machine::Faults machine;
   machine::AttemptFaults attempt;
@@ -121,6 +125,7 @@ struct CoreOptions {
   Level level = kLevelOfThis;  // that others are told; lower than ours keeps the cluster back
   size_t memory_bytes_max = size_t{4} << 30;
   WhenFull when_full = WhenFull::kRefuse;  // for our own writes
+  bool non_voting = false;
   bool clock_trusted = true;  // false: an incarnation before this one saw the clock misbehave
   uint64_t seed = 1;          // of every random choice of the core
   // Of the store until it has data, and so of a cluster that this node founds. Drawn apart from

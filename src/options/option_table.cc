@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdint>
 
 #include "base/limits.h"
 #include "base/output_buffer_limits.h"
@@ -165,6 +166,11 @@ constexpr OptionRow kRows[] = {
      "serves clients. Give it to all initial members. Ignored if\n"
      "the cluster already exists",
      ""},
+    {"non-voting", kCluster, &NodeOptions::non_voting, "",
+     "Hold all data and serve clients, but never vote, lead or\n"
+     "bootstrap. Without --max-memory, the node adopts the\n"
+     "cluster's limit",
+     ""},
     {"max-voters", kCluster, &NodeOptions::voters_max, "N",
      "Further members are standbys, with all data and no vote.\n"
      "Fixed at bootstrap",
@@ -295,6 +301,12 @@ Status check_ranges(const ServeOptions& options) {
                            std::string(row.range));
   }
   return {};
+}
+
+size_t initial_memory_limit(const NodeOptions& options) {
+  const bool is_set =
+      options.memory_bytes_max_is_set || options.memory_bytes_max != NodeOptions().memory_bytes_max;
+  return options.non_voting && !is_set ? SIZE_MAX : options.memory_bytes_max;
 }
 
 std::string ranges_as_markdown() {

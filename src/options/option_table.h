@@ -66,6 +66,9 @@ std::vector<std::string> option_names();
 // kInvalid: one of them is not in the range that its row has. "NAME: ..."
 Status check_ranges(const ServeOptions& options);
 
+// The memory limit that the node announces. SIZE_MAX: none, so that the other members' applies.
+size_t initial_memory_limit(const NodeOptions& options);
+
 // The rows of the table in docs/reference/options.md.
 std::string ranges_as_markdown();
 

@@ -44,5 +44,13 @@ TEST(OptionTable, TheDocumentHasTheRanges) {
       << table;
 }
 
+TEST(OptionTable, OnlyANonVotingNodeThatSetsNoMemoryLimitHasNone) {
+  constexpr size_t kDefault = size_t{4} << 30;
+  EXPECT_EQ(initial_memory_limit({}), kDefault);
+  EXPECT_EQ(initial_memory_limit({.non_voting = true}), SIZE_MAX);
+  EXPECT_EQ(initial_memory_limit({.memory_bytes_max = 1 << 20, .non_voting = true}), 1U << 20);
+  EXPECT_EQ(initial_memory_limit({.non_voting = true, .memory_bytes_max_is_set = true}), kDefault);
+}
+
 }  // namespace
 }  // namespace ram

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "base/host.h"
+#include "base/level.h"
 #include "base/limits.h"
 #include "base/text.h"
 #include "base/typed_address.h"
@@ -156,6 +157,18 @@ Status check_expect(const NodeOptions& options) {
   return {};
 }
 
+Status check_non_voting(const NodeOptions& options) {
+  if (!options.non_voting) return {};
+  if (options.join.empty() && !options.wait_for_join) {
+    return Status::invalid(
+        "non-voting: this node cannot bootstrap a cluster; name one to join (--join HOST:PORT)");
+  }
+  if (options.hold_level && Level{static_cast<uint8_t>(*options.hold_level)} < kLevelTwo) {
+    return Status::invalid("non-voting: it needs cluster level 2; leave out --hold-level");
+  }
+  return {};
+}
+
 Status check_choices(const NodeOptions& options) {
   if (options.reads == Reads::kStale) {
     return Status::invalid(
@@ -198,6 +211,7 @@ Status check_options(const NodeOptions& options) {
   if (Status status = check_join(options.join); !status.ok()) return status;
   if (Status status = check_expect(options); !status.ok()) return status;
   if (Status status = check_ranges(ServeOptions{{options}}); !status.ok()) return status;
+  if (Status status = check_non_voting(options); !status.ok()) return status;
   if (Status status = check_choices(options); !status.ok()) return status;
   return check_memory(options);
 }

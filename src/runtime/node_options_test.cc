@@ -106,6 +106,13 @@ TEST(NodeOptions, AMemoryLimitBelowZeroIsNoneOrRefused) {
               StartsWith("max-memory: below zero; "));
 }
 
+TEST(NodeOptions, ANonVotingNodeNeedsAJoinListAndLevelTwo) {
+  EXPECT_THAT(refusal({.non_voting = true}), StartsWith("non-voting: this node cannot bootstrap"));
+  EXPECT_TRUE(check_options({.wait_for_join = true, .non_voting = true}).ok());
+  EXPECT_THAT(refusal({.join = {"h:1"}, .hold_level = 1, .non_voting = true}),
+              HasSubstr("leave out --hold-level"));
+}
+
 TEST(NodeOptions, AMemoryLimitWithoutItsUnitIsRefused) {
   EXPECT_THAT(refusal({.memory_bytes_max = 10}), StartsWith("max-memory: 10 bytes; at least 1MiB"));
   EXPECT_THAT(refusal({.memory_bytes_max = (1 << 20) - 1}), HasSubstr("512MiB"));

@@ -15,6 +15,7 @@
 #include "net/clock_boot.h"
 #include "net/loop.h"
 #include "net/timer.h"
+#include "options/option_table.h"
 #include "ram/version.h"
 #include "runtime/directory.h"
 #include "runtime/listening.h"
@@ -204,7 +205,7 @@ void Runtime::run() {
 }
 
 void Runtime::make_core() {
-  const size_t memory_limit = core_ ? core_->own_memory_limit() : options_.memory_bytes_max;
+  const size_t memory_limit = core_ ? core_->own_memory_limit() : initial_memory_limit(options_);
   Remains remains;
   if (core_) {
     // What they had is the last incarnation's, which the others give up.
@@ -239,6 +240,7 @@ void Runtime::make_core() {
   }
   core.memory_bytes_max = memory_limit;
   core.when_full = options_.when_full;
+  core.non_voting = options_.non_voting;
   // Who has little memory for data has little for the log, too; a record always fits.
   core.limits.log_bytes = std::clamp(options_.memory_bytes_max / 2, kRecordBytesMax, kLogBytesMax);
   core.limits.transfer_log_bytes =

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <filesystem>
 #include <mutex>
 #include <string>
@@ -95,7 +96,8 @@ resp::ServerOptions front_of(const ServerOptions& options) {
   front.limits.clients_max = options.clients_max;
   front.limits.output_limits =
       OutputBufferLimits().with(options.client_output_buffer_limit).value_or(OutputBufferLimits());
-  front.limits.memory_bytes_max = options.memory_bytes_max;
+  const size_t memory_limit = initial_memory_limit(options);
+  front.limits.memory_bytes_max = memory_limit == SIZE_MAX ? 0 : memory_limit;
   front.limits.when_full = options.when_full;
   front.limits.reads = options.reads;
   front.limits.master_name = options.master_name;

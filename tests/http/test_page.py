@@ -74,7 +74,8 @@ class Page(unittest.TestCase):
         last.kill()
         page.wait_for("#headline", f"Degraded: voter {last.name} is unreachable")
         page.wait_for("#detail", "If one more voter fails")
-        self.nodes.add(name, *nodes.free_ports(2), [leader.peer]).start()
+        # A node that may vote would take over the dead one's vote, and end the degradation.
+        self.nodes.add(name, *nodes.free_ports(2), [leader.peer], ["--non-voting"]).start()
         page.wait_for("#nodes", name)
         self.save("dark-one-dead")
         self.assertEqual(page.run("return document.querySelectorAll('u').length"), 0)

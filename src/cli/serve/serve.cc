@@ -71,8 +71,11 @@ ServeOptions fit_to_machine(const OptionSources& sources, const MemoryRoom& room
   ServeOptions options = sources.options();
   options.log = log_to_stderr();
   raise_client_limit(options.clients_max, options.log);
-  options.memory_bytes_max =
-      fit_memory_limit(options.memory_bytes_max, sources.is_set("max-memory"), room, options.log);
+  options.memory_bytes_max_is_set = sources.is_set("max-memory");
+  if (options.memory_bytes_max_is_set || !options.non_voting) {
+    options.memory_bytes_max = fit_memory_limit(options.memory_bytes_max,
+                                                options.memory_bytes_max_is_set, room, options.log);
+  }
   if (sources.is_set("request-timeout")) options.client_timeout = options.request_timeout;
   return options;
 }

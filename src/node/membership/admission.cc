@@ -46,10 +46,10 @@ std::string milliseconds_text(Duration duration) {
          "ms";
 }
 
-Configuration promoted(const Configuration& configuration, NodeId id) {
+Configuration with_role(const Configuration& configuration, NodeId id, Role role) {
   Configuration next = configuration;
   for (Server& server : next.servers) {
-    if (server.id == id) server.role = Role::kVoter;
+    if (server.id == id) server.role = role;
   }
   return next;
 }
@@ -235,7 +235,8 @@ std::optional<Configuration> Admission::next_change(Instant now, const Replica& 
   if (auto next = let_go(now, replica)) return next;
   if (auto next = add_joiner(replica)) return next;
   if (auto next = promote(now, replica)) return next;
-  return give_up(now, replica);
+  if (auto next = give_up(now, replica)) return next;
+  return demote(now, replica);
 }
 
 // The change is committed by those that remain: a majority of them must be there, heard within
@@ -246,20 +247,30 @@ std::optional<Configuration> Admission::without(Instant now, NodeId member,
   if (member == replica.id()) return {};
   Configuration next = replica.latest();
   std::erase_if(next.servers, [member](const Server& server) { return server.id == member; });
-  const auto there = std::count_if(next.servers.begin(), next.servers.end(), [&](const Server& s) {
+  if (!has_live_majority(now, next, replica.id())) return {};
+  return next;
+}
+
+bool Admission::has_live_majority(Instant now, const Configuration& members, NodeId leader) const {
+  const auto there = std::ranges::count_if(members.servers, [&](const Server& s) {
     const auto heard = heard_.find(s.id);
     return s.role == Role::kVoter &&
-           (s.id == replica.id() ||
+           (s.id == leader ||
             (heard != heard_.end() && now - heard->second <= rules_.silence * 3 / 10));
   });
-  if (static_cast<size_t>(there) < next.majority()) return {};
-  return next;
+  return static_cast<size_t>(there) >= members.majority();
+}
+
+// A standby that gets a vote when one is free and it has caught up.
+bool Admission::could_vote(Instant now, const Server& server) const {
+  return server.role == Role::kStandby && !silent(now, server.id) && !leaving(server.id) &&
+         (may_vote(server.description) || rules_.promotes_non_voting);
 }
 
 std::vector<NodeId> Admission::current_standbys(Instant now, const Replica& replica) const {
   std::vector<NodeId> current;
   for (const Server& server : replica.latest().servers) {
-    if (server.role != Role::kStandby || silent(now, server.id) || leaving(server.id)) continue;
+    if (!could_vote(now, server)) continue;
     if (last_before_ && replica.match(server.id) >= last_before_) current.push_back(server.id);
   }
   return current;
@@ -278,12 +289,10 @@ std::optional<Configuration> Admission::let_go(Instant now, const Replica& repli
     if (leaver.when != Leaving::kNow && (id != replica.id() || staying > 0)) continue;
     if (server->role == Role::kVoter && static_cast<size_t>(staying) < rules_.voters_max) {
       const std::vector<NodeId> standbys = current_standbys(now, replica);
-      if (!standbys.empty()) return promoted(members, standbys.front());
+      if (!standbys.empty()) return with_role(members, standbys.front(), Role::kVoter);
       // One that is alive may become current yet; but nobody is held up for it for long.
       const bool coming =
-          std::any_of(members.servers.begin(), members.servers.end(), [&](const Server& s) {
-            return s.role == Role::kStandby && !silent(now, s.id) && !leaving(s.id);
-          });
+          std::ranges::any_of(members.servers, [&](const Server& s) { return could_vote(now, s); });
       if (coming && now - leaver.first < 2 * rules_.silence) continue;
     }
     if (auto next = without(now, id, replica)) return next;
@@ -329,10 +338,14 @@ std::optional<Configuration> Admission::add_joiner(const Replica& replica) const
 
 std::optional<Configuration> Admission::promote(Instant now, const Replica& replica) const {
   const Configuration& members = replica.latest();
-  if (members.voters() >= rules_.voters_max) return {};
+  // A non-voting node that has recovered the cluster leads only until it can hand over.
+  const Server* self = members.find(replica.id());
+  const bool needs_successor =
+      members.voters() == 1 && self != nullptr && !may_vote(self->description);
+  if (members.voters() >= rules_.voters_max && !needs_successor) return {};
   const std::vector<NodeId> current = current_standbys(now, replica);
   // With two voters the loss of either stops the cluster: from one, go on to three.
-  if (current.empty() || (members.voters() == 1 && current.size() < 2)) return {};
+  if (current.size() < (members.voters() == 1 && !needs_successor ? 2U : 1U)) return {};
   // With an even number it takes one more to decide, and nothing is won: not while one of them is
   // away, or receives a state, and cannot.
   const bool takes_one_more = members.voters() % 2 == 1;
@@ -341,7 +354,25 @@ std::optional<Configuration> Admission::promote(Instant now, const Replica& repl
            (last_before_ && replica.match(server.id) >= last_before_);
   });
   if (takes_one_more && !all_can) return {};
-  return promoted(members, current.front());
+  return with_role(members, current.front(), Role::kVoter);
+}
+
+// An unreachable voter loses its vote before a standby gets it. In this order no step needs an
+// answer from more of the reachable nodes than before: three voters and then two both need two,
+// whereas four would need three. Without a standby, only an even number of voters gains by it.
+std::optional<Configuration> Admission::demote(Instant now, const Replica& replica) const {
+  if (level_ < kLevelTwo) return {};
+  const Configuration& members = replica.latest();
+  for (const Server& server : members.servers) {
+    if (server.role != Role::kVoter || server.id == replica.id()) continue;
+    if (may_vote(server.description) || rules_.promotes_non_voting) {
+      if (now - last_heard(server.id) < rules_.demote_after || members.voters() < 3) continue;
+      if (members.voters() % 2 == 1 && current_standbys(now, replica).empty()) continue;
+    }
+    Configuration next = with_role(members, server.id, Role::kStandby);
+    if (has_live_majority(now, next, replica.id())) return next;
+  }
+  return {};
 }
 
 }  // namespace ram::node

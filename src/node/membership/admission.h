@@ -33,6 +33,9 @@ class Admission {
     Duration
         owner_timeout{};  // for so long its owners may have keys, wherever it is (node/ephemeral)
     bool early = false;   // a mistake, for tests: changes before the barrier is committed (R7)
+    Duration demote_after =
+        Duration::max();               // a voter that is silent for so long may lose its vote
+    bool promotes_non_voting = false;  // a mistake, for tests
   };
 
   explicit Admission(Rules rules) : rules_(rules) {}
@@ -108,11 +111,15 @@ class Admission {
   // `replica`'s configuration without `member`, if a majority of what remains is there.
   std::optional<consensus::Configuration> without(Instant now, NodeId member,
                                                   const consensus::Replica& replica) const;
-  // Standbys that follow at the speed of writing and stay.
+  bool has_live_majority(Instant now, const consensus::Configuration& members, NodeId leader) const;
+  bool could_vote(Instant now, const consensus::Server& server) const;
+  // Standbys that follow at the speed of writing, stay, and may vote.
   std::vector<NodeId> current_standbys(Instant now, const consensus::Replica& replica) const;
   std::optional<consensus::Configuration> add_joiner(const consensus::Replica& replica) const;
   std::optional<consensus::Configuration> promote(Instant now,
                                                   const consensus::Replica& replica) const;
+  std::optional<consensus::Configuration> demote(Instant now,
+                                                 const consensus::Replica& replica) const;
   std::string source_for(Instant now, NodeId id, Joiner& joiner,
                          const consensus::Replica& replica) const;
 

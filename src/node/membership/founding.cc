@@ -175,7 +175,8 @@ bool Founding::resolved() const {
 }
 
 void Founding::propose_if_all_fresh(Instant now) {
-  if (phase_ != Phase::kFresh || !resolved() || unheard(now)) return;
+  if (phase_ != Phase::kFresh || !may_vote(self_.description)) return;
+  if (!resolved() || unheard(now)) return;
   std::optional<consensus::Configuration> members;
   if (self_.expect != 0) {
     members = expected_founders();
@@ -217,13 +218,24 @@ bool Founding::unheard(Instant now) const {
 }
 
 bool Founding::add_founder(const Answer& answer, consensus::Configuration& members) const {
-  if (answer.phase != Phase::kFresh || !of_our_list(answer)) return false;
+  if (answer.phase != Phase::kFresh) return false;
+  if (!may_vote(answer.description)) return true;
+  if (!of_our_list(answer)) return false;
   if (answer.id < self_.id) return false;  // that one proposes
   if (members.find(answer.id) != nullptr) return false;
   const bool votes = members.servers.size() < self_.voters_max;
   members.servers.push_back(
       {answer.id, answer.description, votes ? consensus::Role::kVoter : consensus::Role::kStandby});
   return true;
+}
+
+std::vector<std::string> Founding::listed_voters() const {
+  std::vector<std::string> addresses = self_.list;
+  std::erase_if(addresses, [this](const std::string& address) {
+    const auto found = answers_.find(address);
+    return found != answers_.end() && !may_vote(found->second.description);
+  });
+  return addresses;
 }
 
 std::optional<consensus::Configuration> Founding::listed_founders() const {
@@ -264,12 +276,13 @@ void Founding::on_note(Instant now, NodeId source, const FoundingNote& note) {
   if (phase_ == Phase::kFresh) {
     const consensus::Server* self = members.find(self_.id);
     if (self == nullptr || self->description != self_.description) return;
+    if (!may_vote(self_.description)) return;  // ram 0.2 proposes it like any other node
     std::vector<std::string> addresses;
     for (const consensus::Server& server : members.servers) {
       addresses.push_back(described(server.description).address);
     }
-    const bool founders =
-        self_.expect != 0 ? addresses.size() == self_.expect : same_members(addresses, self_.list);
+    const bool founders = self_.expect != 0 ? addresses.size() == self_.expect
+                                            : same_members(addresses, listed_voters());
     if (!founders || !self_.understands(note.proposal)) return;
     // The cluster that is there, or may be, is to be joined; who proposes does not see it.
     if (!members_seen(now).empty() || unheard(now)) return;

@@ -21,6 +21,9 @@
 // list. They are asked, too: it founds with others only while none of them is of a cluster, and
 // those that the list does not have were silent for long; and never alone.
 //
+// A non-voting node is never a founder, and does not count towards Self::expect. If it is in the
+// list, it must be fresh like the others; it joins once they have a cluster.
+//
 // A list may lead to two clusters that serve, as after a mishap. Which one is meant nobody here can
 // know, and the other's data may be wrong, or none: neither is joined, and nothing is founded.
 //
@@ -139,6 +142,8 @@ class Founding {
   bool concerned(const std::string& address, const Answer& answer) const;
   bool of_our_list(const Answer& answer) const;
   static bool same_members(const std::vector<std::string>& a, const std::vector<std::string>& b);
+  // The list without the addresses at which a non-voting node has answered.
+  std::vector<std::string> listed_voters() const;
   std::optional<consensus::Configuration> listed_founders() const;
   std::optional<consensus::Configuration> expected_founders() const;
   // False: not one who may found with us, or one who is to propose.

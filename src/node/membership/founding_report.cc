@@ -84,6 +84,7 @@ std::string Founding::differing() const {
   std::vector<std::string> lists;
   for (const auto& [address, answer] : answers_) {
     if (answer.phase != Phase::kFresh || !concerned(address, answer)) continue;
+    if (!may_vote(answer.description)) continue;
     if (!same_members(answer.list, self_.list)) {
       lists.push_back(address + " (it has " + as_line(answer.list) + ")");
     } else if (answer.expect != self_.expect) {
@@ -103,7 +104,7 @@ std::string Founding::expected_missing() const {
   std::vector<std::string> here, silent;
   for (const auto& [address, answer] : answers_) {
     if (answer.phase != Phase::kFresh || !concerned(address, answer)) continue;
-    if (lately(answer.question)) here.push_back(address);
+    if (lately(answer.question) && may_vote(answer.description)) here.push_back(address);
   }
   for (const auto& [address, target] : targets_) {
     if (!lately(target.answered)) silent.push_back(address);
@@ -171,6 +172,10 @@ std::string Founding::waiting_for(Instant now) const {
   }
   if (const std::string twice = name_taken_twice(); !twice.empty()) {
     return twice + "; give each its own --name";
+  }
+  if (!may_vote(self_.description)) {
+    return "a cluster to join" + (self_.list.empty() ? "" : " at " + as_line(self_.list)) +
+           ": this node is non-voting, and does not bootstrap one";
   }
   if (const std::string lists = differing(); !lists.empty()) return lists;
   std::vector<std::string> unknown;

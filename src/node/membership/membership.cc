@@ -1,8 +1,10 @@
 #include "node/membership/membership.h"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <set>
+#include <string_view>
 #include <utility>
 #include <variant>
 
@@ -18,6 +20,13 @@ namespace ram::node {
 using consensus::Configuration;
 
 namespace {
+
+// The `reason` of a leader's answer to a non-voting node, once the cluster has level 2. An older
+// leader would admit the node like any other, and promote it.
+constexpr std::string_view kAcceptsNonVoting = "non-voting";
+
+// With a long election timeout, a vote still moves within ten seconds of the leader's crash.
+constexpr Duration kDemoteAfterMax = std::chrono::seconds(4);
 
 template <class... Kinds>
 bool is_any_of(const PeerMessage& message) {
@@ -54,9 +63,18 @@ Membership::Membership(LocalNode& node, SnapshotTransfer& snapshots, FenceRounds
                   node_.options().evict_after}) {}
 
 void Membership::enter(const machine::Parameters& parameters) {
-  admission_ =
-      Admission({parameters.voters_max, node_.failover_after(), node_.options().evict_after,
-                 parameters.owner_timeout, node_.options().mistakes.lease.earlycfg});
+  const CoreOptions& options = node_.options();
+  const Duration timeout = node_.failover_after();
+  const Duration demote_after = std::max(
+      timeout, std::min(options.limits.timeouts_before_demotion * timeout, kDemoteAfterMax));
+  admission_ = Admission(
+      {.voters_max = parameters.voters_max,
+       .silence = timeout,
+       .evict_after = options.evict_after,
+       .owner_timeout = parameters.owner_timeout,
+       .early = options.mistakes.lease.earlycfg,
+       .demote_after = options.mistakes.keeps_dead_voters ? Duration::max() : demote_after,
+       .promotes_non_voting = options.mistakes.promotes_non_voting});
 }
 
 void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {
@@ -93,7 +111,8 @@ std::string Membership::description() const {
                              .holds = node_.options().level < kLevelOfThis,
                              .memory_bytes_max = node_.options().memory_bytes_max == SIZE_MAX
                                                      ? 0
-                                                     : node_.options().memory_bytes_max});
+                                                     : node_.options().memory_bytes_max,
+                             .non_voting = node_.options().non_voting});
 }
 
 Founding::Self Membership::founding_self() const {
@@ -173,9 +192,17 @@ void Membership::seek_membership(Instant now) {
     meant = founding_.is_listed(whom->address) ? ClusterId() : node_.options().former.cluster;
   }
   // Also while the state comes, so that the leader knows who does not get on, and who is gone.
-  const JoinRequest request{description(), have,
-                            /*fetching=*/!node_.has_replica() && snapshots_.is_fetching()};
+  JoinRequest request{description(), have,
+                      /*fetching=*/!node_.has_replica() && snapshots_.is_fetching()};
+  // A leader of any version answers this, but neither admits the node nor keeps the log for it.
+  if (!may_join(node_.has_replica() ? node_.cluster() : whom->cluster)) {
+    request = {description(), LogIndex(), /*fetching=*/true};
+  }
   node_.peers().post_as(meant, whom->address, NodeId(), request);
+}
+
+bool Membership::may_join(ClusterId cluster) const {
+  return !node_.options().non_voting || (cluster && cluster == accepts_non_voting_);
 }
 
 Former Membership::former() const {
@@ -241,6 +268,10 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
     set_entry_terms();
     answer = admission_.on_request(now, from.id, request, node_.replica());
     snapshots_.backpressure().on_joiner(node_.context(now), from.id, request, answer);
+    if (answer.kind != JoinAnswer::Kind::kRefused && !may_vote(request.description) &&
+        node_.machine().level() >= kLevelTwo) {
+      answer.reason = kAcceptsNonVoting;
+    }
   } else {
     answer.kind = JoinAnswer::Kind::kAsk;
     if (node_.leader() && !node_.no_quorum(now))
@@ -254,6 +285,15 @@ void Membership::on_message(Instant now, const Peer& from, const Heading& headin
                             const JoinAnswer& answer) {
   if (heading.destination != node_.id() || !heading.cluster) return;
   if (node_.has_replica() && heading.cluster != node_.cluster()) return;
+  if (answer.reason == kAcceptsNonVoting) accepts_non_voting_ = heading.cluster;
+  if ((answer.kind == JoinAnswer::Kind::kWait || answer.kind == JoinAnswer::Kind::kFetch) &&
+      !may_join(heading.cluster)) {
+    const JoinAnswer refusal{JoinAnswer::Kind::kRefused, "",
+                             "a non-voting node can join only at cluster level 2; upgrade all "
+                             "nodes to ram 0.3, and run `ram raise`"};
+    joining_.on_answer(now, heading.cluster, from.address, refusal, node_.log());
+    return;
+  }
   joining_.on_answer(now, heading.cluster, from.address, answer, node_.log());
   if (answer.kind != JoinAnswer::Kind::kFetch || answer.address.empty()) return;
   if (node_.has_replica() || snapshots_.is_fetching() || founding_.phase() != Phase::kFresh) return;

@@ -107,6 +107,7 @@ class Membership {
  private:
   Founding::Self founding_self() const;
   void seek_membership(Instant now);
+  bool may_join(ClusterId cluster) const;
   // Addresses, not our own, of members of our cluster; and those of the list as well.
   std::vector<std::string> addresses_of_members() const;
   std::vector<std::string> where_members_may_be() const;
@@ -140,6 +141,7 @@ class Membership {
   Admission admission_;
   Removal removal_;
   HandOver hand_over_;
+  ClusterId accepts_non_voting_;  // the cluster whose leader has told this node so
 };
 
 }  // namespace ram::node

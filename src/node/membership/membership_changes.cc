@@ -20,7 +20,7 @@ void Membership::on_leader_change(Instant now, bool begins) {
 }
 
 void Membership::beat_changes(Instant now, Submit submit) {
-  if (!node_.leases().clock_trusted()) begin_hand_over(now, NodeId());
+  if (!node_.leases().clock_trusted() || node_.options().non_voting) begin_hand_over(now, NodeId());
   admission_.beat(now, node_.replica());
   mark_silent_nodes(now, submit);
   evict_marked_members(now);
@@ -48,14 +48,22 @@ void Membership::manage(Instant now) {
   set_entry_terms();
   auto next = admission_.next_change(now, node_.replica());
   NodeId removed;
+  NodeId demoted;
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (next && next->find(server.id) == nullptr) removed = server.id;
+    if (!next) break;
+    const consensus::Server* then = next->find(server.id);
+    if (then == nullptr) {
+      removed = server.id;
+    } else if (server.role == Role::kVoter && then->role == Role::kStandby) {
+      demoted = server.id;
+    }
   }
   // Who is to go may still read under a lease of ours (docs/internals/read-leases.md R7).
   if (!node_.leases().may_remove(now, removed)) next.reset();
-  if (!next || !removed) removal_.drop();
+  const NodeId losing = removed ? removed : demoted;
+  if (!next || !losing) removal_.drop();
   if (!next) return;
-  if (removed && !removal_.rest_is_there(node_.context(now), removed, *next, rounds_)) return;
+  if (losing && !removal_.rest_is_there(node_.context(now), losing, *next, rounds_)) return;
   node_.log().info("changing the members: " + what_changes(now, *next) + "; " +
                    std::to_string(next->servers.size()) + " members after the change, " +
                    std::to_string(next->voters()) + " of them voting");
@@ -70,7 +78,11 @@ std::string Membership::what_changes(Instant now, const consensus::Configuration
   };
   for (const consensus::Server& server : node_.replica().latest().servers) {
     const consensus::Server* then = next.find(server.id);
-    if (then != nullptr && then->role != server.role) return who(server) + " gets a vote";
+    if (then != nullptr && then->role != server.role) {
+      if (then->role == Role::kVoter) return who(server) + " gets a vote";
+      return who(server) + " becomes a standby, because it is " +
+             (may_vote(server.description) ? "unreachable" : "non-voting");
+    }
     if (then != nullptr) continue;
     if (admission_.leaving(server.id)) return who(server) + " leaves";
     return who(server) + " is removed, unreachable for " +
@@ -126,6 +138,7 @@ std::string Membership::transfer_to(Instant now, NodeId member) {
     if (server == nullptr) return "the node is no longer a member";
     const auto description = decode_description(server->description);
     const std::string name = description ? description->name : "the node";
+    if (!may_vote(server->description)) return name + " is non-voting, and cannot lead";
     if (server->role != Role::kVoter)
       return name + " has no vote, and cannot lead; `ram status` lists the voters";
     if (admission_.silent(now, member)) {
@@ -145,7 +158,8 @@ bool Membership::may_lead(Instant now, const Server& server) const {
   const bool trusts_its_clock = departure_.begun() || node_.leases().clock_trusted() ||
                                 node_.leases().leader().wants_lease(server.id);
   return server.role == Role::kVoter && server.id != node_.id() && trusts_its_clock &&
-         !admission_.silent(now, server.id) && !admission_.leaving(server.id);
+         !admission_.silent(now, server.id) && !admission_.leaving(server.id) &&
+         may_vote(server.description);
 }
 
 void Membership::begin_hand_over(Instant now, NodeId to) {

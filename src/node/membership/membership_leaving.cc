@@ -5,6 +5,7 @@
 
 #include "node/ephemeral/sweep.h"
 #include "node/membership/membership.h"
+#include "node/peer/member_description.h"
 
 namespace ram::node {
 
@@ -23,7 +24,7 @@ bool Membership::someone_stays(Instant now) const {
   const auto& servers = node_.replica().latest().servers;
   return std::any_of(servers.begin(), servers.end(), [&](const Server& server) {
     return server.id != node_.id() && !admission_.silent(now, server.id) &&
-           !admission_.leaving(server.id);
+           !admission_.leaving(server.id) && may_vote(server.description);
   });
 }
 
@@ -86,7 +87,8 @@ bool Membership::nobody_else_is_there(Instant now) const {
   const auto& servers = node_.replica().latest().servers;
   return node_.replica().latest().voters() == 1 &&
          std::all_of(servers.begin(), servers.end(), [&](const Server& server) {
-           return server.id == node_.id() || admission_.silent(now, server.id);
+           return server.id == node_.id() || admission_.silent(now, server.id) ||
+                  (!may_vote(server.description) && !admission_.leaving(server.id));
          });
 }
 

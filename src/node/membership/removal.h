@@ -1,4 +1,4 @@
-// The removal of a member, from the decision of its leader until the change is made.
+// The removal of a member or of its vote, from the decision of its leader until the change is made.
 //
 // The change is committed by those that remain. One of them may have died a moment ago: the cluster
 // would be lost then, with a member that only wanted to go. So a majority of them answers something

@@ -13,11 +13,14 @@ namespace {
 constexpr char kSeparator = '\x1f';
 constexpr size_t kVersionBytesMax = 64;
 constexpr std::string_view kLevelMark = "+level.", kHoldMark = "+hold.", kMemoryMark = ".memory.";
+constexpr std::string_view kNonVotingMark = "+non-voting";
 
 std::string version_text(const MemberDescription& description) {
-  if (description.level == kLevelZero && !description.holds) return description.version;
-  std::string text = description.version + std::string(description.holds ? kHoldMark : kLevelMark) +
-                     std::to_string(static_cast<unsigned>(description.level));
+  std::string text = description.version;
+  if (description.non_voting) text += kNonVotingMark;
+  if (description.level == kLevelZero && !description.holds) return text;
+  text += description.holds ? kHoldMark : kLevelMark;
+  text += std::to_string(static_cast<unsigned>(description.level));
   if (description.memory_bytes_max != 0) {
     text += std::string(kMemoryMark) + std::to_string(description.memory_bytes_max);
   }
@@ -84,7 +87,16 @@ std::optional<MemberDescription> decode_description(std::string_view bytes) {
   MemberDescription description{std::string(name), std::string(address), std::string(client),
                                 std::string(version)};
   split_version(description);
+  description.non_voting = description.version.ends_with(kNonVotingMark);
+  if (description.non_voting) {
+    description.version.resize(description.version.size() - kNonVotingMark.size());
+  }
   return description;
+}
+
+bool may_vote(std::string_view description) {
+  const auto decoded = decode_description(description);
+  return !decoded || !decoded->non_voting;
 }
 
 }  // namespace ram::node

@@ -3,7 +3,8 @@
 //
 // What a member understands stands behind its version: `0.2.0+level.1`, or `0.2.0+hold.0` if it was
 // told to hold back; and then how much data it may take: `0.2.0+level.1.memory.4294967296`. Nodes
-// of level 0 say nothing, and take what others say for text.
+// of level 0 say nothing, and take what others say for text. A non-voting node says so before its
+// level, where ram 0.2 reads it as a part of the version: `0.3.0+non-voting+level.2`.
 //
 // Values; pure functions.
 #pragma once
@@ -25,6 +26,7 @@ struct MemberDescription {
   Level level = kLevelZero;
   bool holds = false;           // it would understand more
   size_t memory_bytes_max = 0;  // of data; 0: it did not say, or has no limit
+  bool non_voting = false;
 
   bool operator==(const MemberDescription&) const = default;
 };
@@ -34,6 +36,9 @@ struct MemberDescription {
 std::string encode_description(const MemberDescription& description);
 // Total: nothing unless there are four fields within their limits and a name and an address.
 std::optional<MemberDescription> decode_description(std::string_view bytes);
+
+// False for the description of a non-voting node.
+bool may_vote(std::string_view description);
 
 // Printable: no control characters, at most `bytes_max`.
 bool valid_text(std::string_view text, size_t bytes_max);

@@ -260,6 +260,16 @@ TEST(MemberDescription, ALevelStandsBehindTheVersion) {
   EXPECT_EQ(decode_description(encode_description(described)), described);
 }
 
+TEST(MemberDescription, ANonVotingNodeSaysSoBeforeItsLevel) {
+  const MemberDescription described{"a", "h:1", "", "0.3.0", kLevelTwo, false, 5, true};
+  const std::string bytes = encode_description(described);
+  EXPECT_EQ(bytes,
+            "a\x1fh:1\x1f\x1f"
+            "0.3.0+non-voting+level.2.memory.5");
+  EXPECT_EQ(decode_description(bytes), described);
+  EXPECT_FALSE(may_vote(bytes));
+}
+
 TEST(MemberDescription, WhatIsNoLevelIsText) {
   for (const std::string version : {"0.1.0", "1+level.", "1+level.256", "1+level.-1", "1+level.1x",
                                     "1.memory.5", "1+level.1.memory.x"}) {

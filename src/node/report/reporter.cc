@@ -99,6 +99,7 @@ NodeStatus Reporter::status(Instant now) const {
   }
   const consensus::Server* self = members.find(node_.id());
   const bool votes = self != nullptr && self->role == consensus::Role::kVoter;
+  const bool awaits_vote = self != nullptr && !has_its_role_ && promotion_is_near(*self);
   if (node_.leads()) {
     status.role = NodeRole::kLeader;
   } else if (votes) {
@@ -118,13 +119,13 @@ NodeStatus Reporter::status(Instant now) const {
     status.waiting_for = membership_.joining().refusal().empty()
                              ? "a leader that lets this node in: " + why_no_quorum(now)
                              : membership_.joining().refusal();
-  } else if (self != nullptr && !votes && standbys_will_vote() && !node_.replica().installing() &&
+  } else if (awaits_vote && !node_.replica().installing() &&
              node_.leader_watch().told_commit() >
                  LogIndex(node_.applied().value + kRecordsInFlightMax)) {
     status.waiting_for = "what it missed, " +
                          std::to_string(node_.leader_watch().told_commit() - node_.applied()) +
                          " entries of the log";
-  } else if (self == nullptr || (!votes && standbys_will_vote())) {
+  } else if (self == nullptr || awaits_vote) {
     status.waiting_for = membership_.joining().refusal().empty()
                              ? "promotion: the leader lets this node in"
                              : membership_.joining().refusal();
@@ -189,11 +190,26 @@ void Reporter::report_delays(NodeStatus& status) const {
   if (slow && status.delayed_by.empty()) status.delayed_by = node_.peers().address_of(slow);
 }
 
-// A second voter would only be one more whose loss stops the cluster: two are promoted together.
-bool Reporter::standbys_will_vote() const {
+// True for a standby that gets a vote as soon as it has caught up (Admission::promote).
+bool Reporter::promotion_is_near(const consensus::Server& member) const {
   const consensus::Configuration& members = node_.replica().latest();
-  return members.voters() < node_.machine().parameters().voters_max &&
-         (members.voters() > 1 || members.servers.size() > 2);
+  if (member.role == consensus::Role::kVoter || !may_vote(member.description) ||
+      members.voters() >= node_.machine().parameters().voters_max) {
+    return false;
+  }
+  size_t standbys = 0;
+  bool voter_is_unreachable = false;
+  for (const consensus::Server& server : members.servers) {
+    const bool unreachable = view_.unreachable_since(server.id).has_value();
+    if (server.role == consensus::Role::kVoter) {
+      voter_is_unreachable |= unreachable;
+    } else if (!unreachable && may_vote(server.description)) {
+      ++standbys;
+    }
+  }
+  // A second voter would only be one more whose loss stops the cluster: two are promoted together.
+  if (members.voters() == 1) return standbys >= 2;
+  return members.voters() % 2 == 0 || !voter_is_unreachable;
 }
 
 // A follower shows the others as its leader reports them, and as up while it knows nothing else.
@@ -209,8 +225,7 @@ MemberState Reporter::state_of(Instant now, const consensus::Server& member) con
   }
   if (membership_.admission().leaving(member.id)) return MemberState::kLeaving;
   const bool has_all = node_.replica().match(member.id) >= node_.replica().barrier();
-  const bool is_to_vote = member.role != consensus::Role::kVoter && standbys_will_vote();
-  return has_all && !is_to_vote ? MemberState::kUp : MemberState::kCatchingUp;
+  return has_all && !promotion_is_near(member) ? MemberState::kUp : MemberState::kCatchingUp;
 }
 
 // The member's own part of its status. An unreachable member serves nobody and refuses no write.
@@ -273,6 +288,8 @@ void Reporter::look_at_members(Instant now) {
   memory_pressure_.update(now, {node_.state_bytes(), memory_.limit().bytes},
                           node_.options().when_full != WhenFull::kRefuse,
                           own_.refused_for_memory());
+  const consensus::Server* self = node_.replica().latest().find(node_.id());
+  has_its_role_ = self != nullptr && (has_its_role_ || !promotion_is_near(*self));
   std::map<NodeId, MemberState> states;
   for (const consensus::Server& server : node_.replica().latest().servers) {
     states.emplace(server.id, state_of(now, server));

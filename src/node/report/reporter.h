@@ -55,7 +55,7 @@ class Reporter {
   NoLease why_no_lease(Instant now, NodeId member) const;
   void report_delays(NodeStatus& status) const;
   void report_health(NodeStatus& status) const;
-  bool standbys_will_vote() const;
+  bool promotion_is_near(const consensus::Server& member) const;
   MemberState state_of(Instant now, const consensus::Server& member) const;
   MemberStatus self_reported(NodeId member) const;
   std::vector<MemberStatus> member_statuses(Instant now) const;
@@ -75,6 +75,8 @@ class Reporter {
   MemoryPressure memory_pressure_;
   Instant started_{};
   uint64_t writes_done_ = 0;
+  // This node has been a member with no promotion to wait for. It stays `ok` during a later one.
+  bool has_its_role_ = false;
 };
 
 }  // namespace ram::node

@@ -1,0 +1,66 @@
+"""Who has a vote: a newcomer replaces a dead voter, and a non-voting node never gets one."""
+
+import unittest
+
+import nodes
+
+FLAGS = ("--failover-after", "300ms", "--request-timeout", "20s")
+GIB = 1 << 30
+
+
+def join(all_nodes, cluster, name, *flags):
+    client_port, peer_port = nodes.free_ports(2)
+    peers = [node.peer for node in cluster]
+    return all_nodes.add(name, client_port, peer_port, peers, (*FLAGS, *flags)).start().wait_ok()
+
+
+def voters_at(node):
+    return {member["name"] for member in node.members() if member["role"] == "voter"}
+
+
+class Votes(unittest.TestCase):
+    def test_a_newcomer_takes_over_the_vote_of_a_dead_node(self):
+        with nodes.Nodes() as all_nodes:
+            cluster = all_nodes.cluster(3, FLAGS)
+            first = nodes.leader_of(cluster)
+            second, third = [node for node in cluster if node is not first]
+            first.kill()
+            newcomer = join(all_nodes, cluster, "n4")
+            alive = {second.name, third.name, newcomer.name}
+            nodes.wait_until(lambda: voters_at(third) == alive == voters_at(newcomer),
+                             "the vote has moved")
+            self.assertEqual(len(third.members()), 4)
+            nodes.wait_until(lambda: third.status()["health"] == "ok", "the health is ok")
+            second.kill()
+            nodes.wait_until(lambda: third.status()["health"] == "degraded", "it is degraded")
+            nodes.leader_of([third, newcomer])
+            self.assertEqual(newcomer.ask("INCR", "count"), 1)
+
+    def test_non_voting_nodes_cost_neither_the_quorum_nor_memory(self):
+        with nodes.Nodes() as all_nodes:
+            cluster = all_nodes.cluster(3, (*FLAGS, "--max-memory", "8GiB"))
+            guests = [join(all_nodes, cluster, "guest1", "--non-voting")]
+            for node in cluster + guests:
+                self.assertEqual(node.status()["memory_bytes_max"], 8 * GIB)
+            guests += [join(all_nodes, cluster, "guest2", "--non-voting", "--max-memory", "4GiB")]
+            leader = nodes.leader_of(cluster)
+            self.assertEqual(leader.status()["memory_bytes_max"], 4 * GIB)
+            self.assertEqual(guests[0].ask("INCR", "count"), 1)
+            code, _, error = nodes.run("transfer", "--to", "guest1",
+                                       f"127.0.0.1:{leader.client_port}")
+            self.assertNotEqual(code, 0)
+            self.assertIn("guest1 is non-voting", error)
+            self.assertEqual(voters_at(leader), {"n1", "n2", "n3"})
+            for node in [*guests, next(node for node in cluster if node is not leader)]:
+                node.kill()
+            self.assertEqual(leader.ask("INCR", "count"), 2)
+
+    def test_a_non_voting_node_needs_a_cluster_to_join(self):
+        code, _, error = nodes.run("serve", "--non-voting", "--listen", "127.0.0.1:0",
+                                   "--cluster-listen", "127.0.0.1:0")
+        self.assertEqual(code, 2)
+        self.assertIn("cannot bootstrap a cluster", error)
+
+
+if __name__ == "__main__":
+    unittest.main()
