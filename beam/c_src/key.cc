@@ -69,6 +69,14 @@ uint64_t take_word(std::string_view& in, size_t bytes) {
   return word;
 }
 
+// A closure must not be serialized, because it can be of any size. The NIF interface tells the two
+// kinds apart only in print: `fun m:f/1`, and `#Fun<...>` without the captured terms.
+bool is_external_fun(Term fun) {
+  std::array<char, 8> text{};
+  enif_snprintf(text.data(), text.size(), "%T", fun);  // NOLINT(*-vararg)
+  return std::string_view(text.data()).starts_with("fun ");
+}
+
 }  // namespace
 
 KeyEncoder::Outcome KeyEncoder::encode(Term term) {
@@ -128,8 +136,8 @@ bool KeyEncoder::add_term(Term term, Place place, int depth) {
     case ERL_NIF_TERM_TYPE_PORT:
     case ERL_NIF_TERM_TYPE_REFERENCE:
       return add_external(term);
-    case ERL_NIF_TERM_TYPE_FUN:  // a closure can be of any size
-      return may_take_long() && add_external(term);
+    case ERL_NIF_TERM_TYPE_FUN:
+      return is_external_fun(term) && add_external(term);
     default:
       return false;
   }

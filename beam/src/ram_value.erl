@@ -30,13 +30,35 @@ serialize(Term) ->
     term_to_binary(Term).
 
 %% @doc Refuses a term that is far too large, before it is copied. A small term can refer to one
-%% large binary many times.
+%% large part many times. `erlang:external_size/1' neither yields nor stops at a limit, so it is
+%% given only the leaves.
 -spec check_size(term()) -> ok.
 check_size(Term) ->
-    case erlang:external_size(Term) =< ?SERIALIZED_BYTES_MAX of
-        true -> ok;
-        false -> ram_error:badarg("a value has at most 16 MiB, and a transaction at most 32 MiB")
-    end.
+    _ = room_after(Term, ?SERIALIZED_BYTES_MAX),
+    ok.
+
+room_after([Head | Tail], Room) ->
+    room_after(Tail, room_after(Head, Room));
+room_after(Tuple, Room) when is_tuple(Tuple) ->
+    room_after_elements(Tuple, tuple_size(Tuple), spend(2, Room));
+room_after(Map, Room) when is_map(Map) ->
+    Pair = fun(Key, Value, Left) -> room_after(Value, room_after(Key, Left)) end,
+    maps:fold(Pair, spend(5, Room), Map);
+room_after(Fun, Room) when is_function(Fun) ->
+    {env, Captured} = erlang:fun_info(Fun, env),
+    room_after(Captured, spend(8, Room));
+room_after(Byte, Room) when is_integer(Byte), Byte >= 0, Byte =< 255 ->
+    spend(1, Room);
+room_after(Leaf, Room) ->
+    spend(erlang:external_size(Leaf), Room).
+
+room_after_elements(_, 0, Room) ->
+    Room;
+room_after_elements(Tuple, Position, Room) ->
+    room_after_elements(Tuple, Position - 1, room_after(element(Position, Tuple), Room)).
+
+spend(Bytes, Room) when Bytes =< Room -> Room - Bytes;
+spend(_, _) -> ram_error:badarg("a value has at most 16 MiB, and a transaction at most 32 MiB").
 
 -spec raw(binary()) -> binary().
 raw(Bytes) when is_binary(Bytes), byte_size(Bytes) =< ?VALUE_BYTES_MAX -> Bytes;
@@ -52,7 +74,7 @@ decode(Bytes) -> integer_or_binary(Bytes).
 %% @doc Encodes an object of `ram_ets'. `{Key, Value}' is stored as `ram:put/3' stores `Value'.
 -spec encode_object(tuple(), KeyPosition :: pos_integer()) -> binary().
 encode_object({_Key, Value}, 1) -> encode(Value);
-encode_object(Object, _) -> raw(<<?OBJECT, (serialize(Object))/binary>>).
+encode_object(Object, _) -> raw(list_to_binary([?OBJECT, serialize(Object)])).  % this copy yields
 
 -spec decode_object(Key :: term(), binary()) -> tuple().
 decode_object(Key, <<?OBJECT, _/binary>> = Bytes) ->

@@ -19,6 +19,7 @@ all() ->
      names_work_with_gen_server, a_name_is_free_as_soon_as_its_process_exits,
      a_name_does_not_leak_when_its_process_is_killed_early, a_lock_excludes_and_is_released,
      stopping_tells_holders_and_watchers, bad_arguments_are_badarg, the_nif_survives_any_term,
+     huge_terms_are_refused_without_being_expanded,
      errors_are_explained, a_full_node_refuses_writes, the_data_survives_crashes_and_reloads,
      stopping_under_load_is_safe, the_log_goes_to_logger, bad_settings_stop_the_start,
      a_weak_cookie_is_no_secret_beyond_loopback, the_manuals_examples_run].
@@ -336,6 +337,23 @@ bad_arguments_are_badarg(_) ->
              {transaction, [fun() -> [ram:put(key, Value) || Value <- Terabyte] end]}],
     ?assertError(badarg, ram_ets:insert(ram_ets:new(t, []), [{1, 2, Big} || Big <- Terabyte])),
     [?assertError(badarg, apply(ram, Function, Arguments)) || {Function, Arguments} <- Calls].
+
+%% Each of these calls would run for hours, or exhaust the memory, if it visited the whole term.
+huge_terms_are_refused_without_being_expanded(_) ->
+    Double = fun(Pair) ->
+        lists:foldl(fun(_, Half) -> Pair(Half) end, <<0:8000>>, lists:seq(1, 60))
+    end,
+    Terms = [Double(fun(Half) -> {Half, Half} end), Double(fun(Half) -> [Half | Half] end),
+             Double(fun(Half) -> #{left => Half, right => Half} end)],
+    table = ram_ets:new(table, []),
+    lists:foreach(
+      fun(Huge) ->
+          ?assertError(badarg, ram:get({Huge})),
+          ?assertError(badarg, ram:put(key, Huge)),
+          ?assertError(badarg, ram_ets:insert(table, [{key, 1, Huge}]))
+      end, Terms ++ [fun() -> Term end || Term <- Terms]),
+    Integer = binary:decode_unsigned(binary:copy(<<1>>, 2 bsl 20)),
+    [?assertError(badarg, ram:get(Key)) || Key <- [Integer, {[#{a => -Integer}]}, [a | Integer]]].
 
 the_nif_survives_any_term(_) ->
     ok = ram:put(key, value),
