@@ -10,7 +10,8 @@
 
 -include("ram.hrl").
 
--type cursor() :: start | pos_integer().
+%% A transaction's own writes come with the first chunk, and the later chunks skip those keys.
+-type cursor() :: start | {Position :: non_neg_integer(), Skipped :: #{binary() => term()}}.
 
 %% @doc Looks up a term. The value may still be encoded.
 -spec fetch(term(), ram_options:t()) -> {ok, term()} | {stored, binary()} | error.
@@ -55,9 +56,16 @@ modify(Key, Step, #options{table = Table, ttl = Ttl} = Options) ->
 
 %% @doc Returns the next rows of a table, perhaps none.
 -spec scan(cursor(), ram_options:t()) -> {[{binary(), binary()}], cursor() | done}.
-scan(Cursor, #options{table = Table} = Options) ->
-    Position = case Cursor of start -> 0; _ -> Cursor end,
-    Scanned =
+scan(start, #options{table = Table} = Options) ->
+    Own =
+        case ram_transaction:is_running() of
+            true -> ram_transaction:own_writes(Table);
+            false -> #{}
+        end,
+    {Rows, Next} = scan({0, Own}, Options),
+    {[Row || {_, Stored} = Row <- maps:to_list(Own), Stored =/= none] ++ Rows, Next};
+scan({Position, Skipped}, #options{table = Table} = Options) ->
+    {Rows, Next} =
         case ram_transaction:is_running() of
             true ->
                 ram_transaction:scan(Table, Position);
@@ -65,10 +73,8 @@ scan(Cursor, #options{table = Table} = Options) ->
                 _ = ram_node:fence(deadline(Options)),
                 erlang:delete_element(3, ram_node:scan(Table, Position))
         end,
-    case Scanned of
-        {Rows, 0} -> {Rows, done};
-        {_, _} -> Scanned
-    end.
+    {[Row || {Key, _} = Row <- Rows, not is_map_key(Key, Skipped)],
+     case Next of 0 -> done; _ -> {Next, Skipped} end}.
 
 -spec size(ram_options:t()) -> non_neg_integer().
 size(#options{table = Table} = Options) ->

@@ -6,11 +6,13 @@
 %% writes are buffered, and committed on the condition that nothing it read has changed.
 -module(ram_transaction).
 
--export([run/2, is_running/0, read/2, scan/2, write/1]).
+-export([run/2, is_running/0, read/2, scan/2, own_writes/1, write/1]).
 
 -include("ram.hrl").
 
 -record(run, {
+    %% Revisions count anew when the node is restarted.
+    incarnation :: ram_cluster:incarnation(),
     revision :: ram_nif:revision(),
     %% The last change of each key and each whole table that was read.
     guards = #{} :: #{{binary(), binary()} | binary() => ram_nif:revision()},
@@ -44,7 +46,7 @@ nested(Fun, #run{edits = Edits, written = Written}) ->
     end.
 
 attempt(Fun, Deadline, Failures) ->
-    put(?TRANSACTION, #run{revision = ram_node:fence(Deadline)}),
+    put(?TRANSACTION, new_run(Deadline)),
     Ending =
         try
             {returned, Fun()}
@@ -58,6 +60,14 @@ attempt(Fun, Deadline, Failures) ->
             ram_deadline:back_off(Failures, Deadline),
             ram_deadline:passed(Deadline) andalso ram_update:give_up(),
             attempt(Fun, Deadline, Failures + 1)
+    end.
+
+new_run(Deadline) ->
+    Incarnation = ram_cluster:incarnation(),
+    Revision = ram_node:fence(Deadline),
+    case ram_cluster:incarnation() of
+        Incarnation -> #run{incarnation = Incarnation, revision = Revision};
+        _ -> new_run(Deadline)
     end.
 
 finish(_, #run{outdated = true}, _) ->
@@ -93,29 +103,35 @@ read(Table, Key) ->
             Stored
     end.
 
-%% @doc The transaction's own writes come with the first chunk.
+%% @doc The stored rows, as this transaction's writes have left them. The keys that it has added are
+%% only in {@link own_writes/1}.
 -spec scan(binary(), non_neg_integer()) -> {[{binary(), binary()}], non_neg_integer()}.
 scan(Table, Cursor) ->
-    {Cleared, Keys} = written(Table),
-    Own = [Row || Cursor =:= 0, {_, Stored} = Row <- maps:to_list(Keys), Stored =/= none],
-    case Cleared of
-        true ->
-            {Own, 0};
-        false ->
+    case written(Table) of
+        {true, _} ->
+            {[], 0};
+        {false, Keys} ->
             {Rows, Next, Change} = ram_node:scan(Table, Cursor),
             guard(Table, Change),
-            {Own ++ [Row || {Key, _} = Row <- Rows, not is_map_key(Key, Keys)], Next}
+            {[{Key, Value} || {Key, Old} <- Rows, Value <- [maps:get(Key, Keys, Old)],
+                              Value =/= none],
+             Next}
     end.
 
+-spec own_writes(binary()) -> #{binary() => ram_node:stored()}.
+own_writes(Table) ->
+    element(2, written(Table)).
+
 guard(Read, Change) ->
-    case get(?TRANSACTION) of
-        #run{guards = Guards, revision = Revision} = Run when map_size(Guards) =:= 0 ->
+    #run{guards = Guards, revision = Revision} = Run = get(?TRANSACTION),
+    case ram_cluster:incarnation() =:= Run#run.incarnation of
+        true when map_size(Guards) =:= 0 ->
             %% Nothing was read yet, so the run may as well have started later.
             Later = max(Revision, Change),
             put(?TRANSACTION, Run#run{guards = #{Read => Change}, revision = Later});
-        #run{guards = Guards, revision = Revision} = Run when Change =< Revision ->
+        true when Change =< Revision ->
             put(?TRANSACTION, Run#run{guards = Guards#{Read => Change}});
-        Run ->
+        _ ->
             put(?TRANSACTION, Run#run{outdated = true}),
             throw(?TRANSACTION)
     end,

@@ -14,6 +14,7 @@ all() ->
      a_queued_update_times_out_without_a_late_reply, no_reply_comes_late,
      a_transaction_sees_its_own_writes, an_exception_aborts_a_transaction,
      a_transaction_never_sees_two_revisions, a_transaction_that_always_conflicts_gives_up,
+     a_transaction_never_sees_two_clusters,
      concurrent_transfers_keep_the_total, watches_send_changes_in_order,
      a_watch_ends_when_the_mailbox_is_full, a_watch_ends_with_its_subscriber,
      names_work_with_gen_server, a_name_is_free_as_soon_as_its_process_exits,
@@ -186,6 +187,16 @@ a_transaction_never_sees_two_revisions(_) ->
         {A, catch ram:get(b)}  % catching does not hide the conflict
     end),
     ?assertEqual({2, 2}, Result).
+
+a_transaction_never_sees_two_clusters(_) ->
+    [ok = ram:put(Key, old) || Key <- [a, b]],
+    Restart = fun() -> ok = ram:stop_cluster([node()]), ok = ram:start_cluster([node()]) end,
+    Fun = fun() ->
+        A = ram:get(a),
+        A =:= old andalso parallel([Restart]),
+        {A, ram:get(b)}
+    end,
+    ?assertEqual({undefined, undefined}, ram:transaction(Fun, #{timeout => 30000})).
 
 a_transaction_that_always_conflicts_gives_up(_) ->
     ok = ram:await(infinity),

@@ -11,7 +11,8 @@ all() ->
     [generated_calls_answer_as_ets_does, so_do_calls_inside_transactions,
      large_tables_are_traversed_once, a_bound_key_reads_only_that_key,
      a_traversal_in_a_transaction_is_a_snapshot, tables_are_created_once_and_dropped,
-     pairs_are_shared_with_ram, concurrent_counters_add_up].
+     a_traversal_in_a_transaction_may_write_ahead, pairs_are_shared_with_ram,
+     concurrent_counters_add_up].
 
 init_per_suite(Config) ->
     ok = ram:start(),
@@ -165,6 +166,21 @@ a_traversal_in_a_transaction_is_a_snapshot(_) ->
         ram:put(counted, Size)
     end),
     ?assertEqual(1, ram:get(counted)).
+
+a_traversal_in_a_transaction_may_write_ahead(_) ->
+    ahead = ram_ets:new(ahead, []),
+    Keys = lists:seq(1, 2000),
+    true = ram_ets:insert(ahead, [{Key, stored} || Key <- tl(Keys)]),
+    Fold = fun(Object, Seen) ->
+        Seen =:= [] andalso ram_ets:insert(ahead, [{Key, during} || Key <- Keys]),
+        [Object | Seen]
+    end,
+    Seen = ram:transaction(fun() ->
+        true = ram_ets:insert(ahead, [{Key, before} || Key <- lists:seq(1, 100)]),
+        ram_ets:foldl(Fold, [], ahead)
+    end),
+    ?assertEqual(Keys, lists:sort([Key || {Key, _} <- Seen])),
+    ?assertMatch({_, during}, hd(Seen)).
 
 tables_are_created_once_and_dropped(_) ->
     ?assertEqual(undefined, ram_ets:info(once)),
