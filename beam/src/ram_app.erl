@@ -24,6 +24,7 @@ stop(_State) ->
 %% The supervisor owns the tables, so they survive the crash of a child, as the node does.
 -spec init([]) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
 init([]) ->
+    ok = ram_claim:create_table(),
     ok = ram_cluster:create_table(),
     ok = ram_update:create_table(),
     ok = ram_watch:create_table(),

@@ -4,9 +4,14 @@
 %%
 %% The keeper is a process that writes the key, watches the holder, and erases the key again. As it
 %% does all three, an erase cannot overtake the write, whenever the holder or the caller dies.
+%%
+%% A stored pid stops being this VM's when distribution starts or stops. So each keeper also lists
+%% its value in a local table, which is asked first.
 -module(ram_claim).
 
--export([acquire/5, release/1, holder/1, revoke/3]).
+-export([create_table/0, acquire/5, release/1, holder/1, revoke/3]).
+%% Where a keeper wakes up.
+-export([hold/2]).
 
 -include("ram.hrl").
 
@@ -18,14 +23,22 @@
     %% Whether to wait until the key is free.
     waits :: boolean(),
     deadline :: ram_deadline:t(),
-    %% The keeper's monitor of the holder.
-    monitor :: reference() | undefined
+    %% Set by the keeper: its monitor of the holder, and the key's value.
+    monitor :: reference() | undefined,
+    value = <<>> :: binary()
 }).
+
+-define(LOCAL_CLAIMS, ram_claims).
 
 %% Of an ephemeral key and its table's name together.
 -define(KEY_BYTES_MAX, 65533).
 -define(ERASE_TIMEOUT_MS, 5000).
 -define(ERASE_PAUSE_MS, 100).
+
+-spec create_table() -> ok.
+create_table() ->
+    ?LOCAL_CLAIMS = ets:new(?LOCAL_CLAIMS, [named_table, public, {read_concurrency, true}]),
+    ok.
 
 %% @doc Returns the keeper and the fencing token. With `wait', `taken' means taken until the
 %% deadline.
@@ -88,9 +101,22 @@ revoke(Table, Name, Deadline) ->
 decode(none) ->
     none;
 decode(Bytes) ->
-    case ram_value:decode(Bytes) of
-        {Holder, Keeper} = Claim when is_pid(Holder), is_pid(Keeper) -> Claim;
-        _ -> none
+    case local_claims(fun(Table) -> ets:lookup(Table, Bytes) end) of
+        [{_, Local}] ->
+            Local;
+        [] ->
+            case ram_value:decode(Bytes) of
+                {Holder, Keeper} = Claim when is_pid(Holder), is_pid(Keeper) -> Claim;
+                _ -> none
+            end
+    end.
+
+%% The table goes with the application, and keepers outlive that by a moment.
+local_claims(Fun) ->
+    try
+        Fun(?LOCAL_CLAIMS)
+    catch
+        error:badarg -> []
     end.
 
 erase_if(Matches, Table, Key, Deadline) ->
@@ -106,19 +132,30 @@ erase_if(Matches, Table, Key, Deadline) ->
 
 %% The keeper
 
-keep(#claim{holder = Holder} = Unmonitored, Caller, Ref) ->
-    Claim = Unmonitored#claim{monitor = monitor(process, Holder)},
+keep(#claim{holder = Holder} = Request, Caller, Ref) ->
+    Pids = {Holder, self()},
+    Value = ram_value:encode(Pids),
+    Claim = Request#claim{monitor = monitor(process, Holder), value = Value},
+    _ = local_claims(fun(Table) -> ets:insert(Table, {Value, Pids}) end),
     try take(Claim) of
         {ok, Token, Owner} ->
+            OwnerMonitor = monitor(process, Owner),
             Caller ! {Ref, {ok, self(), Token}},
-            hold(Claim, monitor(process, Owner));
+            %% Without a stack, a purge of this module does not kill the keeper.
+            erlang:hibernate(?MODULE, hold, [Claim, OwnerMonitor]);
         taken ->
-            Caller ! {Ref, taken}
+            Caller ! {Ref, taken},
+            forget(Claim)
     catch
         error:Reason:Stack ->
             Caller ! {Ref, {failed, Reason, Stack}},
-            Reason =:= {timeout, {ram, node()}} andalso clean_up(Claim, in_doubt)
+            _ = Reason =:= {timeout, {ram, node()}} andalso clean_up(Claim, in_doubt),
+            forget(Claim)
     end.
+
+forget(#claim{value = Value}) ->
+    _ = local_claims(fun(Table) -> ets:delete(Table, Value) end),
+    ok.
 
 take(#claim{waits = Waits, deadline = Deadline} = Claim) ->
     case {try_take(Claim), ram_deadline:passed(Deadline)} of
@@ -126,9 +163,9 @@ take(#claim{waits = Waits, deadline = Deadline} = Claim) ->
         {Result, _} -> Result
     end.
 
-try_take(#claim{table = Table, key = Key, holder = Holder, deadline = Deadline} = Claim) ->
+try_take(#claim{table = Table, key = Key, deadline = Deadline} = Claim) ->
     {Stored, Change} = ram_node:read(Table, Key, Deadline),
-    case holder(Stored) =:= undefined andalso write(Claim, {Holder, self()}, Change) of
+    case holder(Stored) =:= undefined andalso write(Claim, Change) of
         false ->
             taken;
         conflict ->
@@ -138,10 +175,10 @@ try_take(#claim{table = Table, key = Key, holder = Holder, deadline = Deadline} 
             Taken
     end.
 
-write(#claim{table = Table, key = Key, deadline = Deadline}, Value, Change) ->
+write(#claim{table = Table, key = Key, value = Value, deadline = Deadline}, Change) ->
     {Number, Owner} = ram_owner:current(),
     Operations = [{if_unchanged, Table, Key, Change},
-                  {put, Table, Key, ram_value:encode(Value)},
+                  {put, Table, Key, Value},
                   {own, Table, Key, Number}],
     try ram_node:commit(Operations, Deadline) of
         {ok, _, Token} -> {ok, Token, Owner};
@@ -182,7 +219,12 @@ await_erase(#claim{monitor = Monitor, deadline = Deadline} = Claim, Watch) ->
     after ram_deadline:left(Deadline) -> taken
     end.
 
-hold(#claim{name = Name, holder = Holder, monitor = HolderMonitor} = Claim, OwnerMonitor) ->
+-spec hold(#claim{}, reference()) -> ok.
+hold(Claim, OwnerMonitor) ->
+    _ = await_end(Claim, OwnerMonitor),
+    forget(Claim).
+
+await_end(#claim{name = Name, holder = Holder, monitor = HolderMonitor} = Claim, OwnerMonitor) ->
     receive
         {'DOWN', OwnerMonitor, _, _, _} ->
             exit(Holder, {ram, {name_lost, Name}});

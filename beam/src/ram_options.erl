@@ -33,6 +33,8 @@ option(Name, Value, _) -> ram_error:badarg("unknown option, or a bad value", {Na
 
 -spec table_name(atom() | binary()) -> binary().
 table_name(Name) when is_atom(Name) -> table_name(atom_to_binary(Name));
+table_name(<<"ram.", _/binary>> = Name) ->
+    ram_error:badarg("table names that start with \"ram.\" are reserved", Name);
 table_name(Name) when is_binary(Name), byte_size(Name) =< ?TABLE_BYTES_MAX -> Name;
 table_name(Other) ->
     ram_error:badarg("a table name is an atom or a binary of at most 255 bytes", Other).

@@ -22,6 +22,7 @@ all() ->
      stopping_tells_holders_and_watchers, bad_arguments_are_badarg, the_nif_survives_any_term,
      huge_terms_are_refused_without_being_expanded,
      errors_are_explained, a_full_node_refuses_writes, the_data_survives_crashes_and_reloads,
+     a_name_is_freed_after_a_reload,
      stopping_under_load_is_safe, the_log_goes_to_logger, bad_settings_stop_the_start,
      a_weak_cookie_is_no_secret_beyond_loopback, the_manuals_examples_run].
 
@@ -289,11 +290,7 @@ a_name_does_not_leak_when_its_process_is_killed_early(_) ->
             || N <- lists:seq(1, 200)],
     [ready = next_message() || _ <- Pids],
     [exit(Pid, kill) || Pid <- Pids],
-    IsKeeper = fun(Pid) ->
-        {_, Stack} = process_info(Pid, current_stacktrace),
-        lists:keymember(ram_claim, 1, Stack)
-    end,
-    eventually(fun() -> not lists:any(IsKeeper, processes()) end),
+    eventually(fun() -> ets:info(ram_claims, size) =:= 0 end),
     ?assertEqual(0, claims(<<"ram.names">>)).
 
 claims(Table) ->
@@ -344,6 +341,8 @@ bad_arguments_are_badarg(_) ->
              {watch_table, [1]}, {unwatch, [1]}, {register_name, [name, no_pid]},
              {register_name, [binary:copy(<<"n">>, 65535), self()]}, {with_lock, [name, no_fun]},
              {await, [soon]}, {start_cluster, [[]]}, {start_cluster, [[1]]}, {recover, [yes]},
+             {delete, [name, #{table => 'ram.names'}]},
+             {put, [<<"lock">>, <<>>, #{table => {raw, <<"ram.locks">>}}]},
              {put, [key, Terabyte]}, {put, [Terabyte, 1]},
              {transaction, [fun() -> [ram:put(key, Value) || Value <- Terabyte] end]}],
     ?assertError(badarg, ram_ets:insert(ram_ets:new(t, []), [{1, 2, Big} || Big <- Terabyte])),
@@ -423,6 +422,16 @@ the_data_survives_crashes_and_reloads(_) ->
     ?assertEqual(value, ram:get(key)),
     ?assertEqual(yes, ram:register_name(name, self())),
     ok = ram:unregister_name(name).
+
+a_name_is_freed_after_a_reload(_) ->
+    Holder = idle_process(),
+    yes = ram:register_name(name, Holder),
+    [{_, {Holder, Keeper}}] = ets:tab2list(ram_claims),
+    eventually(fun() -> process_info(Keeper, status) =:= {status, waiting} end),
+    {module, _} = code:load_file(ram_claim),
+    code:purge(ram_claim),
+    Holder ! stop,
+    eventually(fun() -> claims(<<"ram.names">>) =:= 0 end).
 
 stopping_under_load_is_safe(_) ->
     Loop = fun Loop(Call) -> _ = (catch Call()), Loop(Call) end,

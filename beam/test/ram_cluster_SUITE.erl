@@ -13,6 +13,7 @@ all() ->
     [the_calls_of_ram_0_5_manage_a_cluster, nodes_that_connect_late_form_one_cluster,
      a_rolling_deploy_under_new_names_keeps_the_data, two_clusters_are_reported_and_never_merged,
      a_survivor_recovers, distribution_may_start_after_the_application,
+     names_survive_the_start_of_distribution,
      redis_clients_share_the_data, a_vm_halts_under_load, join_lists_are_chosen_safely].
 
 end_per_testcase(_, _) ->
@@ -141,6 +142,19 @@ distribution_may_start_after_the_application(_) ->
     [true = call(Vm, erlang, set_cookie, [changed]) || Vm <- [A, Late]],
     connect([Late, A]),
     await_members([A, Late#{node := Name}]).
+
+names_survive_the_start_of_distribution(_) ->
+    Name = list_to_atom("named_" ++ os:getpid() ++ "@127.0.0.1"),
+    call(ram_test_vm:start_undistributed(#{}), fun() ->
+        ok = ram:start(),
+        Holder = ram_test:idle_process(),
+        yes = ram:register_name(name, Holder),
+        ram:with_lock(lock, fun(_) -> {ok, _} = net_kernel:start([Name, longnames]) end),
+        ?assertEqual(Holder, ram:whereis_name(name)),
+        ?assertEqual(free, ram:with_lock(lock, fun(_) -> free end)),
+        Holder ! stop,
+        eventually(fun() -> ram:register_name(name, self()) =:= yes end)
+    end).
 
 redis_clients_share_the_data(Config) ->
     SecretFile = filename:join(proplists:get_value(priv_dir, Config), "secret"),

@@ -16,6 +16,7 @@ all() ->
      updates_survive_a_kill, updates_survive_a_pause, updates_survive_a_partition,
      a_node_that_is_cut_off_serves_nothing_stale, a_node_that_was_paused_serves_nothing_stale,
      a_holder_is_told_before_its_name_is_taken, a_killed_nodes_names_and_locks_are_freed,
+     holders_are_told_when_another_node_changes_a_name,
      a_split_of_erlang_distribution_changes_nothing, an_evicted_node_rejoins_by_itself,
      a_node_comes_back_under_a_new_name].
 
@@ -197,6 +198,24 @@ a_holder_is_told_before_its_name_is_taken(_) ->
         end)
     end),
     eventually(fun() -> yes = call(Victim, fun() -> ram:register_name(singleton, self()) end) end).
+
+%% As a Redis client can. All names of a VM have one owner, so they all go; other VMs keep theirs.
+holders_are_told_when_another_node_changes_a_name(_) ->
+    [Victim, Writer, Bystander] = vms(),
+    Register = fun(Vm, Name) ->
+        Pid = call(Vm, fun ram_test:idle_process/0),
+        eventually(fun() -> call(Vm, ram, register_name, [Name, Pid]) =:= yes end),
+        Pid
+    end,
+    Spared = Register(Bystander, spared),
+    lists:foreach(
+      fun(Edit) ->
+          Holders = [Register(Victim, Name) || Name <- [<<"changed">>, sibling]],
+          {ok, _, _} = call(Writer, fun() -> ram_node:commit([Edit], ram_deadline:in(30000)) end),
+          eventually(fun() -> not call(Victim, lists, any, [fun is_process_alive/1, Holders]) end)
+      end, [{erase, <<"ram.names">>, <<"changed">>}, {put, <<"ram.names">>, <<"changed">>, <<>>}]),
+    [Register(Writer, Name) || Name <- [<<"changed">>, sibling]],
+    ?assertEqual(Spared, call(Bystander, ram, whereis_name, [spared])).
 
 a_killed_nodes_names_and_locks_are_freed(_) ->
     [Victim, Other, _] = leader_first(vms()),
