@@ -96,7 +96,8 @@ stop() ->
     application:stop(ram).
 
 %% @doc Starts the application on `Nodes', and returns when they all serve one cluster. If they or
-%% other connected nodes already have a cluster, they join it. Any node may call this.
+%% other connected nodes already have a cluster, they join it. It bootstraps none while a connected
+%% node does not answer. Any node may call this.
 -spec start_cluster([node()]) -> ok | {error, term()}.
 start_cluster(Nodes) ->
     ram_admin:start_cluster(Nodes).

@@ -30,8 +30,11 @@ known() ->
 bootstrap_or_join(Nodes, Survey) ->
     Clusters = lists:usort([Cluster || {member, _, Cluster, true} <- maps:values(Survey)]),
     Fresh = [Address || Node <- Nodes, {fresh, Address, _} <- [map_get(Node, Survey)]],
+    %% Any of these may have a cluster.
+    Silent = lists:sort([Node || {Node, silent} <- maps:to_list(Survey)]),
     case ram_discovery:member_addresses(Survey) of
         _ when length(Clusters) > 1 -> {error, several_clusters};
+        [] when Silent =/= [] -> {error, {no_answer, Silent}};
         [] when length(Fresh) =:= length(Nodes) -> direct(Nodes, Fresh);
         [] -> {error, {no_answer, [Node || Node <- Nodes, is_atom(map_get(Node, Survey))]}};
         Members -> direct(Nodes, Members)

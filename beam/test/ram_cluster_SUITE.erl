@@ -12,6 +12,7 @@
 all() ->
     [the_calls_of_ram_0_5_manage_a_cluster, nodes_that_connect_late_form_one_cluster,
      a_rolling_deploy_under_new_names_keeps_the_data, two_clusters_are_reported_and_never_merged,
+     no_cluster_is_started_beside_a_paused_member,
      a_survivor_recovers, distribution_may_start_after_the_application,
      names_survive_the_start_of_distribution,
      redis_clients_share_the_data, a_vm_halts_under_load, join_lists_are_chosen_safely].
@@ -113,6 +114,15 @@ two_clusters_are_reported_and_never_merged(_) ->
     await_members([A, B, C]),
     ?assertEqual(name(A), call(B, ram, get, [key])),
     eventually(fun() -> call(A, fun alarm_handler:get_alarms/0) =:= [] end).
+
+no_cluster_is_started_beside_a_paused_member(_) ->
+    [A, B] = start_all([a, b], #{}),
+    ok = call(A, fun() -> ram:start_cluster([node()]), ram:put(key, value) end),
+    connect([A, B]),
+    ram_test_vm:signal("STOP", A),
+    Result = try call(B, ram, start_cluster, [[name(B)]]) after ram_test_vm:signal("CONT", A) end,
+    ?assertEqual({error, {no_answer, [name(A)]}}, Result),
+    ?assertEqual(value, call(B, ram, get, [key, none, #{timeout => 30000}])).
 
 a_survivor_recovers(_) ->
     [A, B] = start_all([a, b], #{expect => 2, failover_after => 200}),
