@@ -4,14 +4,19 @@
 -module(ram_wording).
 
 -export([translate/1]).
+%% For tests.
+-export([phrases/0]).
 
 %% Of two phrases that start at the same place, the longer one is taken.
+-spec phrases() -> #{binary() => binary()}.
 phrases() ->
     #{<<"ram status">> => <<"ram:status()">>,
       <<"ram recover">> => <<"ram:recover()">>,
       <<"ram recover --others-are-dead">> => <<"ram:recover(#{others_are_dead => true})">>,
       <<"ram leave">> => <<"ram:remove_node(node())">>,
-      <<"ram evict">> => <<"ram:remove_node/1">>,
+      <<" (RAM.RECOVER OTHERS-ARE-DEAD)">> => <<>>,
+      <<"ram dump --stale">> => <<"ram:get(Key, Default, #{reads => stale})">>,
+      <<"CONFIG SET maxmemory, ">> => <<>>,
       <<"start them again with --join naming a node of the other">> =>
           <<"add them with ram:add_node/1, called on a node of the other">>,
       <<"the addresses of --join">> => <<"the connected nodes">>,

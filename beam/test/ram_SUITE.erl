@@ -24,7 +24,8 @@ all() ->
      errors_are_explained, a_full_node_refuses_writes, the_data_survives_crashes_and_reloads,
      a_name_is_freed_after_a_reload,
      stopping_under_load_is_safe, the_log_goes_to_logger, bad_settings_stop_the_start,
-     a_weak_cookie_is_no_secret_beyond_loopback, the_manuals_examples_run].
+     a_weak_cookie_is_no_secret_beyond_loopback, the_manuals_examples_run,
+     the_node_still_says_what_is_translated].
 
 init_per_testcase(_, Config) ->
     ram_test:seed(),
@@ -459,6 +460,14 @@ the_log_goes_to_logger(_) ->
     ok = logger:remove_primary_filter(test),
     ?assertEqual(<<"see `ram:status()`; raise max_memory, or ram:recover()">>,
                  ram_wording:translate(<<"see `ram status`; raise --max-memory, or ram recover">>)).
+
+the_node_still_says_what_is_translated(_) ->
+    Root = os:getenv("RAM_SOURCE_DIR"),
+    Sources = [Text || File <- filelib:wildcard(Root ++ "/src/{net,node,runtime,tls}/**/*.cc"),
+                       not lists:suffix("_test.cc", File), {ok, Text} <- [file:read_file(File)]],
+    Joined = re:replace(Sources, "\"\\s+\"", "", [global, {return, binary}]),  % adjacent literals
+    ?assertEqual([], [Phrase || Phrase <- maps:keys(ram_wording:phrases()),
+                                binary:match(Joined, Phrase) =:= nomatch]).
 
 bad_settings_stop_the_start(_) ->
     logger:set_primary_config(level, none),
