@@ -363,8 +363,12 @@ huge_terms_are_refused_without_being_expanded(_) ->
           ?assertError(badarg, ram:put(key, Huge)),
           ?assertError(badarg, ram_ets:insert(table, [{key, 1, Huge}]))
       end, Terms ++ [fun() -> Term end || Term <- Terms]),
-    Integer = binary:decode_unsigned(binary:copy(<<1>>, 2 bsl 20)),
-    [?assertError(badarg, ram:get(Key)) || Key <- [Integer, {[#{a => -Integer}]}, [a | Integer]]].
+    Integer = 1 bsl 40000,
+    [?assertNotEqual(nomatch, string:find(explanation(fun() -> ram:get(Key) end), "huge_integer"))
+     || Key <- [Integer, {[#{a => -Integer}]}, [a | Integer]]].
+
+explanation(Fun) ->
+    try Fun() catch error:badarg:Stack -> erl_error:format_exception(error, badarg, Stack) end.
 
 the_nif_survives_any_term(_) ->
     ok = ram:put(key, value),
@@ -387,9 +391,7 @@ argument() ->
     ram_test:pick([ram_test:term(1), <<"bytes">>, 1, (1 bsl 63) - 1, -(1 bsl 63), 1 bsl 32]).
 
 errors_are_explained(_) ->
-    Text = try ram:get(key, none, #{tabel => t})
-           catch Class:Reason:Stack -> erl_error:format_exception(Class, Reason, Stack)
-           end,
+    Text = explanation(fun() -> ram:get(key, none, #{tabel => t}) end),
     ?assertNotEqual(nomatch, string:find(Text, "unknown option, or a bad value: {tabel,t}")).
 
 a_full_node_refuses_writes(_) ->
