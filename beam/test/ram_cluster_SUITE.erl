@@ -15,6 +15,7 @@ all() ->
      no_cluster_is_started_beside_a_paused_member,
      a_survivor_recovers, distribution_may_start_after_the_application,
      names_survive_the_start_of_distribution,
+     a_non_voting_node_is_no_founder_and_adopts_the_limit,
      redis_clients_share_the_data, a_vm_halts_under_load, join_lists_are_chosen_safely].
 
 end_per_testcase(_, _) ->
@@ -166,6 +167,19 @@ names_survive_the_start_of_distribution(_) ->
         eventually(fun() -> ram:register_name(name, self()) =:= yes end)
     end).
 
+a_non_voting_node_is_no_founder_and_adopts_the_limit(_) ->
+    Limit = 1 bsl 40,
+    %% Its name sorts first, so discovery would choose it as the founder.
+    Guest = start(a, #{expect => 1, non_voting => true}),
+    Server = start(b, #{expect => 1, max_memory => Limit}),
+    Vms = [Guest, Server],
+    connect(Vms),
+    on_all(Vms, fun ram:start/0),
+    await_members(Vms),
+    ok = call(Guest, ram, put, [key, value]),
+    Voters = name([Server]),
+    [?assertMatch(#{voters := Voters, max_memory := Limit}, status(Vm)) || Vm <- Vms].
+
 redis_clients_share_the_data(Config) ->
     SecretFile = filename:join(proplists:get_value(priv_dir, Config), "secret"),
     Secret = binary:encode_hex(crypto:strong_rand_bytes(32)),
@@ -179,7 +193,7 @@ redis_clients_share_the_data(Config) ->
                        [stderr_to_stdout,
                         {args, ["serve", "--name", "server", "--listen", "127.0.0.1:" ++ Client,
                                 "--cluster-listen", "127.0.0.1:" ++ Peer,
-                                "--cluster-secret-file", SecretFile,
+                                "--cluster-secret-file", SecretFile, "--non-voting",
                                 "--join", map_get(address, status(A))]}]),
     {os_pid, Pid} = erlang:port_info(Server, os_pid),
     Redis = fun(Command) -> os:cmd("redis-cli -h 127.0.0.1 -p " ++ Client ++ " " ++ Command) end,

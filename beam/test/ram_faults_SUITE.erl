@@ -274,5 +274,10 @@ a_node_comes_back_under_a_new_name(_) ->
     ?assertEqual(ok, call(New, ram, await, [30000])),
     ?assertEqual(value, call(New, ram, get, [kept])),
     ?assertEqual(ok, call(New, ram, put, [kept, newer])),
+    eventually(fun() -> maps:get(voters, call(New, fun ram:status/0)) =:= name(vms()) end),
+    [Second | _] = vms() -- [New],
+    with_fault(kill, Second, fun() ->
+        ?assertEqual(ok, patiently(New, fun() -> ram:put(kept, newest) end))
+    end),
     eventually(fun() -> call(New, ram, remove_node, [name(Victim)]) =:= ok end),
     await_members(vms()).
