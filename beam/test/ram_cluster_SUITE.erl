@@ -201,7 +201,13 @@ redis_clients_share_the_data(Config) ->
         eventually(fun() -> Redis("get color") =:= "green\n" end),
         ?assertEqual("42\n", Redis("incr count")),
         ?assertEqual(42, call(A, ram, get, [<<"count">>])),
-        eventually(fun() -> call(A, fun ram:nodes/0) =:= [name(A), server] end)
+        eventually(fun() -> call(A, fun ram:nodes/0) =:= [name(A), server] end),
+        Tool = fun(Verb) ->
+                   os:cmd(lists:concat(["\"$RAM_BINARY\" ", Verb, " 127.0.0.1:", Client]))
+               end,
+        ?assertEqual("ok\n", Tool("status --wait")),
+        ?assertMatch({match, _}, re:run(Tool("status"), "2 members, 1 voter, leader a")),
+        ?assertMatch({match, _}, re:run(Tool("dump"), "color.*green.*dump whole", [dotall]))
     after
         os:cmd(lists:concat(["kill -KILL ", Pid]))
     end.

@@ -22,7 +22,8 @@ constexpr Duration kRefusalPatience = std::chrono::seconds(1);
 constexpr std::string_view kNotForClients =
     "-ERR nodes of a ram cluster talk to each other on this port (--cluster-listen); clients "
     "connect to the one of --listen. A node inside a program has such a port only if it was "
-    "started as a ram::Server; otherwise ask the program, or join a `ram serve` to its cluster\r\n";
+    "started as a ram::Server; otherwise ask the program, or join `ram serve --non-voting` to its "
+    "cluster\r\n";
 // Of the files that this process may open, one in so many may be a stranger's: a crowd of them must
 // leave some to peers, and to those whom we dial.
 constexpr size_t kStrangersShare = 4;
