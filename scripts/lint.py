@@ -65,12 +65,18 @@ def runs(lines: list[str]) -> list[tuple[str, ...]]:
     return [tuple(lines[at:at + RUN]) for at in range(max(1, len(lines) - RUN + 1))]
 
 
+def place_in_layer(path: str) -> str:
+    """The path without the folders inside its layer: src/resp/push/fifo.h is src/resp/fifo.h."""
+    parts = path.split("/")
+    return "/".join([*parts[:2], parts[-1]]) if parts[0] == "src" and len(parts) > 3 else path
+
+
 def new_files(tree: dict[str, str], old_tree: dict[str, str]) -> list[str]:
     """The paths of `tree` that are neither in `old_tree` nor made of what is."""
     old_runs = {run for text in old_tree.values() for run in runs(telling_lines(text))}
     found = []
     for path, text in sorted(tree.items()):
-        if path in old_tree:
+        if path in old_tree or place_in_layer(path) in old_tree:
             continue
         lines = telling_lines(text)
         stood: set[int] = set()
@@ -181,9 +187,11 @@ def body(name: str, count: int) -> str:
 
 def self_test() -> int:
     """The number of cases that do not come out as they should."""
-    old = {"a.cc": body("a", 30), "b.h": "#pragma once\n" + body("b", 6)}
+    old = {"a.cc": body("a", 30), "b.h": "#pragma once\n" + body("b", 6),
+           "src/l/c.cc": body("c", 6)}
     news = [
         ("an old file that was edited", "a.cc", body("x", 30), False),
+        ("an old file, edited, in a folder of its layer", "src/l/f/c.cc", body("x", 30), False),
         ("a new file", "n.cc", body("n", 30), True),
         ("a moved file, edited a little", "m.cc", body("a", 25) + body("n", 5), False),
         ("a part of an old file", "p.cc", "#include <x>\n" + body("a", 10), False),
