@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "changes/watches.h"
-#include "channels/audience.h"
+#include "channels/subscriptions.h"
 #include "node/node_core.h"
 #include "owners/owners.h"
 #include "sim/sim_clock.h"
@@ -83,7 +83,7 @@ class Place {
   const node::Mistakes& mistakes() const { return mistakes_; }
   const store::StoreSlot& slot() const { return process_->slot; }
   const node::ReadGate& gate() const { return process_->gate; }
-  channels::Audience& audience() { return *process_->audience; }
+  channels::Subscriptions& audience() { return *process_->audience; }
   changes::Watches& watches() { return *process_->watches; }
   owners::Owners& owners() { return *process_->owners; }
 
@@ -101,7 +101,7 @@ class Place {
     NodeId id;
     store::StoreSlot slot;
     node::ReadGate gate;
-    std::shared_ptr<channels::Audience> audience = std::make_shared<channels::Audience>();
+    std::shared_ptr<channels::Subscriptions> audience = std::make_shared<channels::Subscriptions>();
     // So small that some who were away come too late.
     std::shared_ptr<changes::Watches> watches =
         std::make_shared<changes::Watches>(size_t{64} << 10);

@@ -41,7 +41,7 @@
 namespace ram {
 
 namespace channels {
-class Audience;
+class Subscriptions;
 }
 
 // What the attempts of one call know about the time; see Attempt::prepare().
@@ -106,7 +106,7 @@ class RAM_EXPORT Attempt : public Moment {
 
   // `slot` as Moment has it. `wall_ms`: this machine's time; without it, the leader's as last
   // heard.
-  Attempt(const void* slot, const channels::Audience& audience,
+  Attempt(const void* slot, const channels::Subscriptions& audience,
           std::optional<int64_t> wall_ms = std::nullopt);
 
   // Ends the Moment. From now on only keys that were looked at can be edited, and nothing read.

@@ -21,7 +21,7 @@
 namespace ram {
 
 namespace channels {
-class Audience;
+class Subscriptions;
 }
 
 // What a subscription is to. A channel has any name of at most 65 535 bytes, and comes to be by it.
@@ -57,7 +57,7 @@ class RAM_EXPORT Subscription {
   void when_counted(std::function<void()> done) const;
 
  private:
-  friend class channels::Audience;
+  friend class channels::Subscriptions;
   struct Inside;
   explicit Subscription(std::shared_ptr<Inside> inside);
   std::shared_ptr<Inside> inside_;

@@ -11,7 +11,7 @@
 #include <utility>
 #include <vector>
 
-#include "channels/audience.h"
+#include "channels/subscriptions.h"
 #include "sim/workloads/workload.h"
 #include "store/reading.h"
 

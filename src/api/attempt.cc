@@ -44,7 +44,7 @@ std::vector<bool> replaced_values(const std::vector<value::Operation>& edits) {
 
 }  // namespace
 
-Attempt::Attempt(const void* slot, const channels::Audience& audience,
+Attempt::Attempt(const void* slot, const channels::Subscriptions& audience,
                  std::optional<int64_t> wall_ms)
     : Moment(slot) {
   Moment::Inside& moment = Moment::Inside::of(*this);
@@ -82,7 +82,7 @@ bool Attempt::erase(std::string_view table, std::string_view key) {
 
 Result<BatchResult> Attempt::apply(Batch step) {
   const BatchAccess::Expected expected = BatchAccess::expected_of(step, edits_->audience);
-  Result<Parcel> transaction = BatchAccess::take(std::move(step));
+  Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(step));
   if (!transaction.ok()) return transaction.status();
   value::Reply reply;
   edits_->attempt.run(*std::move(transaction), reply);

@@ -8,18 +8,18 @@
 #include <map>
 
 #include "api/moment_inside.h"
-#include "channels/audience.h"
+#include "channels/subscriptions.h"
 #include "machine/attempt.h"
 #include "ram/attempt.h"
 
 namespace ram {
 
 struct Attempt::Edits {
-  Edits(const store::Reading& reading, const value::Now& now, const channels::Audience& all)
+  Edits(const store::Reading& reading, const value::Now& now, const channels::Subscriptions& all)
       : attempt(reading, now), audience(all) {}
 
   machine::Attempt attempt;
-  const channels::Audience& audience;
+  const channels::Subscriptions& audience;
   bool too_large = false;  // something was put that is beyond a limit
   // The owner that writes a portion, by the number of its first edit; 0: none.
   std::map<size_t, uint64_t> writers;

@@ -27,7 +27,7 @@ bool within_limits(const Part& part) {
 
 // Checked before a part is added: a batch never grows much beyond what a transaction may be.
 bool has_room(const std::string& section) {
-  return section.size() <= Parcel::kRoom + kTransactionBytesMax;
+  return section.size() <= HeadroomBuffer::kRoom + kTransactionBytesMax;
 }
 
 value::Until until(const Until& end) {
@@ -89,7 +89,7 @@ bool BatchAccess::add(Batch& batch, Operation part) {
     const Batch::Step& step = batch.steps_.back();
     if (step.conditions + step.edits == 0) part.step = value::Step::kAlone;
   }
-  require(batch, value::encode(batch.edit_bytes_, part, Parcel::kRoom));
+  require(batch, value::encode(batch.edit_bytes_, part, HeadroomBuffer::kRoom));
   if (value::is_message(part.kind)) {
     batch.published_.push_back({.edit = static_cast<uint32_t>(batch.edits_),
                                 .is_sharded = part.kind == OperationKind::kPublishSharded,
@@ -272,7 +272,7 @@ Batch& Batch::publish_sharded(std::string_view channel, std::string_view text) {
 // ---- on its way, and back ----
 
 BatchAccess::Expected BatchAccess::expected_of(const Batch& batch,
-                                               const channels::Audience& audience) {
+                                               const channels::Subscriptions& audience) {
   Expected expected{.steps = batch.steps_, .reached = {}};
   for (const Batch::Published& message : batch.published_) {
     const ChannelKind kind = message.is_sharded ? ChannelKind::kSharded : ChannelKind::kPlain;
@@ -281,7 +281,7 @@ BatchAccess::Expected BatchAccess::expected_of(const Batch& batch,
   return expected;
 }
 
-Result<Parcel> BatchAccess::take(Batch batch) {
+Result<HeadroomBuffer> BatchAccess::take(Batch batch) {
   if (batch.misplaced_) {
     return Status::invalid(
         "if_unchanged() applies to the whole batch: it has to be called before the first step()");
@@ -297,8 +297,8 @@ Result<Parcel> BatchAccess::take(Batch batch) {
     return Status::invalid("the batch has more than " + std::to_string(kTransactionParts) +
                            " conditions and edits");
   }
-  const size_t room = std::min(Parcel::kRoom, batch.edit_bytes_.size());
-  Parcel transaction(std::move(batch.edit_bytes_), room);
+  const size_t room = std::min(HeadroomBuffer::kRoom, batch.edit_bytes_.size());
+  HeadroomBuffer transaction(std::move(batch.edit_bytes_), room);
   value::complete_transaction(batch.conditions_, batch.condition_bytes_, batch.edits_, transaction,
                               Level{batch.level_});
   if (transaction.size() > kTransactionBytesMax) {

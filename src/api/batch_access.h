@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "base/headroom_buffer.h"
 #include "base/level.h"
-#include "base/parcel.h"
-#include "channels/audience.h"
+#include "channels/subscriptions.h"
 #include "ram/batch.h"
 #include "ram/status.h"
 #include "value/answer.h"
@@ -50,13 +50,13 @@ class BatchAccess {
     std::vector<std::pair<uint32_t, uint64_t>> reached;
   };
   // To be asked before it is taken.
-  static Expected expected_of(const Batch& batch, const channels::Audience& audience);
+  static Expected expected_of(const Batch& batch, const channels::Subscriptions& audience);
   // What `reply` says to who sent that batch. Not applied: kInvalid, kOverloaded.
   static Result<BatchResult> result_of(const value::Reply& reply, const Expected& expected);
 
   // The transaction that `batch` describes, as bytes (value/transaction_codec.h); the batch is
   // spent. Not applied: kInvalid, something in it is beyond its limit.
-  static Result<Parcel> take(Batch batch);
+  static Result<HeadroomBuffer> take(Batch batch);
 
  private:
   static void require(Batch& batch, Level level);

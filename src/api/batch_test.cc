@@ -23,14 +23,14 @@ using value::OperationKind;
 using namespace std::chrono_literals;
 
 std::string taken(Batch batch) {
-  const Result<Parcel> bytes = BatchAccess::take(std::move(batch));
+  const Result<HeadroomBuffer> bytes = BatchAccess::take(std::move(batch));
   EXPECT_TRUE(bytes.ok()) << bytes.status().message();
   EXPECT_TRUE(value::check_transaction(bytes->view()).ok());
   return std::string(bytes->view());
 }
 
 void expect_refused(Batch batch, const std::string& why) {
-  const Result<Parcel> bytes = BatchAccess::take(std::move(batch));
+  const Result<HeadroomBuffer> bytes = BatchAccess::take(std::move(batch));
   ASSERT_FALSE(bytes.ok());
   EXPECT_EQ(bytes.status().code(), Code::kInvalid);
   EXPECT_THAT(bytes.status().message(), HasSubstr(why));

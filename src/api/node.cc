@@ -54,7 +54,7 @@ Result<BatchResult> Node::Inside::commit(Batch batch, Instant deadline) {
   const BatchAccess::Expected expected = BatchAccess::expected_of(batch, runtime->audience());
   const bool allow_oom = BatchAccess::allows_oom(batch);
   owners::Writers writers = std::move(BatchAccess::writers_of(batch));
-  Result<Parcel> transaction = BatchAccess::take(std::move(batch));
+  Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(batch));
   if (!transaction.ok()) return transaction.status();
   Waiter<Result<BatchResult>> waiter;
   runtime->submit({std::move(*transaction), deadline,
@@ -69,7 +69,7 @@ void Node::Inside::commit(Batch batch, Instant deadline, Callback<Result<BatchRe
   BatchAccess::Expected expected = BatchAccess::expected_of(batch, runtime->audience());
   const bool allow_oom = BatchAccess::allows_oom(batch);
   owners::Writers writers = std::move(BatchAccess::writers_of(batch));
-  Result<Parcel> transaction = BatchAccess::take(std::move(batch));
+  Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(batch));
   if (!transaction.ok()) return callback(transaction.status());
   runtime->submit({std::move(*transaction), deadline,
                    write_done(std::move(expected), std::move(callback)), allow_oom,
@@ -177,7 +177,7 @@ void Node::commit(std::vector<Call> calls, WriteOptions options) {
         BatchAccess::expected_of(call.batch, inside_->runtime->audience());
     const bool allow_oom = BatchAccess::allows_oom(call.batch);
     owners::Writers writers = std::move(BatchAccess::writers_of(call.batch));
-    Result<Parcel> transaction = BatchAccess::take(std::move(call.batch));
+    Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(call.batch));
     if (!transaction.ok()) {
       call.callback(transaction.status());
       continue;

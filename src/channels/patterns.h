@@ -10,7 +10,7 @@
 #include <string>
 #include <string_view>
 
-#include "channels/headcount.h"
+#include "channels/subscriber_count.h"
 
 namespace ram::channels {
 

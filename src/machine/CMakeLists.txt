@@ -6,6 +6,6 @@ ram_layer(NAME machine
   PRIVATE_THIRD_PARTY xxhash)
 
 ram_test(NAME machine
-  SOURCES attempt_test.cc ends_test.cc machine_model_test.cc machine_test.cc parameters_test.cc
+  SOURCES attempt_test.cc expiry_test.cc machine_model_test.cc machine_test.cc parameters_test.cc
           portions_test.cc record_test.cc sessions_test.cc snapshot_codec_test.cc
   DEPENDS machine)

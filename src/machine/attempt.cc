@@ -176,7 +176,7 @@ uint64_t Attempt::scan(std::string_view name, uint64_t cursor, size_t count,
 
 // ---- editing ----
 
-void Attempt::run(Parcel transaction, value::Reply& reply) {
+void Attempt::run(HeadroomBuffer transaction, value::Reply& reply) {
   reply = value::Reply();
   saved_.clear();
   if (work_.bytes() > kTransactionBytesMax) {  // what was refused has spent the rest

@@ -25,8 +25,8 @@
 #include <vector>
 
 #include "base/function_ref.h"
+#include "base/headroom_buffer.h"
 #include "base/ids.h"
-#include "base/parcel.h"
 #include "store/reading.h"
 #include "value/answer.h"
 #include "value/cell.h"
@@ -85,7 +85,7 @@ class Attempt {
 
   // Works out `transaction`, which comes next, on top of those before it: its conditions see them,
   // too. Sets the outcome and the answers of `reply`. Requires: it is whole.
-  void run(Parcel transaction, value::Reply& reply);
+  void run(HeadroomBuffer transaction, value::Reply& reply);
   // As if nothing had been run. What was looked at stays so.
   void undo();
 
@@ -179,7 +179,7 @@ class Attempt {
   const store::Reading* reading_;
   const AttemptFaults faults_;
   value::Work work_;
-  std::deque<Parcel> transactions_;  // that were run: edits and cells are views of them
+  std::deque<HeadroomBuffer> transactions_;  // that were run: edits and cells are views of them
   std::map<std::string, Table, std::less<>> tables_;
   uint64_t all_cleared_at_ = 0;
   uint64_t operations_ = 0;

@@ -319,7 +319,7 @@ TEST(Attempt, DoesNothingMoreWhenItsRoomIsSpent) {
 
 TEST(Attempt, WhatIsBeingChangedEachTimeItLooksIsNotTheSame) {
   store::StoreSlot slot(std::make_unique<store::Store>(1));
-  store::Marks& marks = slot.current().marks();
+  store::ChangeStamps& marks = slot.current().marks();
   marks.set_all(Revision(1));
   const store::Reading reading(slot);
   Attempt attempt(reading, kNow);

@@ -9,7 +9,7 @@
 
 #include "base/ids.h"
 #include "value/cell.h"
-#include "value/deed.h"
+#include "value/key_effect.h"
 #include "value/operation.h"
 
 namespace ram::machine {
@@ -22,7 +22,7 @@ class ChangeSink {
   virtual void on_published(const value::Operation& message) = 0;
   // The same of each thing that was done to a key, for who wants to hear of them.
   virtual bool hears_deeds() const { return false; }
-  virtual void on_done(const value::Deed&) {}
+  virtual void on_done(const value::KeyEffect&) {}
   // The changes that follow belong to this portion of their transaction. It is 0 until this is
   // called, and again after each transaction.
   virtual void on_portion(uint32_t /*number*/) {}

@@ -181,7 +181,7 @@ void Machine::take_effect(value::Reply& reply, ChangeSink* changes) {
     staging_.apply(revision_, changes);
   }
   if (changes == nullptr) return;
-  for (const value::Deed& deed : staging_.deeds()) {
+  for (const value::KeyEffect& deed : staging_.deeds()) {
     value::is_message(deed.operation.kind) ? changes->on_published(deed.operation)
                                            : changes->on_done(deed);
   }

@@ -53,7 +53,7 @@ RecordWriter::RecordWriter(NodeId origin, Sequence first, Sequence floor, Level 
   RAM_CHECK(first);
 }
 
-void RecordWriter::add(Parcel transaction) {
+void RecordWriter::add(HeadroomBuffer transaction) {
   if (++count_ == 1) {
     std::string length;
     Writer(length).varint(transaction.size());

@@ -29,10 +29,10 @@
 #include "base/clock.h"
 #include "base/cluster_time.h"
 #include "base/codec.h"
+#include "base/headroom_buffer.h"
 #include "base/ids.h"
 #include "base/level.h"
 #include "base/limits.h"
-#include "base/parcel.h"
 #include "ram/status.h"
 #include "value/operation.h"
 #include "value/operation_table.h"
@@ -77,7 +77,7 @@ class RecordWriter {
   RecordWriter(NodeId origin, Sequence first, Sequence floor, Level level = kLevelZero);
 
   // Requires: the record stays within kRecordBytesMax (bytes()).
-  void add(Parcel transaction);
+  void add(HeadroomBuffer transaction);
   // Transactions of so many bytes are to come.
   void expect(size_t bytes) { transactions_.expect(bytes); }
 
@@ -89,7 +89,7 @@ class RecordWriter {
 
  private:
   std::string header_;
-  Parcel transactions_;
+  HeadroomBuffer transactions_;
   uint32_t count_ = 0;
 };
 

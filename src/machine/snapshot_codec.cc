@@ -43,10 +43,10 @@ void put_item(Writer& writer, Item item) {
 }
 
 // An item of its own. The one that stands for all comes first: it wipes the others.
-std::string marks_item(const store::Marks& marks) {
+std::string marks_item(const store::ChangeStamps& marks) {
   std::vector<std::pair<size_t, Revision>> there;
-  if (marks.all()) there.emplace_back(store::Marks::kCount, marks.all());
-  for (size_t mark = 0; mark < store::Marks::kCount; ++mark) {
+  if (marks.all()) there.emplace_back(store::ChangeStamps::kCount, marks.all());
+  for (size_t mark = 0; mark < store::ChangeStamps::kCount; ++mark) {
     if (marks.own(mark)) there.emplace_back(mark, marks.own(mark));
   }
   std::string item;

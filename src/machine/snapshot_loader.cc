@@ -167,7 +167,7 @@ const char* StateLoader::read_marks(Reader& reader) {
   for (uint64_t left = reader.varint(); left > 0 && reader.ok(); --left) {
     const uint64_t mark = reader.varint();
     const Revision revision(reader.varint());
-    if (!reader.ok() || mark > store::Marks::kCount || !revision || revision > revision_) {
+    if (!reader.ok() || mark > store::ChangeStamps::kCount || !revision || revision > revision_) {
       return "bad mark";
     }
     machine_->tables_.restore_mark(mark, revision);

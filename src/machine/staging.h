@@ -26,7 +26,7 @@
 #include "machine/tables.h"
 #include "value/answer.h"
 #include "value/cell.h"
-#include "value/deed.h"
+#include "value/key_effect.h"
 #include "value/operation.h"
 #include "value/transaction_codec.h"
 
@@ -50,7 +50,7 @@ class Staging {
   // Whether deeds() are to have what is done to keys.
   void note_deeds(bool notes) { notes_deeds_ = notes; }
   // What it publishes and does, if it takes effect, in order. Of messages alone no revision comes.
-  const std::vector<value::Deed>& deeds() const { return deeds_; }
+  const std::vector<value::KeyEffect>& deeds() const { return deeds_; }
   // Then it has only been found out that it takes effect: each portion is to be run and applied.
   bool has_portions() const { return portion_at_ > 1; }
   // True if apply() has anything to do.
@@ -151,7 +151,7 @@ class Staging {
   uint32_t all_cleared_at_ = 0;
   bool changes_ = false;
   bool notes_deeds_ = false;
-  std::vector<value::Deed> deeds_;
+  std::vector<value::KeyEffect> deeds_;
   std::string_view called_;  // the next one
 
   // The step at hand, if it fails alone.

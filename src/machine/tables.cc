@@ -118,8 +118,8 @@ void Tables::clear(Table& table, Revision revision) {
 // ---- marks ----
 
 void Tables::mark(uint64_t hash, Revision revision) {
-  store::Marks& marks = store_.marks();
-  const size_t mark = hash % store::Marks::kCount;
+  store::ChangeStamps& marks = store_.marks();
+  const size_t mark = hash % store::ChangeStamps::kCount;
   const Revision before = marks.own(mark);
   if (before == revision) return;
   marks_sum_ += mark_digest(mark, revision) - mark_digest(mark, before);
@@ -127,7 +127,7 @@ void Tables::mark(uint64_t hash, Revision revision) {
 }
 
 void Tables::restore_mark(size_t mark, Revision revision) {
-  mark < store::Marks::kCount ? this->mark(mark, revision) : mark_all(revision);
+  mark < store::ChangeStamps::kCount ? this->mark(mark, revision) : mark_all(revision);
 }
 
 void Tables::mark_all(Revision revision) {
@@ -136,7 +136,7 @@ void Tables::mark_all(Revision revision) {
 }
 
 uint64_t Tables::marks_digest() const {
-  return marks_sum_ + mark_digest(store::Marks::kCount, store_.marks().all());
+  return marks_sum_ + mark_digest(store::ChangeStamps::kCount, store_.marks().all());
 }
 
 Revision Tables::changed(std::string_view table, std::string_view key) {

@@ -5,7 +5,7 @@
 // of the state and of the digest: at level 0 each one that ever had a key, from level 1 on those
 // that have one.
 //
-// It keeps the store's marks, too (store/marks.h): of each table, and of the keys that go.
+// It keeps the store's marks, too (store/change_stamps.h): of each table, and of the keys that go.
 //
 // Nothing else may write to the store. Loop thread only.
 #pragma once

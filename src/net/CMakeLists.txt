@@ -1,5 +1,5 @@
 ram_layer(NAME net
-  SOURCES address.cc bell.cc clock_boot.cc dialler.cc frame.cc hello.cc inbound.cc link.cc
+  SOURCES address.cc loop_wakeup.cc clock_boot.cc dialler.cc frame.cc hello.cc inbound.cc link.cc
           listener.cc listening_socket.cc loop.cc out_queue.cc peer_security.cc resolver.cc
           stranger_log.cc stream.cc text.cc timer.cc unread_buffer.cc
   DEPENDS tls base

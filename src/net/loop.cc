@@ -14,8 +14,8 @@
 #include <vector>
 
 #include "base/check.h"
-#include "net/bell.h"
 #include "net/clock_boot.h"
+#include "net/loop_wakeup.h"
 
 namespace ram::net {
 namespace {
@@ -68,7 +68,7 @@ struct Loop::Inside {
   std::unique_ptr<char[]> scratch = std::make_unique_for_overwrite<char[]>(kScratchBytes);
 
   // Shared with other threads, which ring after they have set one of the others.
-  Bell bell;
+  LoopWakeup bell;
   std::atomic<bool> stop{false};
   std::atomic<bool> wake{false};
   std::mutex inbox_mutex;

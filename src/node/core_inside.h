@@ -44,8 +44,9 @@ class NodeCore::Inside final : public consensus::Transport,
                                public consensus::StateMachine,
                                public machine::ReplySink {
  public:
-  Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& gate, channels::Audience& audience,
-         changes::Watches& watches, const Clock& clock, Network& network, Log& log);
+  Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& gate,
+         channels::Subscriptions& audience, changes::Watches& watches, const Clock& clock,
+         Network& network, Log& log);
   ~Inside() override;
 
   // The parts that answer calls of NodeCore themselves.
@@ -61,8 +62,8 @@ class NodeCore::Inside final : public consensus::Transport,
   void start(Instant now);
   void receive(Instant now, const Peer& from, SharedBytes frame);
   void link_up(Instant now, const std::string& address);
-  void submit(Instant now, Parcel transaction, Instant deadline, WriteDone done, bool allow_oom,
-              owners::Writers writers);
+  void submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
+              bool allow_oom, owners::Writers writers);
   void fence(Instant now, Instant deadline, Trust trust, FenceDone done);
   void wait_applied(Instant now, LogIndex index, Instant deadline, FenceDone done);
   void look_at_clocks(const ClockReading& reading);

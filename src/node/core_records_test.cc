@@ -5,7 +5,7 @@
 #include <string>
 #include <utility>
 
-#include "base/parcel.h"
+#include "base/headroom_buffer.h"
 #include "consensus/entry_log.h"
 #include "machine/record.h"
 #include "node/testing/test_frame.h"
@@ -71,9 +71,9 @@ TEST(CoreRecords, AValueIsNotCopiedBetweenItsBatchAndTheLog) {
   std::string edits;
   value::encode(edits,
                 {.kind = value::OperationKind::kPut, .table = "t", .key = "k", .value = value},
-                Parcel::kRoom);
+                HeadroomBuffer::kRoom);
   const char* const place = edits.data() + edits.size() - 1;
-  Parcel transaction(std::move(edits), Parcel::kRoom);
+  HeadroomBuffer transaction(std::move(edits), HeadroomBuffer::kRoom);
   value::complete_transaction(0, {}, 1, transaction, kLevelZero);
   NodeCore& leader = hamlet.core(hamlet.leader());
   leader.submit(hamlet.now(), std::move(transaction), kNever,

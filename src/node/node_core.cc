@@ -12,7 +12,7 @@
 namespace ram::node {
 
 NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& gate,
-                         channels::Audience& audience, changes::Watches& watches,
+                         channels::Subscriptions& audience, changes::Watches& watches,
                          const Clock& clock, Network& network, Log& log)
     : node_(std::move(options), slot, clock, network, log),
       gate_(gate),
@@ -78,8 +78,8 @@ Status NodeCore::Inside::refusal(Instant now) const {
   return Status();
 }
 
-void NodeCore::Inside::submit(Instant now, Parcel transaction, Instant deadline, WriteDone done,
-                              bool allow_oom, owners::Writers writers) {
+void NodeCore::Inside::submit(Instant now, HeadroomBuffer transaction, Instant deadline,
+                              WriteDone done, bool allow_oom, owners::Writers writers) {
   if (const Status status = refusal(now); !status.ok()) {
     done(status, nullptr);
     return;
@@ -217,7 +217,7 @@ void NodeCore::Inside::check_invariants() const {
 // ---- the public face ----
 
 NodeCore::NodeCore(CoreOptions options, store::StoreSlot& slot, ReadGate& gate,
-                   channels::Audience& audience, changes::Watches& watches, const Clock& clock,
+                   channels::Subscriptions& audience, changes::Watches& watches, const Clock& clock,
                    Network& network, Log& log)
     : inside_(std::make_unique<Inside>(std::move(options), slot, gate, audience, watches, clock,
                                        network, log)) {}
@@ -235,7 +235,7 @@ void NodeCore::link_up(Instant now, const std::string& address) {
 void NodeCore::resolved(Instant now, const std::string& name, std::vector<std::string> addresses) {
   inside_->membership().resolved(now, name, std::move(addresses));
 }
-void NodeCore::submit(Instant now, Parcel transaction, Instant deadline, WriteDone done,
+void NodeCore::submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
                       bool allow_oom, owners::Writers writers) {
   inside_->submit(now, std::move(transaction), deadline, std::move(done), allow_oom,
                   std::move(writers));

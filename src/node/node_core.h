@@ -24,13 +24,13 @@
 #include "base/bytes.h"
 #include "base/clock.h"
 #include "base/clock_reading.h"
+#include "base/headroom_buffer.h"
 #include "base/ids.h"
 #include "base/level.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "base/parcel.h"
 #include "changes/watches.h"
-#include "channels/audience.h"
+#include "channels/subscriptions.h"
 #include "consensus/replica.h"
 #include "lease/faults.h"
 #include "lease/times.h"
@@ -158,7 +158,7 @@ class NodeCore {
   // outlive the core.
   // `clock` is asked for the wall-clock time alone.
   NodeCore(CoreOptions options, store::StoreSlot& slot, ReadGate& gate,
-           channels::Audience& audience, changes::Watches& watches, const Clock& clock,
+           channels::Subscriptions& audience, changes::Watches& watches, const Clock& clock,
            Network& network, Log& log);
   ~NodeCore();
 
@@ -175,7 +175,7 @@ class NodeCore {
 
   // One transaction, as ram::Batch encodes it. `done` is called exactly once, perhaps at once.
   // `allow_oom`: see Batch::allow_oom().
-  void submit(Instant now, Parcel transaction, Instant deadline, WriteDone done,
+  void submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
               bool allow_oom = false, owners::Writers writers = {});
   // When it is OK, the store holds every write acknowledged anywhere before this call. The leader
   // is asked; kQuorum: and asks a majority, whatever its lease.

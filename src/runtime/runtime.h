@@ -21,11 +21,11 @@
 
 #include "base/clock.h"
 #include "base/clock_reading.h"
+#include "base/headroom_buffer.h"
 #include "base/ids.h"
 #include "base/log.h"
-#include "base/parcel.h"
 #include "changes/watches.h"
-#include "channels/audience.h"
+#include "channels/subscriptions.h"
 #include "node/membership/admin_kind.h"
 #include "node/node_core.h"
 #include "node/reads/read_gate.h"
@@ -49,7 +49,7 @@ class PeerLinks;
 class Runtime {
  public:
   struct Write {
-    Parcel transaction;  // as ram::Batch encodes it
+    HeadroomBuffer transaction;  // as ram::Batch encodes it
     Instant deadline;
     NodeCore::WriteDone done;
     bool allow_oom = false;
@@ -117,7 +117,7 @@ class Runtime {
   }
   const store::StoreSlot& slot() const { return slot_; }
   const ReadGate& gate() const { return gate_; }
-  channels::Audience& audience() const { return *audience_; }
+  channels::Subscriptions& audience() const { return *audience_; }
   const changes::Watches& watches() const { return *watches_; }
   owners::Owners& owners() const { return *owners_; }
   const std::string& name() const { return name_; }
@@ -184,7 +184,8 @@ class Runtime {
   store::StoreSlot slot_;
   ReadGate gate_;
   // Shared: subscriptions may outlive this.
-  const std::shared_ptr<channels::Audience> audience_ = std::make_shared<channels::Audience>();
+  const std::shared_ptr<channels::Subscriptions> audience_ =
+      std::make_shared<channels::Subscriptions>();
   // The same, of watches.
   const std::shared_ptr<changes::Watches> watches_;
   // Shared as well.

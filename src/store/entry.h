@@ -81,7 +81,7 @@ class Entry {
   bool is_tombstone() const { return (tag_ & kTombstone) != 0; }
   bool ends() const { return (tag_ & kEnds) != 0; }
 
-  // Where it stands in the order of ends (end_heap.h). Requires: ends(). Loop thread only.
+  // Where it stands in the order of ends (expiry_heap.h). Requires: ends(). Loop thread only.
   uint32_t end_place() const { return read<uint32_t>(tail() + sizeof(End)); }
   void set_end_place(uint32_t place) {
     std::memcpy(const_cast<char*>(tail()) + sizeof(End), &place, sizeof place);

@@ -265,7 +265,7 @@ void Store::check_invariants() const {
     RAM_CHECK(table.root().cleared_bytes == 0);
     table.root().index.check_invariants();
     entries += table.root().index.size();
-    const EndHeap<Entry>& ends = table.root().ends;
+    const ExpiryHeap<Entry>& ends = table.root().ends;
     ends.check_invariants();
     ending += ends.size();
     ending_tables += ends.size() > 0 ? 1 : 0;

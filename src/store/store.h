@@ -26,12 +26,12 @@
 #include "base/function_ref.h"
 #include "base/ids.h"
 #include "store/blocks.h"
-#include "store/end_heap.h"
+#include "store/change_stamps.h"
 #include "store/entry.h"
+#include "store/expiry_heap.h"
 #include "store/frozen_view.h"
 #include "store/hash.h"
 #include "store/limbo.h"
-#include "store/marks.h"
 #include "store/table.h"
 #include "store/table_directory.h"
 
@@ -91,8 +91,8 @@ class Store {
   LogIndex applied() const { return LogIndex(applied_.load(std::memory_order_acquire)); }
 
   // What the tables cannot tell; its owner's to keep.
-  Marks& marks() { return marks_; }
-  const Marks& marks() const { return marks_; }
+  ChangeStamps& marks() { return marks_; }
+  const ChangeStamps& marks() const { return marks_; }
 
   // Keys that exist, unpublished writes included.
   size_t size(const Table& table) const { return table.root().index.size(); }
@@ -188,7 +188,7 @@ class Store {
   // Written once per record, read by everyone.
   alignas(kNoSharing) std::atomic<uint64_t> published_{0};
   std::atomic<uint64_t> applied_{0};
-  alignas(kNoSharing) Marks marks_;
+  alignas(kNoSharing) ChangeStamps marks_;
 
   // The loop's own.
   alignas(kNoSharing) Revision newest_;  // of any write
@@ -205,7 +205,7 @@ class Store {
   size_t dropped_ = 0;              // of tables_
   uint64_t drops_ = 0;              // ever
   std::vector<Table*> new_tables_;  // that were not published
-  EndHeap<Table> ends_{blocks_};    // of tables with keys that end, by the nearest
+  ExpiryHeap<Table> ends_{blocks_};  // of tables with keys that end, by the nearest
   std::unique_ptr<TableDirectory> directory_;
   std::vector<FrozenView*> views_;
   std::deque<FrozenView::Kept> leaving_;  // of views that were closed

@@ -14,8 +14,8 @@
 #include <string_view>
 
 #include "base/ids.h"
-#include "store/end_heap.h"
 #include "store/entry.h"
+#include "store/expiry_heap.h"
 #include "store/hash_index.h"
 
 namespace ram::store {
@@ -30,7 +30,7 @@ struct Root {
   uint32_t pins = 0;         // views that need it; the loop's alone
   size_t cleared_bytes = 0;  // what it held when it was cleared; 0: it is the newest
   HashIndex index;
-  EndHeap<Entry> ends;      // of the newest versions; the loop's alone
+  ExpiryHeap<Entry> ends;   // of the newest versions; the loop's alone
   size_t ending_bytes = 0;  // that those in it take
 };
 
@@ -40,7 +40,7 @@ class Table {
   // In order of creation, from 0; of no other table of its store, ever.
   size_t number() const { return number_; }
 
-  // Where its nearest end stands among those of all tables (end_heap.h).
+  // Where its nearest end stands among those of all tables (expiry_heap.h).
   uint32_t end_place() const { return end_place_; }
   void set_end_place(uint32_t place) { end_place_ = place; }
 

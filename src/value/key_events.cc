@@ -22,7 +22,7 @@ bool is_database(std::string_view table) {
   return table.size() == 2 && table[0] == '1' && table[1] >= '0' && table[1] <= '5';
 }
 
-std::string_view event_of(const Deed& deed) {
+std::string_view event_of(const KeyEffect& deed) {
   const Operation& done = deed.operation;
   if (!deed.called.empty()) return deed.called;
   if (done.kind == OperationKind::kSetEnd && !deed.is_there) return "g del";
@@ -69,7 +69,7 @@ std::string KeyEvents::text() const {
   return text;
 }
 
-void KeyEvents::tell(const Deed& deed, Publish publish) const {
+void KeyEvents::tell(const KeyEffect& deed, Publish publish) const {
   const Operation& done = deed.operation;
   if (!is_database(done.table)) return;
   const auto say_it = [&](std::string_view event) { say(event, done.table, done.key, publish); };

@@ -15,7 +15,7 @@
 
 #include "base/function_ref.h"
 #include "base/table_name.h"
-#include "value/deed.h"
+#include "value/key_effect.h"
 
 namespace ram::value {
 
@@ -44,7 +44,7 @@ class KeyEvents {
   bool any() const { return letters_ != 0 && (has('K') || has('E')); }
   bool have_misses() const { return any() && has('m'); }
 
-  void tell(const Deed& deed, Publish publish) const;
+  void tell(const KeyEffect& deed, Publish publish) const;
   void tell_miss(std::string_view table, std::string_view key, Publish publish) const;
 
  private:

@@ -37,14 +37,14 @@ TEST(KeyEvents, WithoutAChannelNothingIsTold) {
 
 class Told : public ::testing::Test {
  protected:
-  std::string told(std::string_view letters, const Deed& deed) {
+  std::string told(std::string_view letters, const KeyEffect& deed) {
     std::string all;
     KeyEvents::read(letters)->tell(deed, [&all](std::string_view channel, std::string_view text) {
       all.append(all.empty() ? "" : ", ").append(channel).append("=").append(text);
     });
     return all;
   }
-  static Deed deed(OperationKind kind, bool was_there, bool is_there) {
+  static KeyEffect deed(OperationKind kind, bool was_there, bool is_there) {
     return {.operation = {.kind = kind, .table = "0", .key = "k"},
             .was_there = was_there,
             .is_there = is_there};
@@ -52,7 +52,7 @@ class Told : public ::testing::Test {
 };
 
 TEST_F(Told, OnTheChannelOfTheKeyAndOnThatOfTheEvent) {
-  const Deed put = deed(OperationKind::kPut, true, true);
+  const KeyEffect put = deed(OperationKind::kPut, true, true);
   EXPECT_EQ(told("KEA", put), "__keyspace@0__:k=set, __keyevent@0__:set=k");
   EXPECT_EQ(told("K$", put), "__keyspace@0__:k=set");
   EXPECT_EQ(told("E$", put), "__keyevent@0__:set=k");
@@ -60,7 +60,7 @@ TEST_F(Told, OnTheChannelOfTheKeyAndOnThatOfTheEvent) {
 }
 
 TEST_F(Told, WhatWasDone) {
-  const auto event = [this](const Deed& done) { return told("KAn", done); };
+  const auto event = [this](const KeyEffect& done) { return told("KAn", done); };
   EXPECT_EQ(event(deed(OperationKind::kPut, false, true)),
             "__keyspace@0__:k=new, __keyspace@0__:k=set");
   EXPECT_EQ(event(deed(OperationKind::kPutUntil, true, true)),
@@ -69,11 +69,11 @@ TEST_F(Told, WhatWasDone) {
   EXPECT_EQ(event(deed(OperationKind::kSetEnd, true, false)), "__keyspace@0__:k=del");
   EXPECT_EQ(event(deed(OperationKind::kTake, true, false)), "__keyspace@0__:k=del");
   EXPECT_EQ(event(deed(OperationKind::kExpire, true, false)), "__keyspace@0__:k=expired");
-  Deed removed = deed(OperationKind::kRemove, true, false);
+  KeyEffect removed = deed(OperationKind::kRemove, true, false);
   EXPECT_EQ(event(removed), "__keyspace@0__:k=del");
   removed.operation.why = Gone::kEvicted;
   EXPECT_EQ(event(removed), "__keyspace@0__:k=evicted");
-  Deed renamed = deed(OperationKind::kPutUntil, true, true);
+  KeyEffect renamed = deed(OperationKind::kPutUntil, true, true);
   renamed.called = "g rename_to";
   EXPECT_EQ(event(renamed), "__keyspace@0__:k=rename_to");
 }
@@ -81,14 +81,14 @@ TEST_F(Told, WhatWasDone) {
 // Any client may say so, beside its own writes.
 TEST_F(Told, WhatIsNoEventIsNotTold) {
   for (const std::string_view called : {"?", "? x", "g", "g ", "  x", "\xff x"}) {
-    Deed done = deed(OperationKind::kPut, true, true);
+    KeyEffect done = deed(OperationKind::kPut, true, true);
     done.called = called;
     EXPECT_EQ(told("KEAnm", done), "") << called;
   }
 }
 
 TEST_F(Told, TablesThatAreNoDatabaseHaveNoEvents) {
-  Deed put = deed(OperationKind::kPut, true, true);
+  KeyEffect put = deed(OperationKind::kPut, true, true);
   for (const std::string_view table : {"", "16", "00", "01", "-1", "colors", "1a", "100"}) {
     put.operation.table = table;
     EXPECT_EQ(told("KEA", put), "") << table;

@@ -74,8 +74,8 @@ struct OperationRow {
 
 // What a condition is about: the revision that it compares with.
 enum class About : uint8_t {
-  kEntry,       // that last changed the key; none if there is no such key
-  kHistory,     // the same; if there is none, that of what may have been there (store/marks.h)
+  kEntry,    // that last changed the key; none if there is no such key
+  kHistory,  // the same; if there is none, that of what may have been there (store/change_stamps.h)
   kWholeTable,  // that last changed anything in the table
 };
 

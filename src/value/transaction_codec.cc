@@ -215,7 +215,7 @@ std::string encode_transaction(size_t conditions, std::string_view condition_sec
 }
 
 void complete_transaction(size_t conditions, std::string_view condition_section, size_t operations,
-                          Parcel& operation_section, Level level) {
+                          HeadroomBuffer& operation_section, Level level) {
   std::string front;
   put_front(front, conditions, condition_section, operations, level);
   operation_section.put_in_front(front);

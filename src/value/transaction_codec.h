@@ -28,8 +28,8 @@
 #include <string_view>
 
 #include "base/codec.h"
+#include "base/headroom_buffer.h"
 #include "base/level.h"
-#include "base/parcel.h"
 #include "ram/status.h"
 #include "value/operation.h"
 #include "value/operation_table.h"
@@ -40,7 +40,7 @@ namespace ram::value {
 // table, key and value are within their limits. Return the level that the part needs; the whole
 // needs the highest of its parts.
 Level encode(std::string& section, const Condition& condition);
-// The first operation is put behind `room` bytes that are left free (base/parcel.h).
+// The first operation is put behind `room` bytes that are left free (base/headroom_buffer.h).
 Level encode(std::string& section, const Operation& operation, size_t room = 0);
 
 // Puts a transaction together from its two sections and the number of parts in each.
@@ -49,7 +49,7 @@ std::string encode_transaction(size_t conditions, std::string_view condition_sec
                                Level level = kLevelZero);
 // The same around the section of operations, which is not copied if there is room in front.
 void complete_transaction(size_t conditions, std::string_view condition_section, size_t operations,
-                          Parcel& operation_section, Level level);
+                          HeadroomBuffer& operation_section, Level level);
 // The level that a transaction needs, from its first bytes. A member may send it to others once the
 // cluster has that level.
 Level level_of(std::string_view transaction);

@@ -17,11 +17,11 @@
 #include "api/batch_access.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/headroom_buffer.h"
 #include "base/log.h"
-#include "base/parcel.h"
 #include "base/random.h"
 #include "changes/watches.h"
-#include "channels/audience.h"
+#include "channels/subscriptions.h"
 #include "machine/machine.h"
 #include "machine/record.h"
 #include "node/node_core.h"
@@ -53,7 +53,7 @@ std::string_view key_of(uint64_t number) {
   return key;
 }
 
-Parcel transaction_of(uint64_t number) {
+HeadroomBuffer transaction_of(uint64_t number) {
   static const std::string value(kValueBytes, 'v');
   std::string_view key;
   uncounted([&] { key = key_of(number); });
@@ -74,7 +74,7 @@ void encode() {
   const std::string key(key_of(1));
   const std::string value(kValueBytes, 'v');
   count("encode a SET", 2'000, 1, [&](uint64_t) {
-    const Result<Parcel> taken = BatchAccess::take(std::move(Batch().put("0", key, value)));
+    const Result<HeadroomBuffer> taken = BatchAccess::take(std::move(Batch().put("0", key, value)));
     RAM_CHECK(taken.ok());
   });
 }
@@ -184,7 +184,7 @@ class Village {
     bool has_news = true;
     store::StoreSlot slot{std::make_unique<store::Store>(1)};
     node::ReadGate gate;
-    std::shared_ptr<channels::Audience> audience = std::make_shared<channels::Audience>();
+    std::shared_ptr<channels::Subscriptions> audience = std::make_shared<channels::Subscriptions>();
     std::shared_ptr<changes::Watches> watches =
         std::make_shared<changes::Watches>(size_t{64} << 20);
     std::unique_ptr<node::NodeCore> core;

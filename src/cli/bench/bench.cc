@@ -23,7 +23,7 @@ constexpr size_t kFillPipelineMax = 64;
 // Of records on their way at once: no more than a cluster takes in before the first are late.
 constexpr size_t kFillBytes = size_t{16} << 20;
 
-using Members = std::vector<std::vector<Crew::Member>>;  // by thread
+using Members = std::vector<std::vector<LoadWorker::Member>>;  // by thread
 
 // The commands that each act sends, for records of `bytes`.
 std::vector<Request> requests_of(const BenchPlan& plan) {
@@ -47,9 +47,9 @@ Result<Members> connect(const BenchPlan& plan) {
 // Has all threads carry `load`, and waits for them.
 Result<Tally> carry(Load& load, Members& members, uint64_t seed,
                     const std::function<void(uint64_t answers)>& tell) {
-  std::vector<std::unique_ptr<Crew>> crews;
+  std::vector<std::unique_ptr<LoadWorker>> crews;
   for (size_t i = 0; i < members.size(); ++i) {
-    crews.push_back(std::make_unique<Crew>(load, members[i], i, mix64(seed + i)));
+    crews.push_back(std::make_unique<LoadWorker>(load, members[i], i, mix64(seed + i)));
   }
   std::vector<Status> ended(crews.size());
   std::atomic<size_t> at_work{crews.size()};

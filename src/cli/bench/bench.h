@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "cli/bench/crew.h"
+#include "cli/bench/load_worker.h"
 #include "cli/bench/workload.h"
 #include "cli/client/credentials.h"
 #include "ram/status.h"

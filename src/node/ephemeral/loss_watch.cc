@@ -27,7 +27,7 @@ bool LossWatch::hears_deeds() const {
   return next_ != nullptr && next_->hears_deeds();
 }
 
-void LossWatch::on_done(const value::Deed& deed) {
+void LossWatch::on_done(const value::KeyEffect& deed) {
   if (next_ != nullptr) next_->on_done(deed);
 }
 

@@ -63,7 +63,7 @@ class LossWatch final : public machine::ChangeSink {
 
   void on_published(const value::Operation& message) override;
   bool hears_deeds() const override;
-  void on_done(const value::Deed& deed) override;
+  void on_done(const value::KeyEffect& deed) override;
   void on_portion(uint32_t number) override;
   void on_changed(Revision revision, std::string_view table, std::string_view key,
                   const value::Cell& cell) override;

@@ -80,7 +80,7 @@ void Listeners::end() {
 void Listeners::tell() {
   if (deeds_.empty()) return;
   const value::KeyEvents events = machine_->key_events();
-  for (const value::Deed& deed : deeds_) {
+  for (const value::KeyEffect& deed : deeds_) {
     const value::Operation& done = deed.operation;
     if (value::is_message(done.kind)) {
       audience_.tell(channel_of(done), done.value);
@@ -106,7 +106,7 @@ bool Listeners::hears_deeds() const {
   return !audience_.is_empty() && machine_->key_events().any();
 }
 
-void Listeners::on_done(const value::Deed& deed) {
+void Listeners::on_done(const value::KeyEffect& deed) {
   deeds_.push_back(deed);
 }
 

@@ -1,5 +1,5 @@
-// Who listens at this node: to messages and to events of keys (channels/audience.h), and to all
-// that changes (changes/watches.h).
+// Who listens at this node: to messages and to events of keys (channels/subscriptions.h), and to
+// all that changes (changes/watches.h).
 //
 // They are told what a record says when it is visible. Where something was missed, since a state
 // took the place of entries, or the cluster is another, all of them end, and hear why.
@@ -13,7 +13,7 @@
 #include "base/bytes.h"
 #include "base/ids.h"
 #include "changes/watches.h"
-#include "channels/audience.h"
+#include "channels/subscriptions.h"
 #include "machine/change_sink.h"
 #include "machine/machine.h"
 #include "node/node_core.h"
@@ -24,7 +24,7 @@ namespace ram::node {
 class Listeners final : public machine::ChangeSink {
  public:
   // Both outlive this.
-  Listeners(channels::Audience& audience, changes::Watches& watches, const Mistakes& mistakes)
+  Listeners(channels::Subscriptions& audience, changes::Watches& watches, const Mistakes& mistakes)
       : audience_(audience), watches_(watches), mistakes_(mistakes) {}
 
   // ---- a state ----
@@ -55,16 +55,16 @@ class Listeners final : public machine::ChangeSink {
  private:
   void on_published(const value::Operation& message) override;
   bool hears_deeds() const override;
-  void on_done(const value::Deed& deed) override;
+  void on_done(const value::KeyEffect& deed) override;
   void on_changed(Revision revision, std::string_view table, std::string_view key,
                   const value::Cell& cell) override;
   void on_cleared(Revision revision, std::string_view table) override;
 
-  channels::Audience& audience_;
+  channels::Subscriptions& audience_;
   changes::Watches& watches_;
   const Mistakes mistakes_;
   const machine::Machine* machine_ = nullptr;  // of the record at hand
-  std::vector<value::Deed> deeds_;             // in it, messages too, and not told yet
+  std::vector<value::KeyEffect> deeds_;        // in it, messages too, and not told yet
 };
 
 }  // namespace ram::node

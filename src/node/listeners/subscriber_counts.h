@@ -16,7 +16,7 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
-#include "channels/audience.h"
+#include "channels/subscriptions.h"
 #include "node/context.h"
 #include "node/peer/peer_message.h"
 
@@ -25,7 +25,7 @@ namespace ram::node {
 class SubscriberCounts {
  public:
   // `audience` keeps them, and outlives this.
-  explicit SubscriberCounts(channels::Audience& audience) : audience_(audience) {}
+  explicit SubscriberCounts(channels::Subscriptions& audience) : audience_(audience) {}
   // Releases all waiters.
   ~SubscriberCounts();
   SubscriberCounts(const SubscriberCounts&) = delete;
@@ -54,7 +54,7 @@ class SubscriberCounts {
   void broadcast(const Context& context);
   void release(const Context& context);
 
-  channels::Audience& audience_;
+  channels::Subscriptions& audience_;
   uint64_t told_ = 0;         // up to where others were told
   uint64_t quiet_beats_ = 0;  // in which there was nothing to tell
   std::map<NodeId, Instant> heard_;

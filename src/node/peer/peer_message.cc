@@ -69,7 +69,7 @@ MemberNews read_member_news(Reader& in) {
   return news;
 }
 
-void write(Writer& out, const channels::Headcount::News& news) {
+void write(Writer& out, const channels::SubscriberCount::News& news) {
   out.varint(news.after);
   out.varint(news.up_to);
   out.varint(news.last);
@@ -85,11 +85,11 @@ void write(Writer& out, const channels::Headcount::News& news) {
   }
 }
 Subscribers read_subscribers(Reader& in) {
-  using channels::Headcount;
-  Headcount::News news{.after = in.varint(), .up_to = in.varint(), .last = in.varint()};
-  for (size_t buckets = count(in, Headcount::kBuckets); buckets > 0 && in.ok(); --buckets) {
+  using channels::SubscriberCount;
+  SubscriberCount::News news{.after = in.varint(), .up_to = in.varint(), .last = in.varint()};
+  for (size_t buckets = count(in, SubscriberCount::kBuckets); buckets > 0 && in.ok(); --buckets) {
     auto& [bucket, names] = news.buckets.emplace_back();
-    bucket = static_cast<uint32_t>(count(in, Headcount::kBuckets - 1));
+    bucket = static_cast<uint32_t>(count(in, SubscriberCount::kBuckets - 1));
     for (uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
       const uint8_t kind = in.u8();
       if (kind > static_cast<uint8_t>(ChannelKind::kSharded)) in.fail();

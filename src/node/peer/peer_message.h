@@ -21,7 +21,7 @@
 #include "base/cluster_time.h"
 #include "base/ids.h"
 #include "base/limits.h"
-#include "channels/headcount.h"
+#include "channels/subscriber_count.h"
 #include "consensus/message.h"
 #include "lease/follower_lease.h"
 #include "lease/leader_lease.h"
@@ -317,10 +317,10 @@ struct StableOnceTold {
 
 // 30 How many subscribe to what at the sender, of what changed after `after`; with heartbeats,
 // while
-//    there are any. (channels/headcount.h)
+//    there are any. (channels/subscriber_count.h)
 //    body := after up_to last count (bucket count (kind:u8 name:text subscribers)*)*
 struct Subscribers {
-  channels::Headcount::News news;
+  channels::SubscriberCount::News news;
 };
 
 // 31 What comes after that? body := after

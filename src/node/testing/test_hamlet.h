@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "changes/watches.h"
-#include "channels/audience.h"
+#include "channels/subscriptions.h"
 #include "node/node_core.h"
 #include "node/peer/peer_message.h"
 #include "node/reads/read_gate.h"
@@ -187,7 +187,7 @@ class Hamlet {
     Former former;
     store::StoreSlot slot{std::make_unique<store::Store>(1)};
     ReadGate gate;
-    std::shared_ptr<channels::Audience> audience = std::make_shared<channels::Audience>();
+    std::shared_ptr<channels::Subscriptions> audience = std::make_shared<channels::Subscriptions>();
     std::shared_ptr<changes::Watches> watches = std::make_shared<changes::Watches>(0);
     std::unique_ptr<NodeCore> core;
   };

@@ -15,7 +15,7 @@
 #include <vector>
 
 #include "changes/watches.h"
-#include "channels/audience.h"
+#include "channels/subscriptions.h"
 #include "node/node_core.h"
 #include "node/peer/peer_message.h"
 #include "node/reads/read_path.h"
@@ -83,7 +83,7 @@ class Village {
     house.slot =
         std::make_unique<store::StoreSlot>(std::make_unique<store::Store>(house.hash_seed));
     house.gate = std::make_unique<ReadGate>();
-    house.audience = std::make_shared<channels::Audience>();
+    house.audience = std::make_shared<channels::Subscriptions>();
     house.watches = std::make_shared<changes::Watches>(size_t{1} << 20);
     house.owners = std::make_shared<owners::Owners>([this] { return now_; }, [] {});
     live(at);
@@ -292,7 +292,7 @@ class Village {
   }
   NoLease why_no_lease(size_t at) { return houses_[at].core->status(now_).lease_reason; }
   NodeCore& core(size_t at) { return *houses_[at].core; }
-  channels::Audience& audience(size_t at) { return *houses_[at].audience; }
+  channels::Subscriptions& audience(size_t at) { return *houses_[at].audience; }
   changes::Watches& watches(size_t at) { return *houses_[at].watches; }
   owners::Owners& owners(size_t at) { return *houses_[at].owners; }
   bool lives(size_t at) const { return at < houses_.size() && houses_[at].core != nullptr; }
@@ -330,7 +330,7 @@ class Village {
     NodeId id;
     std::unique_ptr<store::StoreSlot> slot;
     std::unique_ptr<ReadGate> gate;
-    std::shared_ptr<channels::Audience> audience;
+    std::shared_ptr<channels::Subscriptions> audience;
     std::shared_ptr<changes::Watches> watches;
     std::shared_ptr<owners::Owners> owners;
     Wire network;

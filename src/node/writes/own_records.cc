@@ -9,7 +9,7 @@
 
 namespace ram::node {
 
-void OwnRecords::add(Parcel transaction, Instant deadline, Done done, bool allow_oom,
+void OwnRecords::add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom,
                      owners::Writers writers) {
   if (waiting_.size() >= limits_.mailbox_calls ||
       waiting_bytes_ + transaction.size() > limits_.mailbox_bytes + kTransactionBytesMax) {
@@ -38,7 +38,7 @@ void OwnRecords::pack(Instant now, size_t records_max, const Send& send, const M
   }
 }
 
-void OwnRecords::send_first(Instant now, Parcel transaction, Done done, const Send& send) {
+void OwnRecords::send_first(Instant now, HeadroomBuffer transaction, Done done, const Send& send) {
   waiting_bytes_ += transaction.size();
   waiting_.push_front({std::move(transaction), kNever, std::move(done)});
   send_next(now, {}, 1, nullptr, send);

@@ -21,9 +21,9 @@
 
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "base/headroom_buffer.h"
 #include "base/ids.h"
 #include "base/level.h"
-#include "base/parcel.h"
 #include "node/memory/memory_gate.h"
 #include "node/node_core.h"
 #include "owners/owners.h"
@@ -43,7 +43,7 @@ class OwnRecords {
   // From now on records are of `level`, which all members understand.
   void raise_to(Level level) { level_ = level; }
   // Takes a write in; kOverloaded at once if too many wait.
-  void add(Parcel transaction, Instant deadline, Done done, bool allow_oom = false,
+  void add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom = false,
            owners::Writers writers = {});
 
   // Whether what is in flight allows another record. `records_max`: in flight, if that is less than
@@ -53,7 +53,7 @@ class OwnRecords {
   // behind it, or refuse it; null: there is no memory limit.
   void pack(Instant now, size_t records_max, const Send& send, const MemoryGate* gate = nullptr);
   // Sends `transaction` at once, before all that waits.
-  void send_first(Instant now, Parcel transaction, Done done, const Send& send);
+  void send_first(Instant now, HeadroomBuffer transaction, Done done, const Send& send);
   // What is in flight may be lost.
   void doubt() { doubted_ = true; }
   // Whether it may be, and nothing was done about it yet.
@@ -91,7 +91,7 @@ class OwnRecords {
 
  private:
   struct Waiting {
-    Parcel transaction;
+    HeadroomBuffer transaction;
     Instant deadline;
     Done done;
     bool allow_oom = false;

@@ -108,7 +108,7 @@ void cas(WriteCall& call, Reply& error) {
   const std::optional<uint64_t> revision = parse_u64(call.words[2]);
   if (!revision) return error.error(kNotAnInteger);
   Args args(call.words, error, 4);
-  EndWords words;
+  ExpiryArgs words;
   bool keeps = false;
   while (args.more()) {
     if (args.flag("KEEPTTL")) {

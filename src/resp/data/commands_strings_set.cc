@@ -36,7 +36,7 @@ struct SetOptions {
   bool present = false;  // XX
   bool get = false;
   bool keep = false;  // KEEPTTL
-  EndWords end;
+  ExpiryArgs end;
 };
 
 // Returns false if it wrote an error.
@@ -83,7 +83,7 @@ AccessNeeds needs_of_set(Words words) {
 
 template <bool in_seconds>
 void setex(WriteCall& call, Reply& error) {
-  const EndWords words{.unit = TimeUnit{.in_seconds = in_seconds}, .time = call.words[2]};
+  const ExpiryArgs words{.unit = TimeUnit{.in_seconds = in_seconds}, .time = call.words[2]};
   std::optional<Until> end;
   if (!read_end(call, words, end, error)) return;
   call.batch.put(call.table, call.words[1], call.words[3], *end);
@@ -96,7 +96,7 @@ void getex(WriteCall& call, Reply& error) {
   Args args(call.words, error);
   const std::string_view key = args.next();
   bool persist = false;
-  EndWords words;
+  ExpiryArgs words;
   while (args.more()) {
     if (args.flag("PERSIST")) {
       persist = true;

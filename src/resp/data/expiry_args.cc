@@ -28,21 +28,21 @@ std::optional<Until> until(int64_t time, TimeUnit unit, WallMs now) {
   return Until(whole);
 }
 
-void EndWords::take(Args& args) {
+void ExpiryArgs::take(Args& args) {
   const std::optional<TimeUnit> named = unit_of(args.next());
   args.require(named && (!unit || unit == named));
   unit = named;
   time = args.next();
 }
 
-EndFault parse_end(const EndWords& words, WallMs now, std::optional<Until>& end) {
+EndFault parse_end(const ExpiryArgs& words, WallMs now, std::optional<Until>& end) {
   const std::optional<int64_t> time = parse_i64(words.time);
   if (!time) return EndFault::kMalformed;
   if (*time > 0) end = until(*time, *words.unit, now);
   return end ? EndFault::kNone : EndFault::kOutOfRange;
 }
 
-bool read_end(const WriteCall& call, const EndWords& words, std::optional<Until>& end,
+bool read_end(const WriteCall& call, const ExpiryArgs& words, std::optional<Until>& end,
               Reply& error) {
   if (!words.unit) return true;
   const EndFault fault = parse_end(words, call.clock.wall(), end);

@@ -28,7 +28,7 @@ std::optional<TimeUnit> unit_of(std::string_view word);
 std::optional<Until> until(int64_t time, TimeUnit unit, WallMs now);
 
 // What options of SET and GETEX say about the end.
-struct EndWords {
+struct ExpiryArgs {
   std::optional<TimeUnit> unit;  // none: no time was given
   std::string_view time;
 
@@ -39,10 +39,10 @@ struct EndWords {
 
 enum class EndFault : uint8_t { kNone, kMalformed, kOutOfRange };
 // Of a key that is set now: the end has to come. Requires: there is a unit.
-EndFault parse_end(const EndWords& words, WallMs now, std::optional<Until>& end);
+EndFault parse_end(const ExpiryArgs& words, WallMs now, std::optional<Until>& end);
 
 // The same of a write that is being made, where a time was given. False: `error` was written.
-bool read_end(const WriteCall& call, const EndWords& words, std::optional<Until>& end,
+bool read_end(const WriteCall& call, const ExpiryArgs& words, std::optional<Until>& end,
               Reply& error);
 // Puts `value` into the first key of the call, until `end`; without one for ever, or, if `keeps`,
 // for as long as the one before would have stayed.

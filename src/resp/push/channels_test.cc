@@ -233,7 +233,7 @@ TEST_F(ChannelsTest, ARightThatIsTakenAwayElsewhereIsMissedWithinASecond) {
 }
 
 TEST_F(ChannelsTest, AConfirmationWaitsUntilTheOtherNodesCountIt) {
-  channels::Audience& audience = fake_node().cluster().audience();
+  channels::Subscriptions& audience = fake_node().cluster().audience();
   audience.set_wake([] {});
   const auto count = [&] {
     for (const auto& done : audience.take_waiters()) done();

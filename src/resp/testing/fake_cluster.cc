@@ -44,14 +44,14 @@ FakeCluster::FakeCluster()
 
 Result<BatchResult> FakeCluster::commit(Batch batch) {
   expected_ = BatchAccess::expected_of(batch, *audience_);
-  Result<Parcel> transaction = BatchAccess::take(std::move(batch));
+  Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(batch));
   if (!transaction.ok()) return transaction.status();
   Result<BatchResult> result = apply(*std::move(transaction));
   expected_ = {};
   return result;
 }
 
-Result<BatchResult> FakeCluster::apply(Parcel transaction) {
+Result<BatchResult> FakeCluster::apply(HeadroomBuffer transaction) {
   machine::RecordWriter writer(kSelf, last_.next(), /*floor=*/last_, kLevelOfThis);
   writer.add(std::move(transaction));
   SharedBytes record = writer.finish();
@@ -60,7 +60,7 @@ Result<BatchResult> FakeCluster::apply(Parcel transaction) {
   watches_->history().begin(record);
   RAM_CHECK(machine_.apply(machine_.applied().next(), record.view(), this, kSelf, this));
   watches_->history().add(machine_.revision());
-  for (const value::Deed& deed : std::exchange(deeds_, {})) {
+  for (const value::KeyEffect& deed : std::exchange(deeds_, {})) {
     const value::Operation& done = deed.operation;
     const bool sharded = done.kind == value::OperationKind::kPublishSharded;
     if (value::is_message(done.kind)) {

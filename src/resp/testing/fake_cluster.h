@@ -19,7 +19,7 @@
 #include "base/cluster_time.h"
 #include "base/ids.h"
 #include "changes/watches.h"
-#include "channels/audience.h"
+#include "channels/subscriptions.h"
 #include "machine/change_sink.h"
 #include "machine/machine.h"
 #include "ram/batch.h"
@@ -35,7 +35,7 @@ class FakeCluster final : private machine::ReplySink, private machine::ChangeSin
 
   Result<BatchResult> commit(Batch batch);
   // The same, of its bytes (value/transaction_codec.h).
-  Result<BatchResult> apply(Parcel transaction);
+  Result<BatchResult> apply(HeadroomBuffer transaction);
 
   // Nothing goes by itself: a key that is due is there until it is removed.
   void pass(std::chrono::milliseconds time);
@@ -43,7 +43,7 @@ class FakeCluster final : private machine::ReplySink, private machine::ChangeSin
   size_t remove_due();
 
   const store::StoreSlot& slot() const { return slot_; }
-  channels::Audience& audience() { return *audience_; }
+  channels::Subscriptions& audience() { return *audience_; }
   // They are told at once, unless the test says when.
   changes::Watches& watches() { return *watches_; }
   void tell_at_once(bool at_once) { tells_at_once_ = at_once; }
@@ -58,7 +58,7 @@ class FakeCluster final : private machine::ReplySink, private machine::ChangeSin
   void on_gap(Sequence first, Sequence last) override;
   void on_published(const value::Operation& message) override;
   bool hears_deeds() const override { return machine_.key_events().any(); }
-  void on_done(const value::Deed& deed) override { deeds_.push_back(deed); }
+  void on_done(const value::KeyEffect& deed) override { deeds_.push_back(deed); }
   void on_changed(Revision revision, std::string_view table, std::string_view key,
                   const value::Cell& cell) override;
   void on_cleared(Revision revision, std::string_view table) override;
@@ -68,11 +68,12 @@ class FakeCluster final : private machine::ReplySink, private machine::ChangeSin
   Sequence last_;
   ElapsedMs elapsed_{1};
   WallMs wall_;
-  const std::shared_ptr<channels::Audience> audience_ = std::make_shared<channels::Audience>();
+  const std::shared_ptr<channels::Subscriptions> audience_ =
+      std::make_shared<channels::Subscriptions>();
   const std::shared_ptr<changes::Watches> watches_ =
       std::make_shared<changes::Watches>(size_t{1} << 20);
   bool tells_at_once_ = true;
-  std::vector<value::Deed> deeds_;              // of the record at hand, and messages
+  std::vector<value::KeyEffect> deeds_;         // of the record at hand, and messages
   BatchAccess::Expected expected_;              // of the batch at hand
   Result<BatchResult> result_ = BatchResult();  // of what was applied last
 };

@@ -37,7 +37,7 @@ struct TopicOrder {
   }
 };
 
-class Headcount {
+class SubscriberCount {
  public:
   // The first kPatternBuckets are for patterns: they are looked through for each message.
   static constexpr size_t kPatternBuckets = 16;

@@ -14,14 +14,14 @@
 
 namespace ram {
 
-class Parcel {
+class HeadroomBuffer {
  public:
   // Enough for the heads of a transaction and of its record. For more room is made, by a copy.
   static constexpr size_t kRoom = 80;
 
-  Parcel() = default;
+  HeadroomBuffer() = default;
   // `bytes` from `room` on. Not explicit: most have no room, and are strings until then.
-  Parcel(std::string bytes, size_t room = 0)  // NOLINT(google-explicit-constructor)
+  HeadroomBuffer(std::string bytes, size_t room = 0)  // NOLINT(google-explicit-constructor)
       : bytes_(std::move(bytes)), room_(room) {}
 
   std::string_view view() const { return std::string_view(bytes_).substr(room_); }

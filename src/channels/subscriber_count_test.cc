@@ -1,4 +1,4 @@
-#include "channels/headcount.h"
+#include "channels/subscriber_count.h"
 
 #include <string>
 
@@ -12,9 +12,9 @@ namespace {
 constexpr size_t kAll = size_t{1} << 30;
 
 // Every name with its count.
-std::string text_of(const Headcount& headcount) {
+std::string text_of(const SubscriberCount& headcount) {
   std::map<std::string, uint64_t> all;
-  for (size_t number = 0; number < Headcount::kBuckets; ++number) {
+  for (size_t number = 0; number < SubscriberCount::kBuckets; ++number) {
     for (const auto& [topic, count] : headcount.bucket(number)) {
       all[std::to_string(static_cast<int>(topic.kind)) + topic.name] = count;
     }
@@ -24,8 +24,8 @@ std::string text_of(const Headcount& headcount) {
   return text;
 }
 
-TEST(Headcount, KindsAreApart) {
-  Headcount counts;
+TEST(SubscriberCount, KindsAreApart) {
+  SubscriberCount counts;
   counts.set({ChannelKind::kPlain, "a"}, 2);
   counts.set({ChannelKind::kSharded, "a"}, 3);
   counts.set({ChannelKind::kPattern, "a"}, 4);
@@ -37,13 +37,13 @@ TEST(Headcount, KindsAreApart) {
   EXPECT_EQ(text_of(counts), "");
 }
 
-TEST(Headcount, WhatIsHeardLateOrTooEarlyOrAgainChangesNothing) {
-  Headcount here, there;
+TEST(SubscriberCount, WhatIsHeardLateOrTooEarlyOrAgainChangesNothing) {
+  SubscriberCount here, there;
   here.set({ChannelKind::kPlain, "a"}, 1);
-  const Headcount::News first = here.news(0, kAll);
+  const SubscriberCount::News first = here.news(0, kAll);
   here.set({ChannelKind::kPlain, "a"}, 0);
   here.set({ChannelKind::kPlain, "b"}, 1);
-  const Headcount::News second = here.news(first.up_to, kAll);
+  const SubscriberCount::News second = here.news(first.up_to, kAll);
 
   there.hear(second);
   EXPECT_EQ(there.last(), 0U) << "something is missing before it";
@@ -55,15 +55,15 @@ TEST(Headcount, WhatIsHeardLateOrTooEarlyOrAgainChangesNothing) {
   EXPECT_EQ(there.last(), here.last());
 }
 
-TEST(Headcount, ToldInPiecesWhileItChangesEndsEqual) {
+TEST(SubscriberCount, ToldInPiecesWhileItChangesEndsEqual) {
   Random random(5);
-  Headcount here, there;
+  SubscriberCount here, there;
   for (int round = 0; round < 20'000; ++round) {
     const std::string name = "c" + std::to_string(random.below(300));
     const auto kind = static_cast<ChannelKind>(random.below(3));
     here.set({kind, name}, random.below(3));
     // Half of what is told gets lost.
-    if (const Headcount::News news = here.news(there.last(), 50); random.one_in(2)) {
+    if (const SubscriberCount::News news = here.news(there.last(), 50); random.one_in(2)) {
       EXPECT_LE(news.buckets.size(), 4U);
       there.hear(news);
     }
@@ -72,14 +72,14 @@ TEST(Headcount, ToldInPiecesWhileItChangesEndsEqual) {
   EXPECT_EQ(text_of(there), text_of(here));
 }
 
-TEST(Headcount, ABucketThatWasMadeToBeHugeIsToldInPart) {
-  Headcount here, there;
+TEST(SubscriberCount, ABucketThatWasMadeToBeHugeIsToldInPart) {
+  SubscriberCount here, there;
   const std::string head(60'000, 'x');
-  const size_t meet = Headcount::bucket_of({ChannelKind::kPlain, head});
+  const size_t meet = SubscriberCount::bucket_of({ChannelKind::kPlain, head});
   here.set({ChannelKind::kPlain, head}, 1);
   for (int i = 0; i < 5'000; ++i) {
     const std::string name = "n" + std::to_string(i);
-    if (Headcount::bucket_of({ChannelKind::kPlain, name}) == meet) {
+    if (SubscriberCount::bucket_of({ChannelKind::kPlain, name}) == meet) {
       here.set({ChannelKind::kPlain, name}, 1);
     }
   }

@@ -1,4 +1,4 @@
-#include "channels/audience.h"
+#include "channels/subscriptions.h"
 
 #include <algorithm>
 #include <iterator>
@@ -11,10 +11,10 @@
 
 namespace ram {
 
-// A listener. It is in the Audience's lists until it or the subscription has ended.
+// A listener. It is in the Subscriptions's lists until it or the subscription has ended.
 struct Subscription::Inside {
-  Inside(std::weak_ptr<channels::Audience> at, channels::TopicView to,
-         channels::Audience::Listener hears)
+  Inside(std::weak_ptr<channels::Subscriptions> at, channels::TopicView to,
+         channels::Subscriptions::Listener hears)
       : audience(std::move(at)), topic{to.kind, std::string(to.name)}, listener(std::move(hears)) {}
 
   void hear(const Result<Message>& heard) {
@@ -24,15 +24,15 @@ struct Subscription::Inside {
     listener(heard);
   }
 
-  const std::weak_ptr<channels::Audience> audience;
+  const std::weak_ptr<channels::Subscriptions> audience;
   const channels::Topic topic;
-  // Under the Audience's lock.
+  // Under the Subscriptions's lock.
   uint64_t count = 1;
   bool is_listed = false;
   // Held while the listener is called, which may end its own subscription.
   std::recursive_mutex calling;
   bool ended = false;
-  const channels::Audience::Listener listener;
+  const channels::Subscriptions::Listener listener;
   const HomeProcess home;
 };
 
@@ -94,7 +94,7 @@ size_t bytes_of(std::string_view name) {
 
 // ---- who listens ----
 
-Result<Subscription> Audience::subscribe(TopicView topic, Listener listener) {
+Result<Subscription> Subscriptions::subscribe(TopicView topic, Listener listener) {
   if (topic.kind == ChannelKind::kPattern && topic.name.size() > kPatternBytesMax) {
     return too_long("a channel pattern", kPatternBytesMax);
   }
@@ -114,7 +114,7 @@ Result<Subscription> Audience::subscribe(TopicView topic, Listener listener) {
   return Subscription(std::move(ear));
 }
 
-void Audience::remove(Subscription::Inside& ear) {
+void Subscriptions::remove(Subscription::Inside& ear) {
   const std::lock_guard lock(mutex_);
   if (!std::exchange(ear.is_listed, false)) return;
   const auto found = topics_.find(ear.topic);
@@ -125,11 +125,11 @@ void Audience::remove(Subscription::Inside& ear) {
   listeners_.fetch_sub(1, std::memory_order_release);
 }
 
-void Audience::count_more(TopicView topic, uint64_t more) {
+void Subscriptions::count_more(TopicView topic, uint64_t more) {
   own_.set(topic, own_.count(topic) + more);
 }
 
-void Audience::tell(TopicView channel, std::string_view text) {
+void Subscriptions::tell(TopicView channel, std::string_view text) {
   {
     const std::lock_guard lock(mutex_);
     const auto call = [this](const Ears& ears) {
@@ -147,12 +147,12 @@ void Audience::tell(TopicView channel, std::string_view text) {
   called_.clear();
 }
 
-void Audience::open() {
+void Subscriptions::open() {
   const std::lock_guard lock(mutex_);
   closed_ = Status();
 }
 
-void Audience::end_all(const Status& why) {
+void Subscriptions::end_all(const Status& why) {
   Ears all;
   {
     const std::lock_guard lock(mutex_);
@@ -166,7 +166,7 @@ void Audience::end_all(const Status& why) {
   for (const auto& ear : all) ear->hear(why);
 }
 
-void Audience::close(const Status& why) {
+void Subscriptions::close(const Status& why) {
   {
     const std::lock_guard lock(mutex_);
     closed_ = why;
@@ -178,12 +178,12 @@ void Audience::close(const Status& why) {
 
 // ---- how many ----
 
-void Audience::set_wake(std::function<void()> wake) {
+void Subscriptions::set_wake(std::function<void()> wake) {
   const std::lock_guard lock(mutex_);
   wake_ = std::move(wake);
 }
 
-void Audience::when_counted(std::function<void()> done) {
+void Subscriptions::when_counted(std::function<void()> done) {
   {
     const std::lock_guard lock(mutex_);
     if (wake_ && closed_.ok()) {
@@ -195,31 +195,31 @@ void Audience::when_counted(std::function<void()> done) {
   done();
 }
 
-std::vector<std::function<void()>> Audience::take_waiters() {
+std::vector<std::function<void()>> Subscriptions::take_waiters() {
   const std::lock_guard lock(mutex_);
   has_waiters_.store(false);
   return std::exchange(waiters_, {});
 }
 
-uint64_t Audience::count(TopicView topic) const {
+uint64_t Subscriptions::count(TopicView topic) const {
   const std::lock_guard lock(mutex_);
   uint64_t count = own_.count(topic);
   for (const auto& [node, theirs] : others_) count += theirs.count(topic);
   return count;
 }
 
-uint64_t Audience::reached_by(TopicView channel) const {
+uint64_t Subscriptions::reached_by(TopicView channel) const {
   uint64_t reached = count(channel);
   if (channel.kind != ChannelKind::kPlain) return reached;
   // Copied and then matched, as the node's thread waits for the lock.
   std::string names;
   std::vector<std::pair<size_t, uint64_t>> patterns;  // where each ends in `names`; its subscribers
-  for (size_t number = 0; number < Headcount::kPatternBuckets; ++number) {
+  for (size_t number = 0; number < SubscriberCount::kPatternBuckets; ++number) {
     names.clear();
     patterns.clear();
     {
       const std::lock_guard lock(mutex_);
-      const auto add = [&](const Headcount& headcount) {
+      const auto add = [&](const SubscriberCount& headcount) {
         for_each_candidate(headcount.bucket(number), channel.name, [&](const auto& pattern) {
           names += pattern.first.name;
           patterns.emplace_back(names.size(), pattern.second);
@@ -238,15 +238,15 @@ uint64_t Audience::reached_by(TopicView channel) const {
   return reached;
 }
 
-void Audience::for_each(ChannelKind kind,
-                        FunctionRef<void(std::string_view name, uint64_t subscribers)> each) const {
+void Subscriptions::for_each(
+    ChannelKind kind, FunctionRef<void(std::string_view name, uint64_t subscribers)> each) const {
   const bool patterns = kind == ChannelKind::kPattern;
-  const size_t end = patterns ? Headcount::kPatternBuckets : Headcount::kBuckets;
-  for (size_t number = patterns ? 0 : Headcount::kPatternBuckets; number < end; ++number) {
-    Headcount::Bucket names;
+  const size_t end = patterns ? SubscriberCount::kPatternBuckets : SubscriberCount::kBuckets;
+  for (size_t number = patterns ? 0 : SubscriberCount::kPatternBuckets; number < end; ++number) {
+    SubscriberCount::Bucket names;
     {
       const std::lock_guard lock(mutex_);
-      const auto add = [&](const Headcount& headcount) {
+      const auto add = [&](const SubscriberCount& headcount) {
         for (const auto& [topic, subscribers] : headcount.bucket(number)) {
           if (topic.kind == kind) names[topic] += subscribers;
         }
@@ -258,24 +258,24 @@ void Audience::for_each(ChannelKind kind,
   }
 }
 
-Headcount::News Audience::news(uint64_t after, size_t bytes_max) const {
+SubscriberCount::News Subscriptions::news(uint64_t after, size_t bytes_max) const {
   const std::lock_guard lock(mutex_);
   return own_.news(after, bytes_max);
 }
 
-uint64_t Audience::last() const {
+uint64_t Subscriptions::last() const {
   const std::lock_guard lock(mutex_);
   return own_.last();
 }
 
-uint64_t Audience::hear(NodeId node, Headcount::News news) {
+uint64_t Subscriptions::hear(NodeId node, SubscriberCount::News news) {
   const std::lock_guard lock(mutex_);
-  Headcount& theirs = others_[node];
+  SubscriberCount& theirs = others_[node];
   theirs.hear(std::move(news));
   return theirs.last();
 }
 
-void Audience::forget(NodeId node) {
+void Subscriptions::forget(NodeId node) {
   const std::lock_guard lock(mutex_);
   others_.erase(node);
 }

@@ -1,4 +1,4 @@
-#include "cli/bench/crew.h"
+#include "cli/bench/load_worker.h"
 
 #include <sys/epoll.h>
 #include <sys/timerfd.h>
@@ -45,7 +45,7 @@ uint64_t Tally::answers() const {
 
 // ---- its connections ----
 
-Crew::Crew(Load& load, std::vector<Member>& members, size_t number, uint64_t seed)
+LoadWorker::LoadWorker(Load& load, std::vector<Member>& members, size_t number, uint64_t seed)
     : load_(load),
       number_(number),
       random_(seed),
@@ -69,12 +69,12 @@ Crew::Crew(Load& load, std::vector<Member>& members, size_t number, uint64_t see
   }
 }
 
-Crew::~Crew() {
+LoadWorker::~LoadWorker() {
   close(timer_);
   close(poll_);
 }
 
-Status Crew::run() {
+Status LoadWorker::run() {
   std::array<epoll_event, 128> events{};
   BenchTime now = steady_clock::now();
   tally_.last_answer = now;
@@ -114,7 +114,7 @@ Status Crew::run() {
 
 // Waking late would count as the servers' latency. The timeout of epoll_wait has only milliseconds
 // and epoll_pwait2 needs Linux 5.11, so a timer ends the wait.
-int Crew::timeout_ms_until(BenchTime due, BenchTime now) {
+int LoadWorker::timeout_ms_until(BenchTime due, BenchTime now) {
   if (due <= now) return 0;
   if (std::exchange(timer_due_, due) != due) {
     const nanoseconds at = due.time_since_epoch();  // steady_clock is CLOCK_MONOTONIC
@@ -126,7 +126,7 @@ int Crew::timeout_ms_until(BenchTime due, BenchTime now) {
 
 // ---- sending ----
 
-bool Crew::next_due(BenchTime now, BenchTime& due) {
+bool LoadWorker::next_due(BenchTime now, BenchTime& due) {
   if (load_.stop || load_.left <= 0 || now >= load_.end + kOvertime) return false;
   due = now;
   if (load_.rate > 0) {
@@ -137,7 +137,7 @@ bool Crew::next_due(BenchTime now, BenchTime& due) {
   return due < load_.end;
 }
 
-void Crew::send_due(BenchTime now) {
+void LoadWorker::send_due(BenchTime now) {
   for (BenchTime due; !free_.empty() && next_due(now, due) && due <= now;) {
     if (load_.left.fetch_sub(1) <= 0) return;
     Client& client = *free_.front();
@@ -146,7 +146,7 @@ void Crew::send_due(BenchTime now) {
   }
 }
 
-void Crew::begin(Client& client, BenchTime due) {
+void LoadWorker::begin(Client& client, BenchTime due) {
   const Act act = load_.workload.next(random_);
   const Next next = act == Act::kReadModifyWrite             ? Next::kWrite
                     : act == Act::kRead || act == Act::kScan ? Next::kNothing
@@ -166,7 +166,7 @@ void Crew::begin(Client& client, BenchTime due) {
   ++in_flight_;
 }
 
-Status Crew::flush(Client& client) {
+Status LoadWorker::flush(Client& client) {
   if (client.is_full) return {};
   if (std::exchange(client.owes_wait, false)) {
     client.out += load_.wait;
@@ -181,7 +181,7 @@ Status Crew::flush(Client& client) {
   return closed(client);
 }
 
-Status Crew::closed(const Client& client) {
+Status LoadWorker::closed(const Client& client) {
   const std::string& address = client.member->address;
   if (Status failure = client.member->connection.tls_failure(address); !failure.ok())
     return failure;
@@ -190,7 +190,7 @@ Status Crew::closed(const Client& client) {
                              "client limit (--max-clients)");
 }
 
-void Crew::watch(Client& client, bool is_full) {
+void LoadWorker::watch(Client& client, bool is_full) {
   client.is_full = is_full;
   epoll_event event{.events = EPOLLIN | (is_full ? uint32_t{EPOLLOUT} : 0),
                     .data = {.ptr = &client}};
@@ -199,7 +199,7 @@ void Crew::watch(Client& client, bool is_full) {
 
 // ---- answers ----
 
-Status Crew::read(Client& client) {
+Status LoadWorker::read(Client& client) {
   input_.clear();
   const Connection::Progress progress = client.member->connection.pull(input_);
   const BenchTime now = steady_clock::now();
@@ -221,7 +221,7 @@ Status Crew::read(Client& client) {
 }
 
 // For an error, or a reply that no request was waiting for.
-Status Crew::check_unusual_reply(const Client& client) {
+Status LoadWorker::check_unusual_reply(const Client& client) {
   const std::string& address = client.member->address;
   const std::string& error = client.reader.error();
   if (Status rejected = explain_rejection(address, error); !rejected.ok()) return rejected;
@@ -231,7 +231,7 @@ Status Crew::check_unusual_reply(const Client& client) {
       address + " sent a reply without a request; use a --command that has exactly one reply");
 }
 
-void Crew::landed(Client& client, BenchTime now) {
+void LoadWorker::landed(Client& client, BenchTime now) {
   const Flight flight = client.flights.front();
   client.flights.pop_front();
   tally_.last_answer = now;
@@ -252,7 +252,7 @@ void Crew::landed(Client& client, BenchTime now) {
 }
 
 // The reader has the answer that ended it.
-void Crew::done(Client& client, const Flight& flight, BenchTime now) {
+void LoadWorker::done(Client& client, const Flight& flight, BenchTime now) {
   const bool failed = !client.reader.error().empty();
   --in_flight_;
   free_.push_back(&client);

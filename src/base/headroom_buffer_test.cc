@@ -1,4 +1,4 @@
-#include "base/parcel.h"
+#include "base/headroom_buffer.h"
 
 #include <gtest/gtest.h>
 
@@ -7,8 +7,8 @@
 namespace ram {
 namespace {
 
-TEST(Parcel, HeadsGoInFrontWithoutACopyWhileThereIsRoom) {
-  Parcel parcel(std::string(8, '.') + "a long enough content", 8);
+TEST(HeadroomBuffer, HeadsGoInFrontWithoutACopyWhileThereIsRoom) {
+  HeadroomBuffer parcel(std::string(8, '.') + "a long enough content", 8);
   const char* const place = parcel.view().data();
   parcel.put_in_front("head ");
   parcel.put_in_front("the");
@@ -19,8 +19,8 @@ TEST(Parcel, HeadsGoInFrontWithoutACopyWhileThereIsRoom) {
   EXPECT_EQ(shared.view().data() + 8, place);
 }
 
-TEST(Parcel, RoomIsMadeForMore) {
-  Parcel parcel(std::string("...content"), 3);
+TEST(HeadroomBuffer, RoomIsMadeForMore) {
+  HeadroomBuffer parcel(std::string("...content"), 3);
   parcel.put_in_front("a head that is longer, ");
   EXPECT_EQ(parcel.view(), "a head that is longer, content");
   parcel.put_in_front("and ");
@@ -29,11 +29,11 @@ TEST(Parcel, RoomIsMadeForMore) {
   EXPECT_EQ(std::move(parcel).share().view(), "and a head that is longer, content, and more");
 }
 
-TEST(Parcel, AStringIsOneWithoutRoom) {
-  Parcel parcel = std::string("short");
+TEST(HeadroomBuffer, AStringIsOneWithoutRoom) {
+  HeadroomBuffer parcel = std::string("short");
   parcel.put_in_front("");
   EXPECT_EQ(std::move(parcel).share().view(), "short");
-  EXPECT_EQ(Parcel().view(), "");
+  EXPECT_EQ(HeadroomBuffer().view(), "");
 }
 
 }  // namespace

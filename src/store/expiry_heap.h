@@ -23,7 +23,7 @@
 namespace ram::store {
 
 template <class T>
-class EndHeap {
+class ExpiryHeap {
  public:
   struct Member {
     ElapsedMs at;
@@ -32,9 +32,9 @@ class EndHeap {
   static constexpr uint32_t kChildren = 4;
 
   // `blocks` counts its memory.
-  explicit EndHeap(Blocks& blocks) : blocks_(blocks) {}
-  EndHeap(const EndHeap&) = delete;
-  ~EndHeap() {
+  explicit ExpiryHeap(Blocks& blocks) : blocks_(blocks) {}
+  ExpiryHeap(const ExpiryHeap&) = delete;
+  ~ExpiryHeap() {
     while (!chunks_.empty()) free_last_chunk();
   }
 

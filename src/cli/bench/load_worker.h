@@ -61,7 +61,7 @@ struct Tally {
   uint64_t answers() const;
 };
 
-class Crew {
+class LoadWorker {
  public:
   struct Member {
     std::string address;
@@ -69,9 +69,9 @@ class Crew {
   };
 
   // `number`: of this thread, from 0.
-  Crew(Load& load, std::vector<Member>& members, size_t number, uint64_t seed);
-  ~Crew();
-  Crew(const Crew&) = delete;
+  LoadWorker(Load& load, std::vector<Member>& members, size_t number, uint64_t seed);
+  ~LoadWorker();
+  LoadWorker(const LoadWorker&) = delete;
 
   // Until all was sent that is to be, and answered. kUnavailable: a connection ended, or answers
   // stayed away.

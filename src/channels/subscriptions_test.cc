@@ -1,4 +1,4 @@
-#include "channels/audience.h"
+#include "channels/subscriptions.h"
 
 #include <atomic>
 #include <map>
@@ -20,7 +20,7 @@ class AudienceTest : public ::testing::Test {
  protected:
   AudienceTest() { audience->open(); }
 
-  Audience::Listener listener(const std::string& name) {
+  Subscriptions::Listener listener(const std::string& name) {
     return [this, name](const Result<Message>& heard) {
       said += name + ":";
       if (heard.ok()) {
@@ -40,7 +40,7 @@ class AudienceTest : public ::testing::Test {
     return std::exchange(said, {});
   }
 
-  const std::shared_ptr<Audience> audience = std::make_shared<Audience>();
+  const std::shared_ptr<Subscriptions> audience = std::make_shared<Subscriptions>();
   std::string said;
 };
 
@@ -95,7 +95,7 @@ TEST_F(AudienceTest, CountsAreOfAllNodes) {
   Subscription one = subscribe(ChannelKind::kPlain, "a", "one");
   one.count_as(5);
   const Subscription two = subscribe(ChannelKind::kPattern, "*", "two");
-  Headcount elsewhere;
+  SubscriberCount elsewhere;
   elsewhere.set({ChannelKind::kPlain, "a"}, 2);
   elsewhere.set({ChannelKind::kPlain, "b"}, 1);
   elsewhere.set({ChannelKind::kPattern, "[ab]"}, 3);

@@ -22,13 +22,13 @@
 
 #include "base/function_ref.h"
 #include "base/ids.h"
-#include "channels/headcount.h"
+#include "channels/subscriber_count.h"
 #include "ram/message.h"
 #include "ram/status.h"
 
 namespace ram::channels {
 
-class Audience : public std::enable_shared_from_this<Audience> {
+class Subscriptions : public std::enable_shared_from_this<Subscriptions> {
  public:
   using Listener = std::function<void(Result<Message>)>;
 
@@ -63,10 +63,10 @@ class Audience : public std::enable_shared_from_this<Audience> {
   void close(const Status& why);
 
   // How many subscribe here: for others.
-  Headcount::News news(uint64_t after, size_t bytes_max) const;
+  SubscriberCount::News news(uint64_t after, size_t bytes_max) const;
   uint64_t last() const;
   // What `node` says of itself. Returns up to where it was heard.
-  uint64_t hear(NodeId node, Headcount::News news);
+  uint64_t hear(NodeId node, SubscriberCount::News news);
   void forget(NodeId node);
 
  private:
@@ -87,8 +87,8 @@ class Audience : public std::enable_shared_from_this<Audience> {
   std::map<Topic, Ears, TopicOrder> topics_;
   size_t bytes_ = 0;  // of topics_, about
   Status closed_ = Status::joining("this node is not part of a cluster yet");
-  Headcount own_;
-  std::map<NodeId, Headcount> others_;
+  SubscriberCount own_;
+  std::map<NodeId, SubscriberCount> others_;
 
   Ears called_;  // the node's thread: kept for its memory
 };

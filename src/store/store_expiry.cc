@@ -11,7 +11,7 @@
 namespace ram::store {
 void Store::order(Table& table, Entry* entry, const Entry* old) {
   Root& root = table.root();
-  EndHeap<Entry>& ends = root.ends;
+  ExpiryHeap<Entry>& ends = root.ends;
   const bool is_placed = old != nullptr && old->ends();
   const uint32_t before = ends.size();
   const size_t bytes_before = root.ending_bytes;
@@ -34,7 +34,7 @@ void Store::order(Table& table, Entry* entry, const Entry* old) {
 }
 
 void Store::order(Table& table, bool is_placed) {
-  const EndHeap<Entry>& ends = table.root().ends;
+  const ExpiryHeap<Entry>& ends = table.root().ends;
   if (ends.size() == 0) {
     if (is_placed) ends_.remove(table.end_place());
   } else if (!is_placed) {
@@ -67,7 +67,7 @@ size_t Store::due(ElapsedMs until, size_t count, FunctionRef<void(const Table&, 
     offer({at, table, nullptr, static_cast<uint32_t>(place)});
   };
   const auto offer_entry = [&](const Table& table, uint64_t place) {
-    const EndHeap<Entry>& ends = table.root().ends;
+    const ExpiryHeap<Entry>& ends = table.root().ends;
     if (place >= ends.size()) return;
     const auto& [at, entry] = ends.at(static_cast<uint32_t>(place));
     offer({at, &table, entry, static_cast<uint32_t>(place)});
@@ -79,8 +79,8 @@ size_t Store::due(ElapsedMs until, size_t count, FunctionRef<void(const Table&, 
     std::pop_heap(next.begin(), next.end(), later);
     const Next first = next.back();
     next.pop_back();
-    const uint64_t child = uint64_t{first.place} * EndHeap<Table>::kChildren + 1;
-    for (uint64_t i = 0; i < EndHeap<Table>::kChildren; ++i) {
+    const uint64_t child = uint64_t{first.place} * ExpiryHeap<Table>::kChildren + 1;
+    for (uint64_t i = 0; i < ExpiryHeap<Table>::kChildren; ++i) {
       if (first.entry == nullptr) {
         offer_table(child + i);
       } else {

@@ -9,7 +9,7 @@
 
 namespace ram::value {
 
-struct Deed {
+struct KeyEffect {
   Operation operation;
   std::string_view called = {};  // an event (key_events.h); empty: that of its kind
   bool was_there = false;        // the key, before

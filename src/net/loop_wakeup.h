@@ -11,11 +11,11 @@
 
 namespace ram::net {
 
-class Bell {
+class LoopWakeup {
  public:
-  Bell();
-  Bell(const Bell&) = delete;
-  ~Bell();
+  LoopWakeup();
+  LoopWakeup(const LoopWakeup&) = delete;
+  ~LoopWakeup();
 
   // Who hears it sees all that this thread did before.
   void ring();

@@ -18,7 +18,7 @@
 
 namespace ram::store {
 
-class Marks {
+class ChangeStamps {
  public:
   static constexpr size_t kCount = 4'096;
 

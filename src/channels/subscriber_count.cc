@@ -1,4 +1,4 @@
-#include "channels/headcount.h"
+#include "channels/subscriber_count.h"
 
 #include <algorithm>
 
@@ -13,7 +13,7 @@ constexpr size_t kBucketBytesMax = size_t{32} << 10;
 // A name's share of a message beside its own bytes, at most.
 constexpr size_t kNameHeadBytes = 16;
 
-const Headcount::Bucket kEmpty;
+const SubscriberCount::Bucket kEmpty;
 
 uint64_t hash_of(std::string_view name) {
   uint64_t hash = name.size();
@@ -25,29 +25,29 @@ uint64_t hash_of(std::string_view name) {
 
 }  // namespace
 
-size_t Headcount::bucket_of(TopicView topic) {
+size_t SubscriberCount::bucket_of(TopicView topic) {
   const uint64_t hash = hash_of(topic.name);
   if (topic.kind == ChannelKind::kPattern) return hash % kPatternBuckets;
   return kPatternBuckets + hash % (kBuckets - kPatternBuckets);
 }
 
-Headcount::Slot& Headcount::slot(size_t number) {
+SubscriberCount::Slot& SubscriberCount::slot(size_t number) {
   if (slots_.empty()) slots_.resize(kBuckets);
   return slots_[number];
 }
 
-const Headcount::Bucket& Headcount::bucket(size_t number) const {
+const SubscriberCount::Bucket& SubscriberCount::bucket(size_t number) const {
   return slots_.empty() ? kEmpty : slots_[number].names;
 }
 
-uint64_t Headcount::count(TopicView topic) const {
+uint64_t SubscriberCount::count(TopicView topic) const {
   if (slots_.empty()) return 0;
   const Bucket& names = slots_[bucket_of(topic)].names;
   const auto found = names.find(topic);
   return found == names.end() ? 0 : found->second;
 }
 
-void Headcount::set(TopicView topic, uint64_t count) {
+void SubscriberCount::set(TopicView topic, uint64_t count) {
   Slot& slot = this->slot(bucket_of(topic));
   const auto found = slot.names.find(topic);
   if (found == slot.names.end()) {
@@ -61,7 +61,7 @@ void Headcount::set(TopicView topic, uint64_t count) {
   slot.changed = ++last_;
 }
 
-void Headcount::clear() {
+void SubscriberCount::clear() {
   for (Slot& slot : slots_) {
     if (slot.names.empty()) continue;
     slot.names.clear();
@@ -69,7 +69,7 @@ void Headcount::clear() {
   }
 }
 
-Headcount::News Headcount::news(uint64_t after, size_t bytes_max) const {
+SubscriberCount::News SubscriberCount::news(uint64_t after, size_t bytes_max) const {
   News news{.after = after, .up_to = last_, .last = last_, .buckets = {}};
   std::vector<uint32_t> changed;
   for (uint32_t number = 0; number < slots_.size() && after < last_; ++number) {
@@ -95,7 +95,7 @@ Headcount::News Headcount::news(uint64_t after, size_t bytes_max) const {
   return news;
 }
 
-void Headcount::hear(News news) {
+void SubscriberCount::hear(News news) {
   if (news.after > last_ || news.up_to <= last_) return;
   for (std::pair<uint32_t, Bucket>& told : news.buckets) {
     slot(told.first).names = std::move(told.second);
