@@ -51,7 +51,7 @@ class Memory(unittest.TestCase):
                 for first in range(100):
                     write(node, first, 1, 100_000)
             self.assertEqual(node.status()["writes_refused"], 1)
-            nodes.wait_until(lambda: "--max-memory refused=1\n" in node.log(), "the log has it")
+            nodes.wait_until(lambda: "on all nodes refused=1\n" in node.log(), "the log has it")
 
     def test_where_there_is_too_little_to_start_it_says_so(self):
         done = subprocess.run([nodes.BINARY, "serve"], capture_output=True, text=True, timeout=30,

@@ -57,7 +57,6 @@ class Sentinel(unittest.TestCase):
             client.call("AUTH", "shop", "shop-secret")
             client.call("SENTINEL", "MASTER", "orders")
             client.call("PSUBSCRIBE", "[-+]sdown")
-            client.call("PING")  # the node's first view has been asked for before this
             leader.pause()
             while (text := client.reply()[3]).split()[-3:-2] != [b"orders"]:
                 self.assertIn(b"mymaster", text)

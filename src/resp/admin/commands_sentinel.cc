@@ -246,11 +246,11 @@ const Command kRows[] = {
 
 void ask_for_view(Node& node, std::function<void(SentinelView)> tell) {
   node.status([&node, tell = std::move(tell)](const Result<NodeStatus>& status) {
-    if (!status.ok()) return;
+    if (!status.ok()) return tell({});
     node.members([tell, status = *status](const Result<std::vector<Member>>& members) {
-      if (!members.ok()) return;
+      if (!members.ok()) return tell({});
       const sentinel_family::WatchedCluster watched(status, *members, "");
-      if (watched.master() == nullptr) return;
+      if (watched.master() == nullptr) return tell({});
       SentinelView view{.self = {}, .master = watched.master()->client, .is_up = {}};
       for (const Member& member : watched.members()) {
         if (watched.is_self(member)) view.self = member.client;

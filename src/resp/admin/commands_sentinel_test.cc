@@ -82,6 +82,15 @@ TEST_F(Sentinel, ClientsHearOfAnotherMasterOnceForEachSubscription) {
   EXPECT_EQ(look(), "");
 }
 
+TEST_F(Sentinel, ASubscriptionIsConfirmedOnlyWhenTheMasterIsKnown) {
+  TestClient& client = connect();
+  client.type("SUBSCRIBE +switch-master\r\n");
+  front_->turn();
+  EXPECT_EQ(client.replies(), "");
+  settle();
+  EXPECT_NE(client.replies().find("subscribe"), std::string::npos);
+}
+
 TEST_F(Sentinel, AFailoverIsAnnouncedUnderTheNamesInUse) {
   FrontOptions options;
   options.master_name = "orders";

@@ -68,6 +68,11 @@ Status Channels::subscribe(Subscriber& subscriber, const Topic& topic) {
   }
   group.clients.emplace(subscriber.state().id, &subscriber);
   count(group);
+  // The confirmation waits for the first view: a change right after it must make an event.
+  if (sentinel_.lacks_view_for(topic)) {
+    ++subscriber.state().uncounted;
+    sentinel_.poll_for(subscriber.state().id);
+  }
   // Nobody can publish on a local topic, so its count does not matter.
   if (subscriber.state().topics.add(topic) && !is_local(topic)) {
     hold_until_counted(subscriber, group);
@@ -169,7 +174,7 @@ void Channels::tell_sentinel_events() {
 
 void Channels::deliver(const Completed::Heard& heard) {
   if (heard.topic == SentinelEvents::kNumber) {
-    if (sentinel_.update()) tell_sentinel_events();
+    while (sentinel_.update()) tell_sentinel_events();
     return;
   }
   const auto found = by_number_.find(heard.topic);

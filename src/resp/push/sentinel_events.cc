@@ -1,6 +1,7 @@
 #include "resp/push/sentinel_events.h"
 
 #include <algorithm>
+#include <deque>
 #include <iterator>
 #include <mutex>
 #include <optional>
@@ -124,7 +125,7 @@ bool SentinelEvent::is_for(const Topic& topic) const {
 
 struct SentinelEvents::Inbox {
   std::mutex mutex;
-  SentinelView view;
+  std::deque<SentinelView> views;
 };
 
 SentinelEvents::SentinelEvents(Node& node, std::shared_ptr<Completions> completions,
@@ -149,10 +150,11 @@ void SentinelEvents::want(const Topic& topic) {
   const auto is_for_topic = [&](std::string_view channel) {
     return SentinelEvent{channel, {}}.is_for(topic);
   };
-  if (std::ranges::none_of(kSentEvents, is_for_topic)) return;
-  topics_.insert(topic);
-  // At once: a master that is gone by the next poll would never be known as the one before.
-  if (now_.master.empty()) poll();
+  if (std::ranges::any_of(kSentEvents, is_for_topic)) topics_.insert(topic);
+}
+
+bool SentinelEvents::lacks_view_for(const Topic& topic) const {
+  return now_.master.empty() && topics_.contains(topic);
 }
 
 void SentinelEvents::forget(const Topic& topic) {
@@ -172,21 +174,36 @@ void SentinelEvents::note_name(std::string_view name) {
 }
 
 void SentinelEvents::poll() {
-  if (topics_.empty()) return;
-  ask_for_view(node_, [completions = completions_, inbox = inbox_](SentinelView view) {
-    {
-      const std::lock_guard lock(inbox->mutex);
-      inbox->view = std::move(view);
+  if (!topics_.empty()) ask(std::nullopt);
+}
+
+void SentinelEvents::poll_for(uint64_t client) {
+  ask(client);
+}
+
+void SentinelEvents::ask(std::optional<uint64_t> waiting_client) {
+  auto tell = [completions = completions_, inbox = inbox_, waiting_client](SentinelView view) {
+    if (!view.master.empty()) {
+      {
+        const std::lock_guard lock(inbox->mutex);
+        inbox->views.push_back(std::move(view));
+      }
+      completions->push_heard(kNumber, Message{});
     }
-    completions->push_heard(kNumber, Message{});
-  });
+    if (waiting_client) completions->push_counted(*waiting_client);
+  };
+  ask_for_view(node_, std::move(tell));
 }
 
 bool SentinelEvents::update() {
-  if (topics_.empty()) return false;
   const std::lock_guard lock(inbox_->mutex);
-  before_ = std::exchange(now_, inbox_->view);
-  return !before_.master.empty() && before_ != now_;
+  if (topics_.empty()) inbox_->views.clear();
+  while (!inbox_->views.empty()) {
+    before_ = std::exchange(now_, std::move(inbox_->views.front()));
+    inbox_->views.pop_front();
+    if (!before_.master.empty() && before_ != now_) return true;
+  }
+  return false;
 }
 
 std::vector<SentinelEvent> SentinelEvents::events(const std::string& unadvertised_address) const {

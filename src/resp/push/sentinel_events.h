@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -66,13 +67,19 @@ class SentinelEvents {
 
   // Asks the node for its view. A Completed::Heard with kNumber says that it has come.
   void poll();
-  // Takes the view that has come. True if it differs from the one before.
+  // True if a subscriber of `topic` could miss an event, as there is no view to compare with yet.
+  bool lacks_view_for(const Topic& topic) const;
+  // As poll(); then Completed::counted has `client`, also if the node has no view.
+  void poll_for(uint64_t client);
+  // Takes views that have come, up to one that differs from the one before. False: there is none.
   bool update();
   // What the last update changed. `unadvertised_address`: see SubscriberState.
   std::vector<SentinelEvent> events(const std::string& unadvertised_address) const;
 
  private:
   struct Inbox;
+
+  void ask(std::optional<uint64_t> waiting_client);
 
   Node& node_;
   const std::shared_ptr<Completions> completions_;
@@ -87,7 +94,8 @@ class SentinelEvents {
 // `address`, with the host of `advertised` if its own is a wildcard.
 std::string with_host(const std::string& address, const std::string& advertised);
 
-// Calls `tell` in the node's thread, if the node can name a master (commands_sentinel.cc).
+// Calls `tell` in the node's thread; the view is empty if the node can name no master
+// (commands_sentinel.cc).
 void ask_for_view(Node& node, std::function<void(SentinelView)> tell);
 
 }  // namespace ram::resp
