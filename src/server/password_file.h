@@ -1,4 +1,5 @@
-// --password-file of a node: read when it starts, and again as base/followed_files.h says.
+// A node's --password-file. It is read at start-up, and reloaded as base/followed_files.h
+// describes.
 #pragma once
 
 #include <functional>
@@ -18,26 +19,26 @@ class PasswordFile {
  public:
   using Log = std::function<void(Severity, std::string_view)>;
 
-  // An empty path: there is none. kInvalid: "--password-file: ...".
+  // An empty path means no file. Errors: kInvalid, "--password-file: ...".
   static Result<std::shared_ptr<PasswordFile>> open(const std::string& path, const Log& log);
 
-  // Gives them the passwords, now and whenever there are others. Once, before all that follows.
+  // Gives `users` the passwords, now and after each change. Call it once, before look().
   void tell(std::shared_ptr<access::Users> users);
-  // Reads it again, if that is due. If it cannot be read all stays as it was. To be called now and
-  // then, by one thread.
+  // Reloads the file if that is due. If it is unreadable, the passwords stay as they are. Call it
+  // periodically, from one thread.
   void look();
 
  private:
   PasswordFile(std::string path, Log log)
       : path_(std::move(path)), log_(std::move(log)), followed_({path_}) {}
-  // Of each password in it.
+  // The hash of each password in the file.
   Result<std::vector<std::string>> hashes() const;
   void read() const;
 
   const std::string path_;
   const Log log_;
   FollowedFiles followed_;
-  std::vector<std::string> first_;  // as it was at the start
+  std::vector<std::string> first_;  // the hashes at start-up
   std::shared_ptr<access::Users> users_;
 };
 

@@ -1,7 +1,7 @@
-// Whether a node can listen where it was told to, as far as can be said before it starts.
+// Checks, as far as possible before a node starts, that it can listen on its addresses.
 //
-// A node joins its cluster as soon as it starts; that its clients' port is taken should be found
-// before. A hint, no promise: someone may take the port a moment later.
+// A node joins its cluster as soon as it starts, so a client port that is in use should be detected
+// before that. The check is no guarantee: another process may take the port right after it.
 #pragma once
 
 #include <string>
@@ -12,22 +12,22 @@
 
 namespace ram::server {
 
-// Where a part of this process is to listen, and the option that says so.
+// A listen address of this process, and the option that sets it.
 struct Listening {
   std::string_view option;  // without its dashes
-  std::string address;      // HOST:PORT; empty: nowhere
+  std::string address;      // HOST:PORT; empty: no listener
 };
 
-// kInvalid, with a line, if two of them have one port: then this process itself would be the other
-// one that the port is in use by. OK if they are no HOST:PORTs.
+// Returns kInvalid, with a message, if two parts have the same port, so that this process would
+// collide with itself. Addresses that are not HOST:PORT are ignored.
 Status check_ports_differ(const std::vector<Listening>& parts);
 
 // kUnavailable, with a line, if the host does not resolve or this machine has none of its
 // addresses. Both can change while the machine boots.
 Status check_address_is_here(const Listening& part);
 
-// kUnavailable, with a line, if that port is in use. OK in all other cases: who listens there will
-// say what is wrong.
+// Returns kUnavailable, with a message, if the port is in use. Returns OK in all other cases,
+// because the listener reports those errors itself.
 Status check_port_is_free(const Listening& part);
 
 }  // namespace ram::server

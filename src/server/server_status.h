@@ -1,6 +1,6 @@
 // What a server reports to the other members about itself (NodeOptions::server_status).
 //
-// Thread-safe: the node reads it, the RESP server's thread and the one that starts it write it.
+// Thread-safe: the node reads it, and the RESP server's thread and the main thread write it.
 #pragma once
 
 #include <cstdint>

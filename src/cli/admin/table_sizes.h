@@ -17,9 +17,9 @@ class TableSizes {
   // Lines that are not about a table are ignored.
   explicit TableSizes(std::string_view info);
 
-  // The largest few, for people.
+  // One readable line with the largest few tables.
   std::string line() const;
-  // An array of all that INFO lists, the largest first.
+  // Writes an array of all tables that INFO lists, the largest first.
   void write(JsonWriter& json) const;
 
  private:

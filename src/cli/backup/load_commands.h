@@ -1,12 +1,12 @@
-// Commands from a file: arrays of bulks, as `ram dump` and an append-only file have them, and
-// lines, as people type them. Lines end with LF or CRLF; those whose first word begins with # are
-// comments.
+// Reads commands from a file. A command is either a RESP array, as in a dump or an append-only
+// file, or a line of text. Lines end with LF or CRLF. A line whose first word begins with # is a
+// comment.
 //
 //   file    = command*
 //   command = "*" count EOL, count times "$" size EOL, size bytes, EOL  |  words between blanks EOL
 //
-// Total: whatever the bytes, it ends, and keeps no more than a command and a buffer. What is too
-// large for ram is read over and named, so that the rest of the file can be taken.
+// The reader terminates on any input, and holds at most one command and a buffer. It skips and
+// reports a command that is too large for ram, so the rest of the file can still be loaded.
 //
 // Not thread-safe.
 #pragma once
@@ -27,7 +27,7 @@ namespace ram::cli {
 
 class CommandReader {
  public:
-  // Fills a part of the span, and says how much; 0: that was the end.
+  // Reads into the span, and returns the number of bytes; 0 at the end of the input.
   using Source = std::function<Result<size_t>(std::span<char>)>;
   struct Limits {
     size_t word_bytes_max = kValueBytesMax;
@@ -36,9 +36,9 @@ class CommandReader {
   };
   enum class Next : uint8_t {
     kCommand,    // words()
-    kTooLarge,   // the same, but what was too large is empty
+    kTooLarge,   // words(), with the oversized parts left empty
     kEnd,        // after the last command
-    kCut,        // within one
+    kCut,        // the input ends within a command
     kMalformed,  // error()
   };
 
@@ -46,16 +46,17 @@ class CommandReader {
   CommandReader(Source source, Limits limits) : source_(std::move(source)), limits_(limits) {}
 
   Next next();
-  // Valid until the next call. Never none.
+  // Valid until the next call. Has at least one word.
   std::span<const std::string_view> words() const { return words_; }
-  // How far it has read, up to the end of the last command.
+  // The number of bytes consumed, up to the end of the last command.
   uint64_t bytes() const { return bytes_ + at_; }
-  // The line of the last command, from 1. 0: the file has arrays, whose lines mean nothing.
+  // The line number of the last command, from 1. It is 0 if the file has RESP arrays, where line
+  // numbers mean nothing.
   uint64_t line() const { return has_arrays_ ? 0 : line_; }
   // One line: what is wrong, and where.
   const std::string& error() const { return error_; }
 
-  // The first bytes, before the first next(); fewer: there are no more.
+  // Returns the first `bytes` of the input, or all of a shorter input. Call it before next().
   std::string_view peek(size_t bytes);
 
  private:
@@ -67,13 +68,14 @@ class CommandReader {
   Next next_array();
   Next next_line();
   Next malformed(std::string_view what);
-  // Whether `bytes` are there, from at_ on; reads what is missing.
+  // Reads until the buffer has `bytes` from at_ on. Returns whether it has them.
   bool have(size_t bytes);
   bool more();
   void drop_read();
-  // Moves behind a line, of which `line` has what stands before its end. False: it has no end.
+  // Consumes a line, and sets `line` to its text without the terminator. False: it has no
+  // terminator.
   bool take_line(std::string_view& line, size_t bytes_max);
-  // "<mark><digits>", a line.
+  // Consumes a line of the form "<mark><digits>".
   bool take_number(char mark, size_t& number);
   bool skip(size_t bytes);
   bool take_end_of_line();
@@ -81,13 +83,13 @@ class CommandReader {
   const Source source_;
   const Limits limits_;
   std::string buffer_;
-  size_t at_ = 0;       // what comes next in it
-  uint64_t bytes_ = 0;  // dropped before it
+  size_t at_ = 0;       // the read position in buffer_
+  uint64_t bytes_ = 0;  // bytes already dropped from buffer_
   uint64_t line_ = 0;
   uint64_t lines_ended_ = 0;
   bool has_arrays_ = false;
   bool ended_ = false;
-  bool failed_ = false;  // the source did; error_ says how
+  bool failed_ = false;  // the source has failed; see error_
   std::vector<Part> parts_;
   std::vector<std::string_view> words_;
   std::string error_;

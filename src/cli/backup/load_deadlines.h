@@ -34,8 +34,8 @@ class PostponedDeadlines {
   // are a known command with a valid number of arguments. If the user lacks the rights for
   // apply(), nothing is postponed, and a warning says so.
   resp::Words postpone(std::string_view table, resp::Words words);
-  // Writes what waits in the target, then gives each key its real deadline, which erases the keys
-  // that have expired. `proceed` is called now and then, and ends it unless it returns ok.
+  // Flushes the target, then gives each key its real deadline, which erases the keys that have
+  // expired. `proceed` is called periodically; an error from it stops the work.
   Status apply(FunctionRef<Status()> proceed) const;
 
   bool empty() const { return keys_.empty(); }
@@ -43,7 +43,7 @@ class PostponedDeadlines {
  private:
   using Keys = std::set<std::string, std::less<>>;
 
-  // Notes where `words` take a postponed deadline, or that they delete it.
+  // Records that `words` carry a postponed deadline to another key, or delete it.
   void follow(std::string_view table, resp::Words words);
   bool has(std::string_view table, std::string_view key) const;
   void add(std::string_view table, std::string_view key);

@@ -1,7 +1,8 @@
 // Copies the strings of a running Redis to a node, for `ram load redis://HOST:PORT`.
 //
-// By SCAN, so Redis serves on; each key is as it was when it was read, so that what is written
-// meanwhile may be missed. With its end, by the wall clock.
+// The copy uses SCAN, so Redis keeps serving. It is not a snapshot: each key is copied as it was
+// when it was read, and concurrent writes may be missed. A key keeps its expiry time, by the wall
+// clock.
 //
 // Blocking; not thread-safe.
 #pragma once
@@ -33,8 +34,8 @@ inline constexpr std::string_view kRedisTlsScheme = "rediss://";
 // Errors: kInvalid, with one line that says what to write.
 Result<RedisUrl> parse_redis_url(std::string_view url);
 
-// With the first password of `password_file`, unless that is empty. `authorities`: the CA file for
-// TLS; empty: the system's. `patience`: for each answer.
+// Authenticates with the first password in `password_file`, unless that is empty. Without a CA file
+// in `tls_files`, TLS uses the system's CAs. `patience` is the timeout for each reply.
 Result<RespClient> connect_to_redis(const RedisUrl& url, const std::string& password_file,
                                     const tls::Files& tls_files,
                                     std::chrono::milliseconds patience);
@@ -46,7 +47,7 @@ struct RedisName {
   bool names_process = false;
 };
 Result<RedisName> name_of_redis(RespClient& redis, const std::string& url);
-// The place from which a copy starts over.
+// The resume position that restarts a copy from the beginning.
 inline constexpr std::string_view kFirstRedisPlace = "start";
 
 // The server's users, each as the words of an ACL SETUSER that replaces it.
@@ -56,19 +57,19 @@ class RedisCopy {
  public:
   RedisCopy(RespClient& redis, LoadTarget& target) : redis_(redis), target_(target) {}
 
-  // Copies `table`, or all if it is empty, from the place of the target on. `seen` is called now
-  // and then, and ends it unless it is ok.
+  // Copies `table`, or all tables if it is empty, starting at the target's resume position. `seen`
+  // is called periodically; an error from it stops the copy.
   Status run(const std::string& table, const std::function<Status()>& seen);
 
   uint64_t keys() const { return keys_; }     // seen so far
-  uint64_t keys_all() const { return all_; }  // that there were
-  // How many of the last keys were not taken, by what they are. The target knows of those before.
+  uint64_t keys_all() const { return all_; }  // the source's total
+  // Counts of the keys skipped most recently, by type or reason. The target has the earlier counts.
   const std::map<std::string, uint64_t>& left_out() const { return left_out_; }
 
  private:
   struct Key {
     std::string name;
-    std::string end;  // PXAT or PX, and when; empty: none
+    std::string end;  // "PXAT" or "PX", with `when` as its argument; empty: no TTL
     std::string when;
   };
 
@@ -79,14 +80,14 @@ class RedisCopy {
                     const std::function<Status()>& seen);
   Status copy_keys(const std::string& table, const std::vector<RespValue>& keys);
   Status copy_values(const std::string& table, const std::vector<Key>& keys);
-  // What the others of `names` are.
+  // Counts the keys in `names` as skipped, by their type.
   Status count_others(const std::vector<std::string>& names);
   void count_unreadable(const RespValue& refusal);
 
   RespClient& redis_;
   LoadTarget& target_;
-  bool has_end_times_ = true;  // PEXPIRETIME, of Redis 7
-  std::string place_;          // "TABLE:CURSOR" of the keys at hand
+  bool has_end_times_ = true;  // the server has PEXPIRETIME (Redis 7)
+  std::string place_;          // "TABLE:CURSOR" of the current keys
   uint64_t keys_ = 0;
   uint64_t all_ = 0;
   std::map<std::string, uint64_t> left_out_;

@@ -15,11 +15,11 @@ namespace ram::cli {
 // Whether a call failed because the server answered with an error.
 bool is_refusal(const Status& status);
 
-// The value of a field in the reply to INFO; empty: there is none.
+// The value of a field in the reply to INFO; empty if the field is missing.
 std::string_view info_field(std::string_view info, std::string_view name);
 
-// Adds to `gaps` a line for each reason why the server's keys may be only a part of the data.
-// Errors: it has no keys to copy, now or ever, or it does not answer.
+// Adds to `gaps` a line for each reason why the server's keys may be only a part of the data. Fails
+// if the server has no keys to copy, for now or permanently, or does not answer.
 Status find_gaps(RespClient& redis, std::set<std::string>& gaps);
 
 }  // namespace ram::cli

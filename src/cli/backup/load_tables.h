@@ -25,7 +25,7 @@
 
 namespace ram::cli {
 
-// Which of `words` names the destination table of a MOVE or a COPY ... DB; 0: none does.
+// The index in `words` of the destination table of a MOVE or a COPY ... DB; 0 if there is none.
 size_t second_table(resp::Words words);
 // A SWAPDB of two valid table names.
 bool is_swap(resp::Words words);
@@ -34,7 +34,7 @@ bool is_swap(resp::Words words);
 struct TableEvent {
   enum class Kind : uint8_t { kFlushAll, kFlush, kSwap, kMove, kCopy };
 
-  // Nothing: `words`, which run in `table`, are no such command.
+  // Empty if `words`, which run in `table`, are not such a command.
   static std::optional<TableEvent> of(uint64_t number, std::string_view table, resp::Words words);
 
   Kind kind = Kind::kFlushAll;
@@ -46,10 +46,12 @@ struct TableEvent {
 class TableHistory {
  public:
   void record(const TableEvent& event);
-  // After the last event, and before the questions. Temporary tables are named `prefix` + a number.
+  // Call it after the last event, and before any query. Temporary tables are named `prefix` + a
+  // number.
   void finish(const std::string& prefix);
 
-  // Where command `number` finds the file's `table`. Nothing: its keys are not needed.
+  // The cluster's table that stands for the file's `table` at command `number`. Empty if its keys
+  // are not needed.
   std::optional<std::string_view> destination(std::string_view table, uint64_t number) const;
   // The temporary tables that command `number` flushes.
   std::vector<std::string_view> flushed_by(uint64_t number) const;
@@ -61,7 +63,7 @@ class TableHistory {
     uint64_t flushed_by = 0;
     std::set<size_t> needs;  // the generations that its keys depend on
   };
-  // Of one name: the generation that it has after the command of each number.
+  // For one table name: maps a command number to the generation that the name has after it.
   using Periods = std::map<uint64_t, size_t>;
 
   size_t current(const std::string& table);

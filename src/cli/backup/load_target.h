@@ -1,10 +1,13 @@
-// Writes to a node, some hundred at a time, for `ram load`: each once, whatever breaks meanwhile.
+// Sends the writes of `ram load` to a node, in batches of a few hundred. Each write is applied
+// exactly once, despite failures.
 //
-// Those that are sent together are one transaction. It also says, at a key of a table of its own,
-// from where the load goes on then, and it holds only while that is as it was before. So the
-// cluster itself knows how far it is: what was perhaps applied can be sent again, and a load that
-// was killed goes on where it stopped. What the node refuses for good is counted, and the rest goes
-// on. What was not taken stands beside the place, so that the load that comes to the end names all.
+// A batch is one transaction. It also stores the load's resume position, its *place*, in a key of a
+// separate table, and applies only if that key is unchanged. So the cluster itself records the
+// progress: a batch with an unknown outcome can be sent again, and a killed load resumes where it
+// stopped.
+//
+// Writes that the node refuses permanently are counted, and the load continues. The counts are
+// stored with the place, so the run that finishes the load reports all of them.
 //
 // Blocking; not thread-safe.
 #pragma once
@@ -27,7 +30,8 @@
 
 namespace ram::cli {
 
-// Where places are kept. They have no TTL: a cache would evict them first, and forget what is done.
+// The table of resume positions. They have no TTL, because a cache would evict them first and lose
+// the progress.
 inline constexpr std::string_view kPlaces = "ram.load";
 
 class LoadTarget {
@@ -36,42 +40,42 @@ class LoadTarget {
   using Counts = std::map<std::string, uint64_t>;
   using Tell = std::function<void(const std::string& why)>;
 
-  // `patience`: for how long a node, or a majority, that is away is waited for. `tell` is called
-  // when that takes more than a moment.
+  // `patience` is how long to wait for an unreachable node or a lost quorum. `tell` is called when
+  // such a wait is more than brief.
   LoadTarget(Connect connect, std::chrono::milliseconds patience, Tell tell)
       : connect_(std::move(connect)), patience_(patience), tell_(std::move(tell)) {}
 
-  // Errors, of all that follow: it cannot go on.
+  // An error from any function below means that the load cannot continue.
   //
-  // First: `source` tells what is loaded from all else. place() is then `from`; if that is empty,
-  // where a load of the same stopped before; else `first`.
+  // Call this first. `source` identifies the input. Afterwards place() is `from` if that is not
+  // empty, else the place where an earlier load of this source stopped, else `first`.
   Status begin(const std::string& source, const std::string& from, const std::string& first);
-  // `place`: from where to go on once this is written. `origin`: where a person finds the command;
-  // it may be empty.
+  // `place` is where to resume once this is written. `origin` tells the user where to find the
+  // command in the input; it may be empty.
   Status write(std::string_view table, resp::Words words, std::string place,
                std::string origin = {});
-  // The same for `count` of `what` that cannot be taken.
+  // Like write(), but records `count` items of kind `what` that cannot be loaded.
   void leave_out(const std::string& what, uint64_t count, std::string place,
                  std::string_view origin = {});
   // A write that corrects earlier ones: it leaves the place as it is, and is not among taken().
   Status amend(std::string_view table, resp::Words words);
   Status flush();
-  // Last: the place is forgotten.
+  // Call this last. It deletes the stored place.
   Status end();
   // How many keys each table of the cluster has now.
   Result<Counts> table_sizes();
   // False if the user is denied PEXPIRETIME or PEXPIREAT on that key. Changes nothing.
   bool may_change_deadline(std::string_view table, std::string_view key);
-  // What PEXPIRETIME answers for each of `keys`.
+  // The reply to PEXPIRETIME for each of `keys`.
   Result<std::vector<int64_t>> deadlines(std::string_view table,
                                          const std::vector<std::string_view>& keys);
 
-  // All before it is in the cluster, or among not_taken().
+  // Everything before this place is in the cluster, or counted in not_taken().
   std::string place() const { return mark_.substr(0, mark_.find(' ')); }
   uint64_t taken() const { return taken_; }
-  // How many were left out or refused, by what they were and why; also before it was stopped.
+  // Counts of skipped and refused items, by kind and reason. Includes earlier runs of this load.
   const Counts& not_taken() const { return not_taken_; }
-  // A line for each of the first of them that have an origin; only of this run.
+  // A line for each of the first such items that have an origin. Covers only this run.
   const std::vector<std::string>& examples() const { return examples_; }
 
  private:
@@ -83,14 +87,15 @@ class LoadTarget {
     bool is_counted = true;
   };
   using Replies = std::vector<RespValue>;
-  // kAgain: not now; kOver: never. why_ says why.
+  // kAgain is a temporary failure, and kOver a permanent one. why_ has the reason.
   enum class Verdict : uint8_t { kDone, kAgain, kOver };
 
   Status insist(FunctionRef<Verdict()> attempt);
   Verdict send(const std::string& requests, size_t count, Replies& replies);
-  // kDone: it is the command's own error, or none.
+  // Returns kDone if the reply is a success, or an error of the command itself.
   Verdict judge(const RespValue& reply);
-  // One command that may be repeated. Ok, and its own error in `reply`, if it was refused for good.
+  // Runs one command that is safe to retry. If the node refuses it permanently, the result is OK
+  // and `reply` has the error.
   Status run(std::string_view table, resp::Words words, RespValue& reply);
 
   Status enqueue(Write write);
@@ -105,13 +110,13 @@ class LoadTarget {
   const std::chrono::milliseconds patience_;
   const Tell tell_;
   std::unique_ptr<RespClient> node_;
-  bool answered_ = false;  // else it may be no node
+  bool answered_ = false;  // until then, the address may not be a ram node
   Status why_;
   std::string key_;
-  // What stands there: the place, a blank, and digits that are others each time; then a line
-  // "COUNT WHAT" for each kind of what was not taken before that place.
+  // The value at key_: the place, a space, and random digits that change with each write. Then a
+  // line "COUNT WHAT" for each kind of item that was not loaded before that place.
   std::string mark_;
-  std::string reached_;  // the place once all that waits is written
+  std::string reached_;  // the place after all queued writes
   std::vector<Write> waiting_;
   size_t waiting_bytes_ = 0;
   uint64_t taken_ = 0;

@@ -1,5 +1,5 @@
-// The transaction at hand of commands that can be read only once: nothing of it is taken before
-// its EXEC has come.
+// Buffers the open transaction of an input that can be read only once, so that none of its commands
+// is loaded before its EXEC.
 //
 // Not thread-safe.
 #pragma once
@@ -16,21 +16,22 @@
 
 namespace ram::cli {
 
-// One of what `ram load` reads.
+// A command that `ram load` has read.
 struct FileCommand {
   uint64_t number = 0;  // from 1
-  uint64_t line = 0;    // in a typed file; 0: it is none
+  uint64_t line = 0;    // in a file of text lines; otherwise 0
   std::string_view table;
   resp::Words words;
-  bool too_large = false;  // then that is missing in its words
+  bool too_large = false;  // the oversized part is missing from `words`
 };
 
 class StreamedTransaction {
  public:
-  // False: there is no room, which is that of one client's input (kClientInputBytesMax).
+  // Returns false if the buffer is full. Its limit is that of one client's input
+  // (kClientInputBytesMax).
   bool hold(const FileCommand& command);
-  // `words` are outside of a transaction. If they are an EXEC, `take` is called for all that was
-  // held, until it fails. Nothing is held afterwards.
+  // Call it with `words` that are outside a transaction. If they are an EXEC, it calls `take` for
+  // each buffered command, until that fails. The buffer is empty afterwards.
   Status end(resp::Words words, FunctionRef<Status(const FileCommand&)> take);
 
  private:

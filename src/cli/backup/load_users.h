@@ -16,8 +16,8 @@
 
 namespace ram::cli {
 
-// Returns `words`, unless they are a line of Redis' ACL file, `user NAME RULE...`: then the ACL
-// SETUSER that it stands for, which is made in `storage`.
+// Translates a line of Redis' ACL file, `user NAME RULE...`, into an ACL SETUSER that is built in
+// `storage`. Returns any other `words` unchanged.
 resp::Words translate_acl_line(resp::Words words, std::vector<std::string_view>& storage);
 
 // Whether a command of a dump gives `default` the rule `nopass` in the form that version 0.2.0
@@ -26,17 +26,17 @@ bool is_doubtful_nopass(resp::Words dump_command);
 
 class LastUsers {
  public:
-  // As whom the load asks; empty: `default`.
+  // `own` is the user that the load runs as; empty for `default`.
   explicit LastUsers(std::string own);
 
-  // Whether `words` are an ACL SETUSER of one of them.
+  // Whether `words` are an ACL SETUSER of one of these users.
   bool has(resp::Words words) const;
   // Requires: has().
   void keep(resp::Words words);
   // The source is a dump with an is_doubtful_nopass() command.
   void doubt_nopass() { doubts_nopass_ = true; }
-  // Nothing can be asked of `target` after it. Who was not taken is counted in `left_out`, with
-  // why.
+  // Loads the kept users. `target` is unusable afterwards. Users that were not loaded are counted
+  // in `left_out`, by reason.
   void take(LoadTarget& target, std::map<std::string, uint64_t>& left_out) const;
 
  private:

@@ -1,7 +1,7 @@
-// One run of a load against some servers: connects, writes the records that are to be read, asks
-// for as long as it was told, and adds up what all threads saw.
+// One benchmark run. It connects to the servers, writes the records that will be read, sends
+// requests for the planned time, and adds up the results of all threads.
 //
-// For main's thread.
+// Main thread only.
 #pragma once
 
 #include <chrono>
@@ -20,19 +20,19 @@
 namespace ram::cli {
 
 struct BenchPlan {
-  std::vector<std::string> addresses;  // connections are dealt out to them in turn
+  std::vector<std::string> addresses;  // connections are assigned round-robin
   Credentials credentials;
   Workload workload;
   std::vector<std::string> command;  // of command_workload()
   size_t value_bytes = 0;
   uint64_t records = 0;
-  bool writes_records = true;  // first
+  bool writes_records = true;  // before the run
   size_t connections = 0;
   size_t threads = 0;
   size_t pipeline = 0;
-  size_t wait = 0;        // replicas that are to have a write before it counts as answered
-  double rate = 0;        // a second; 0: as fast as answers come
-  uint64_t requests = 0;  // 0: as many as there is time for
+  size_t wait = 0;        // replicas that must have a write before it counts as answered
+  double rate = 0;        // requests per second; 0: as fast as replies arrive
+  uint64_t requests = 0;  // 0: limited only by `duration`
   std::chrono::nanoseconds duration{};
   uint64_t seed = 0;
 };
@@ -40,13 +40,13 @@ struct BenchPlan {
 struct BenchResult {
   Tally tally;
   std::chrono::nanoseconds took{};
-  // Of all the servers that run on this machine; nothing if one does not.
+  // Sums over the servers. Empty unless all of them run on this machine.
   std::optional<std::chrono::nanoseconds> cpu;
   std::optional<uint64_t> resident_bytes;
 };
 
-// `tell` hears a few times a second what is done, and how many answers came. Errors: kInvalid,
-// kUnavailable, a line that says what to do.
+// `tell` is called a few times a second with the current phase and the number of replies. Errors:
+// kInvalid or kUnavailable, with one line that says what to do.
 Result<BenchResult> run_bench(
     const BenchPlan& plan,
     const std::function<void(std::string_view what, uint64_t answers)>& tell);

@@ -1,4 +1,4 @@
-// What a run of `ram bench` found, for people and for programs.
+// Formats the result of `ram bench` as a table or as JSON.
 //
 // Pure functions.
 #pragma once
@@ -10,7 +10,7 @@
 namespace ram::cli {
 
 std::string bench_table(const BenchPlan& plan, const BenchResult& result);
-// One object, on a line. Latencies are in microseconds.
+// One object on one line. Latencies are in microseconds.
 std::string bench_json(const BenchPlan& plan, const BenchResult& result);
 
 }  // namespace ram::cli

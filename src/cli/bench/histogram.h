@@ -1,6 +1,6 @@
-// How often each latency was seen, each to within a thousandth of itself, whatever its size.
+// A histogram of latencies, with a relative error of at most 0.1% at any magnitude.
 //
-// The buckets are those of HdrHistogram: each power of two has as many as the one before it.
+// The buckets are those of HdrHistogram: every power of two has the same number of them.
 #pragma once
 
 #include <chrono>
@@ -16,12 +16,12 @@ class Histogram {
 
   Histogram();
 
-  // Beyond an hour counts as an hour.
+  // A latency above an hour counts as an hour.
   void add(Latency latency);
   void add(const Histogram& other);
 
   uint64_t count() const { return count_; }
-  // What `share` of them, from 0 to 1, did not exceed; 0 if there are none.
+  // The quantile `share`, from 0 to 1. Returns 0 if the histogram is empty.
   Latency at(double share) const;
   Latency highest() const { return highest_; }
 

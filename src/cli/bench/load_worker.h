@@ -1,12 +1,12 @@
-// One thread's share of a load: its connections, what it sends on them, and how long answers took.
+// One thread of a benchmark: its connections, the requests that it sends, and their latencies.
 //
-// Without a rate each connection asks again when it has an answer (a closed loop): a server that
-// stands still is asked less. With one, requests are due at fixed times, whether the server keeps
-// up or not (an open loop), and an answer's latency counts from then: so a pause is seen by all who
-// would have come meanwhile.
+// Without a rate, each connection sends its next request when a reply arrives (a closed loop), so a
+// stalled server gets fewer requests. With a rate, requests are due at fixed times, whether or not
+// the server keeps up (an open loop). Latency then counts from the due time, so a stall shows in
+// every request that was due during it.
 //
-// Where replicas are to have the writes, a WAIT follows those that a connection sends at once, and
-// they count as answered when it is.
+// If writes must reach replicas, a WAIT follows the writes that a connection sends together. They
+// count as answered when the WAIT is.
 #pragma once
 
 #include <array>
@@ -31,13 +31,13 @@ namespace ram::cli {
 
 using BenchTime = std::chrono::steady_clock::time_point;
 
-// What all threads do, and know together.
+// The plan and the counters that all threads share.
 struct Load {
   Workload workload;
-  std::vector<Request> requests;  // by Act, but for scans, which differ each time
+  std::vector<Request> requests;  // by Act; scans differ each time and are not here
   size_t pipeline = 1;
   std::string wait;  // the command that writes wait for; empty: none
-  double rate = 0;   // of all threads together; 0: as fast as answers come
+  double rate = 0;   // of all threads together; 0: as fast as replies arrive
   size_t threads = 1;
   std::chrono::nanoseconds duration{};
   BenchTime begin;
@@ -45,13 +45,13 @@ struct Load {
 
   std::atomic<int64_t> left{0};           // requests that may still be sent
   std::atomic<uint64_t> inserted{0};      // records that were sent
-  std::atomic<uint64_t> acknowledged{0};  // and answered: those that are asked for
-  std::atomic<uint64_t> answers{0};       // of all kinds, for who looks on
+  std::atomic<uint64_t> acknowledged{0};  // inserts that were answered; requests choose among these
+  std::atomic<uint64_t> answers{0};       // of all kinds, for the progress line
   std::atomic<bool> stop{false};
 };
 
 struct Tally {
-  std::array<Histogram, kActs> latencies;  // by Act; not of errors
+  std::array<Histogram, kActs> latencies;  // by Act; errors are left out
   uint64_t errors = 0;
   uint64_t misses = 0;  // reads that found no value
   std::string first_error;
@@ -68,19 +68,19 @@ class LoadWorker {
     Connection connection;
   };
 
-  // `number`: of this thread, from 0.
+  // `number` is the index of this thread, from 0.
   LoadWorker(Load& load, std::vector<Member>& members, size_t number, uint64_t seed);
   ~LoadWorker();
   LoadWorker(const LoadWorker&) = delete;
 
-  // Until all was sent that is to be, and answered. kUnavailable: a connection ended, or answers
-  // stayed away.
+  // Runs until all requests are sent and answered. Returns kUnavailable if a connection closed, or
+  // replies stopped coming.
   Status run();
   const Tally& tally() const { return tally_; }
 
  private:
-  // What follows an answer: nothing; a write of the same record; the answer to the WAIT that was
-  // sent after it; or, if this was that answer, the end of all writes before.
+  // What follows a reply: nothing, a write of the same record, or the reply to the WAIT that was
+  // sent after the request. kRelease marks that WAIT, whose reply completes all writes before it.
   enum class Next : uint8_t { kNothing, kWrite, kWait, kRelease };
   struct Flight {
     Act act;
@@ -93,14 +93,14 @@ class LoadWorker {
     ReplyReader reader{ReplyReader::Mode::kSkipValues};
     std::deque<Flight> flights;
     std::vector<Flight> waiting;  // writes that were answered before their WAIT
-    bool owes_wait = false;       // it follows what is in `out`
+    bool owes_wait = false;       // a WAIT must follow the requests in `out`
     std::string out;
-    bool is_full = false;  // the kernel takes no more
+    bool is_full = false;  // the socket's send buffer is full
   };
 
   // Makes the next epoll_wait end at `due` at the latest, and returns the timeout to give it.
   int timeout_ms_until(BenchTime due, BenchTime now);
-  // The next request's time; false: there is none any more.
+  // Sets `due` to the time of the next request. Returns false if no request is left.
   bool next_due(BenchTime now, BenchTime& due);
   void send_due(BenchTime now);
   void begin(Client& client, BenchTime due);

@@ -1,9 +1,10 @@
-// Which records requests are for: all alike, some far more than others, or the latest most.
+// Chooses the record for each request: uniformly, by a Zipfian distribution, or favouring the
+// latest records.
 //
 // Source: Gray et al., "Quickly Generating Billion-Record Synthetic Databases" (SIGMOD 1994),
 // section 3.2, as YCSB uses it (Cooper et al., "Benchmarking Cloud Serving Systems with YCSB", SoCC
-// 2010): the n-th most popular is asked for in proportion to 1 / n^0.99. As there, ten billion
-// ranks are dealt out to the records, so that each of these has some.
+// 2010). The n-th most popular rank is chosen in proportion to 1 / n^0.99. As in YCSB, ten billion
+// ranks are spread over the records, so that every record has some.
 #pragma once
 
 #include <cstdint>
@@ -14,13 +15,13 @@ namespace ram::cli {
 
 enum class Popularity : uint8_t { kUniform, kZipfian, kLatest };
 
-// One thread.
+// Not thread-safe.
 class RecordChoice {
  public:
   RecordChoice(Popularity popularity, uint64_t records);
 
-  // One of the first `records`, which may be more than before: the popular ones stay the same,
-  // unless they are the latest.
+  // Returns a record below `records`, which may grow between calls. The popular records stay the
+  // same, except with kLatest.
   uint64_t next(Random& random, uint64_t records);
 
  private:

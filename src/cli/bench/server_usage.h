@@ -1,6 +1,6 @@
-// What servers of this machine spend: their processor time, and the memory they have in hand.
+// The CPU time and resident memory of servers that run on this machine.
 //
-// For main's thread.
+// Main thread only.
 #pragma once
 
 #include <chrono>
@@ -16,10 +16,10 @@ struct ServerUsage {
   uint64_t resident_bytes = 0;
 };
 
-// The process of the server that answers `info` to INFO at `address`; nothing: it is elsewhere, or
-// does not say.
+// The process id of the server at `address`, given its reply to INFO. Empty if the server is on
+// another machine, or does not report its id.
 std::optional<int> process_of(std::string_view address, std::string_view info);
-// Nothing: there is no such process any more.
+// Empty if the process no longer exists.
 std::optional<ServerUsage> usage_of(int process);
 
 }  // namespace ram::cli

@@ -1,13 +1,13 @@
-// What `ram bench` can ask a server for: reads and writes in some proportion, of records that are
-// asked for alike or not.
+// The workloads of `ram bench`. Each is a mix of reads and writes, and a distribution of the
+// records that they access.
 //
-// Those of YCSB are its core workloads (Cooper et al., "Benchmarking Cloud Serving Systems with
-// YCSB", SoCC 2010, table 1): its records are ten fields of 100 bytes, which here are one value,
-// read and written whole. Records are numbered without gaps, so a short range of E is one MGET: any
-// server can answer that, and none has to keep them in order. Inserts end in any order: one of the
-// latest may be read before it is there.
+// The YCSB workloads are its core workloads (Cooper et al., "Benchmarking Cloud Serving Systems
+// with YCSB", SoCC 2010, table 1). A YCSB record has ten fields of 100 bytes; here it is one value,
+// read and written whole. Records are numbered without gaps, so a short range scan of workload E is
+// one MGET, which any server can answer without keeping keys in order. Inserts finish in any order,
+// so a read may ask for a recent record before it exists.
 //
-// Pure.
+// Pure functions.
 #pragma once
 
 #include <array>
@@ -38,14 +38,14 @@ struct Workload {
   bool has(Act act) const { return percent[static_cast<size_t>(act)] > 0; }
 };
 
-// All that have a name.
+// All named workloads.
 const std::vector<Workload>& workloads();
-// kInvalid: there is none; names those that there are.
+// For an unknown name it returns kInvalid, with the list of workloads.
 Result<Workload> find_workload(std::string_view name);
 // Sends one command, and nothing else.
 Workload command_workload();
 
-// A command as bytes, with room for a record's key.
+// An encoded command, with placeholders for a record's key.
 class Request {
  public:
   // In `words`, {key} stands for the record's key, {value} for `value`.
@@ -56,13 +56,15 @@ class Request {
 
  private:
   std::string bytes_;
-  std::vector<size_t> keys_;  // where the digits of each are
+  std::vector<size_t> keys_;  // the offset of each key's digits in bytes_
 };
 
-// Asks for the records from `first` on, of those below `end`: for 1 to 100, each as likely.
+// Appends a request for 1 to 100 records, uniformly distributed. They start at `first` and stay
+// below `end`.
 void write_scan(uint64_t first, uint64_t end, Random& random, std::string& out);
 
-// The words of a line as redis-cli reads it. kInvalid: a quote is open, or there are none.
+// Splits a line into words, as redis-cli does. Returns kInvalid for an unclosed quote or an empty
+// line.
 Result<std::vector<std::string>> words_of(std::string_view line);
 
 }  // namespace ram::cli

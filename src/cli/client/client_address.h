@@ -1,4 +1,4 @@
-// Where a node serves clients, as people type it for any verb.
+// Checks the client address of a node, as typed for any subcommand.
 //
 // Pure functions.
 #pragma once
@@ -10,11 +10,11 @@
 
 namespace ram::cli {
 
-// kInvalid, with one line that says what to write, unless `typed` is a HOST:PORT. All verbs agree
-// on what is one: port 0 is, as for a listener it means any.
+// Returns kInvalid, with one line that says what to write, unless `typed` is a HOST:PORT. All
+// subcommands use this rule. Port 0 is valid, because to a listener it means any port.
 Status check_client_address(const std::string& typed);
 
-// Whether HOST:PORT is of this machine alone, by its look (base/host.h).
+// Whether HOST:PORT is local to this machine, judged by its text alone (base/host.h).
 bool is_here(std::string_view address);
 
 }  // namespace ram::cli

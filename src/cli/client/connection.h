@@ -1,5 +1,5 @@
-// Bytes to and from where a node serves clients, with TLS or without, each step in bounded time, or
-// without waiting at all.
+// A byte stream to a node's client port, with or without TLS. Each operation either has a deadline
+// or does not block.
 //
 // Not thread-safe.
 #pragma once
@@ -26,16 +26,17 @@ class Connection {
   Connection& operator=(Connection&&) = delete;
   ~Connection();
 
-  // All of `bytes`.
+  // Sends all of `bytes`.
   Progress send(std::string_view bytes, Until until);
-  // Appends what comes next to `input`.
+  // Waits for more bytes, and appends them to `input`.
   Progress receive(std::string& input, Until until);
 
-  // For who has many of them, and looks when they are ready.
+  // The non-blocking interface, for a caller that polls many connections.
   int socket() const { return socket_; }
-  // Takes all of `bytes`. kLate: some wait until the socket takes more; push nothing then.
+  // Accepts all of `bytes`. kLate: some are still buffered; push an empty string when the socket is
+  // writable again.
   Progress push(std::string_view bytes);
-  // Appends what is there to `input`. kLate: nothing is.
+  // Appends the bytes that have arrived to `input`. kLate: there are none.
   Progress pull(std::string& input);
 
   // Why TLS failed, and what to do; OK if it has not. In TLS 1.3, a server rejects a client's
@@ -49,7 +50,7 @@ class Connection {
   int socket_;
   std::string unsent_;
   bool is_turned_away_ = false;  // the server was full, and said so instead of a TLS handshake
-  std::unique_ptr<tls::Session> session_;  // none: without TLS
+  std::unique_ptr<tls::Session> session_;  // null without TLS
 };
 
 }  // namespace ram::cli

@@ -17,7 +17,7 @@ namespace ram::cli {
 
 struct Credentials {
   std::string user;  // empty: `default`
-  // Of a file that is being changed: the first that the node takes.
+  // A password file has several during a rotation. The first one that the node accepts is used.
   std::vector<std::string> passwords;
   tls::Files tls;  // without a CA, the connection is plain
 };
@@ -27,7 +27,7 @@ struct CredentialFlags {
   std::string password_file;
   tls::Files tls;
 
-  // Reads the file, or what the environment has. kInvalid: the file is not as it should be.
+  // Reads the password from the file, or from the environment. kInvalid: the file is not valid.
   Result<Credentials> read() const;
 };
 

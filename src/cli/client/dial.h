@@ -1,7 +1,6 @@
-// A connection to where a node serves clients, made in bounded time, whatever name servers and
-// networks do.
+// Connects to a node's client port within a deadline, even if DNS or the network hangs.
 //
-// For main's thread.
+// Main thread only.
 #pragma once
 
 #include <chrono>
@@ -11,12 +10,13 @@
 
 namespace ram::cli {
 
-// A socket, connected to `address`, that does not block; for the caller to close. Each address that
-// the host stands for is tried, in the order of the system's preference, for its share of the time.
-// Errors, each a line that says what to do: kInvalid, `address` is none; kUnavailable.
+// Returns a non-blocking socket connected to `address`, which the caller must close. It tries each
+// IP address of the host in the system's order of preference, and gives each a share of the time.
+// Errors, each with a line that says what to do: kInvalid for a malformed address, and
+// kUnavailable.
 Result<int> dial(const std::string& address, std::chrono::steady_clock::time_point until);
 
-// Waits until `socket` is ready for `events` of poll(); false when the time is over.
+// Waits until `socket` is ready for the poll() `events`. Returns false at the deadline.
 bool wait_for(int socket, short events, std::chrono::steady_clock::time_point until);
 
 }  // namespace ram::cli

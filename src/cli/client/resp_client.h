@@ -1,7 +1,7 @@
-// A small client of the Redis protocol, for the verbs that ask a running node.
+// A small Redis client, for the subcommands that talk to a running node.
 //
-// Blocking, one request at a time, RESP2. Every wait is bounded by the timeout. Total on whatever
-// the other side sends: replies are bounded in size and depth. Not thread-safe.
+// Blocking, one request at a time, RESP2. Every wait is bounded by the timeout. It accepts any
+// bytes from the server: replies are bounded in size and depth. Not thread-safe.
 #pragma once
 
 #include <chrono>
@@ -18,24 +18,25 @@
 
 namespace ram::cli {
 
-// If `error` is how a server turns a connection away: why, and what to do. Otherwise OK.
+// If `error` means that the server rejected the connection, returns why and what to do. Otherwise
+// OK.
 Status explain_rejection(const std::string& address, std::string_view error);
 
 class RespClient {
  public:
-  // `address` is HOST:PORT. The Status of a failure says what and what to do.
+  // `address` is HOST:PORT. An error says what happened and what to do.
   static Result<RespClient> connect(const std::string& address, std::chrono::milliseconds timeout,
                                     const Credentials& credentials = {});
 
-  // Of each call from now on.
+  // Applies to each later call.
   void set_timeout(std::chrono::milliseconds timeout) { timeout_ = timeout; }
-  // Sends `words` and returns the reply; kUnavailable also if the reply is an error.
+  // Sends `words` and returns the reply. An error reply is returned as kUnavailable, too.
   Result<RespValue> call(const std::vector<std::string_view>& words);
-  // The same for many at once, encoded one behind the other; errors are among the replies.
+  // Pipelines `count` encoded requests. Error replies are returned among the others.
   Result<std::vector<RespValue>> call_all(std::string_view requests, size_t count);
   // Waits until the other side closes; false after the timeout.
   bool wait_until_closed();
-  // The connection, for who speaks for himself. Nothing is on its way there.
+  // Gives the connection to a caller that speaks the protocol itself. No request is in flight.
   Connection release() && { return std::move(connection_); }
 
  private:
@@ -50,7 +51,7 @@ class RespClient {
   Connection connection_;
   std::string address_;
   std::chrono::milliseconds timeout_;
-  bool answered_ = false;  // it is a ram node, then
+  bool answered_ = false;  // so the server is taken to be a ram node
 };
 
 }  // namespace ram::cli

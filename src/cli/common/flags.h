@@ -1,4 +1,4 @@
-// What is typed behind a flag: its checks, for CLI11, and the way back.
+// CLI11 validators for the values of flags, and shell quoting to print such a value.
 #pragma once
 
 #include <string>
@@ -6,11 +6,11 @@
 
 namespace ram::cli {
 
-// What is wrong with `word`, and what to do; empty: nothing.
+// Each returns what is wrong with `word` and what to do, or an empty string if it is valid.
 std::string check_is_no_flag(const std::string& word);
 std::string check_not_empty(const std::string& word);
 
-// As `word` is typed in a shell: with quotes, if it takes them.
+// Returns `word` as it must be typed in a shell, quoted if necessary.
 std::string shell_word(std::string_view word);
 
 }  // namespace ram::cli

@@ -1,6 +1,6 @@
-// How verbs end: what they found out on standard output, what went wrong on standard error.
+// How subcommands report: results go to standard output, and errors to standard error.
 //
-// For main's thread.
+// Main thread only.
 #pragma once
 
 #include <string>
@@ -10,7 +10,8 @@
 
 namespace ram::cli {
 
-// Of every verb. Standard error has one line that says what was wrong and what to do.
+// The exit codes of all subcommands. After a failure, standard error has one line that says what
+// was wrong and what to do.
 enum ExitCode : int {
   kDone = 0,
   kFailed = 1,
@@ -20,19 +21,20 @@ enum ExitCode : int {
 
 // "ram VERB: MESSAGE", with its newline, in the log format of the process (base/log_format.h).
 std::string failure_line(std::string_view verb, std::string_view message);
-// Writes it to standard error; returns `code`.
+// Writes that line to standard error, and returns `code`.
 int fail(ExitCode code, std::string_view verb, std::string_view message);
-// kInvalid is wrong usage.
+// The same; the exit code for kInvalid is kWrongUsage.
 int fail(std::string_view verb, const Status& why);
-// A line on standard error that is no failure.
+// Writes an informational line to standard error.
 void note(std::string_view verb, std::string_view message);
 
-// Writes all of `text` to standard output, in one piece as far as that takes it; returns an
-// ExitCode: kFailed, and a line, if it could not be written. A reader that is gone has read enough.
+// Writes all of `text` to standard output, in one write if possible, and returns an ExitCode. If
+// the write fails, it prints an error and returns kFailed. A closed pipe is not a failure.
 int finish(std::string_view verb, std::string_view text);
 
-// Gives descriptors 0 to 2 to nobody if they are closed: the next file or connection would be taken
-// for them. What is written to such a standard output fails. To be called before any is opened.
+// Opens /dev/null on each of the descriptors 0 to 2 that is closed, so that no later file or socket
+// gets its number. Writes to a standard output that was closed still fail. Call it before opening
+// anything.
 void keep_standard_descriptors();
 
 }  // namespace ram::cli

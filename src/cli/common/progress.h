@@ -1,7 +1,7 @@
-// A line of a long verb that tells how far it is, for people: on standard error, if that is a
-// terminal, and gone when the verb ends.
+// The progress line of a long-running subcommand. It is shown on standard error if that is a
+// terminal, and erased when the subcommand ends.
 //
-// For main's thread.
+// Main thread only.
 #pragma once
 
 #include <chrono>
@@ -15,10 +15,10 @@ class Progress {
   ~Progress() { clear(); }
   Progress(const Progress&) = delete;
 
-  // Whether a line would be seen: a few times a second.
+  // Whether it is time for show(): a few times a second, and only on a terminal.
   bool due();
   void show(const std::string& line);
-  // Before anything else is written.
+  // Erases the line. Call it before writing any other output.
   void clear();
 
  private:

@@ -1,4 +1,4 @@
-// What is wrong with a command line that CLI11 refused, in one line, and what to write instead.
+// Turns a CLI11 parse error into one line that says what is wrong and what to write instead.
 //
 // Pure functions.
 #pragma once

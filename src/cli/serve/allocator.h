@@ -1,15 +1,15 @@
-// How the process that serves has its memory allocated: never so that the node's thread waits.
+// Configures the server's memory allocator so that it never blocks the node's thread.
 //
-// The `ram` binary is linked with jemalloc (RAM_JEMALLOC), or has another one preloaded. A program
-// that embeds a node chooses its own.
+// The `ram` binary is linked with jemalloc (RAM_JEMALLOC), or has another allocator preloaded. A
+// program that embeds a node chooses its own.
 #pragma once
 
 #include <string>
 
 namespace ram::cli {
 
-// For main's thread, before others start. Returns which allocator it is, as Redis names it:
-// "jemalloc-5.3.0", "libc".
+// Call it on the main thread, before other threads start. Returns the allocator's name as Redis
+// reports it: "jemalloc-5.3.0", "libc".
 std::string settle_allocator();
 
 }  // namespace ram::cli

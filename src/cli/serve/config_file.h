@@ -1,8 +1,8 @@
-// The file of --config: options of `ram serve` in TOML, under the names of their flags.
+// Reads the --config file. It has the options of `ram serve` in TOML, named like their flags.
 //
 //   max-memory = "4GiB"
 //
-// What is wrong is told with its line, and what to write.
+// An error gives the line number, and says what to write instead.
 #pragma once
 
 #include <string>
@@ -13,10 +13,10 @@
 
 namespace ram::cli {
 
-// kInvalid: it cannot be read, or something in it is wrong. "PATH: ..." or "PATH, line 3: ...".
+// Returns kInvalid if the file is unreadable or has an error: "PATH: ..." or "PATH, line 3: ...".
 Status read_config_file(const std::string& path, OptionSources& sources);
 
-// What it does with a file's bytes, as people save them (base/saved_text.h). Total.
+// The same for a file's contents, as an editor saved them (base/saved_text.h). Accepts any bytes.
 Status read_config(std::string_view saved, const std::string& path, OptionSources& sources);
 
 }  // namespace ram::cli

@@ -31,16 +31,17 @@ namespace ram::cli {
 
 // The value of that key.
 struct BootstrapState {
-  // Of the key: as many as the cluster had, if nobody else wrote. 0: that is known.
+  // The number of writes to the key. It equals the cluster's revision if nothing else was written.
+  // 0: that has been verified already.
   uint64_t writes = 0;
   uint64_t loader = 0;                    // the member that loads; 0: nobody yet
   std::string time;                       // of its dump
-  std::map<uint64_t, std::string> dumps;  // by member: of which moment its dump is
+  std::map<uint64_t, std::string> dumps;  // the time of each member's dump
 
   bool operator==(const BootstrapState&) const = default;
 };
 std::string encode(const BootstrapState& state);
-// Nothing: another version wrote it.
+// Empty if another version wrote it.
 std::optional<BootstrapState> decode_bootstrap_state(std::string_view text);
 
 // Checks that `path` is a complete dump and nothing else, and returns its time. Reads all of it.
@@ -50,21 +51,21 @@ class DumpBootstrap {
  public:
   struct Options {
     std::string path;
-    std::string time;  // as check_bootstrap_dump() said
+    std::string time;  // from check_bootstrap_dump()
     std::function<void(Severity, std::string_view)> log;
-    // Called once if the dump cannot be loaded here, with the reason: this node is of no use then.
+    // Called once, with the reason, if the dump cannot be loaded here. The node is unusable then.
     std::function<void(std::string_view why)> give_up;
   };
 
   // `node` outlives this.
   DumpBootstrap(Node& node, Options options);
-  // Waits for a call of the node; let that stop before.
+  // Waits for a pending call to the node, so stop the node first.
   ~DumpBootstrap();
   DumpBootstrap(const DumpBootstrap&) = delete;
 
  private:
   enum class Step : uint8_t { kOver, kAgain };
-  enum class Committed : uint8_t { kDone, kChanged, kFailed };  // kChanged: the key is another's
+  enum class Committed : uint8_t { kDone, kChanged, kFailed };  // kChanged: by another member
 
   void run();
   Step step();
@@ -72,26 +73,27 @@ class DumpBootstrap {
   Step choose(BootstrapState state, uint64_t revision, const std::vector<Member>& members);
   Step take_over(BootstrapState state, uint64_t revision, const std::vector<Member>& members);
   Step load(uint64_t revision);
-  // Writes the key if `revision` last changed it, 0: if there is none; `written` is the new one.
-  // kChanged: it was another's, or others wrote to the cluster before.
+  // Writes the key if its last change was at `revision`, or if it is absent and `revision` is 0.
+  // Sets `written` to the new revision. kChanged: another member changed the key, or the cluster
+  // had other writes before.
   Committed write(BootstrapState state, uint64_t revision, uint64_t& written);
-  // Others have written: theirs is what counts.
+  // Abandons the bootstrap, because the cluster has other writes, which must be kept.
   Committed leave_as_it_is(uint64_t revision);
-  // What follows where nothing is to be loaded.
+  // The next step when there is nothing to load.
   static Step after(Committed done) {
     return done == Committed::kFailed ? Step::kOver : Step::kAgain;
   }
-  // On condition that `revision` last changed the key; again until it is known how it went.
+  // Commits `edits` if the key's last change was at `revision`. Retries until the outcome is known.
   Committed commit(const Batch& edits, uint64_t revision, BatchResult* result = nullptr);
-  // Each line once in a while.
+  // Logs `line`, and rate-limits repeats of it.
   void say(Severity severity, const std::string& line);
   bool pause(std::chrono::milliseconds time);
 
   Node& node_;
   const Options options_;
   uint64_t self_ = 0;
-  bool takes_part_ = false;                              // it has seen the founding
-  std::chrono::steady_clock::time_point waits_since_{};  // for the dumps of others; or never
+  bool takes_part_ = false;                              // it has seen the bootstrap
+  std::chrono::steady_clock::time_point waits_since_{};  // for other members' dumps, if set
   std::string said_;
   std::chrono::steady_clock::time_point said_at_{};
   std::mutex mutex_;

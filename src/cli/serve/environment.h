@@ -1,8 +1,8 @@
-// Options of `ram serve` in variables of the environment: RAM_MAX_MEMORY is --max-memory.
+// Reads the options of `ram serve` from environment variables: RAM_MAX_MEMORY is --max-memory.
 //
-// Variables of that kind are also made by others (Kubernetes, for each Service), and meant for
-// others (the other verbs, programs that are clients): one that is no option is not an error,
-// unless it is an option but for a slip of the finger.
+// Not every RAM_ variable is an option. Kubernetes sets some for each Service, and others are meant
+// for other subcommands or for client programs. So an unknown variable is an error only if it looks
+// like a misspelled option.
 #pragma once
 
 #include <string>
@@ -16,8 +16,8 @@ namespace ram::cli {
 // "RAM_MAX_MEMORY".
 std::string variable_of(const OptionRow& row);
 
-// `variables` are "NAME=VALUE", and a null behind the last. Those that nobody knows are added to
-// `unknown`, by name. kInvalid: a value is wrong, or a name is misspelled.
+// `variables` is a null-terminated array of "NAME=VALUE". The names of unknown variables are added
+// to `unknown`. kInvalid: a value is wrong, or a name is misspelled.
 Status read_environment(const char* const* variables, OptionSources& sources,
                         std::vector<std::string>& unknown);
 

@@ -1,4 +1,4 @@
-// The options of a `ram serve` that runs: CONFIG shows them all, and changes some.
+// The options of a running `ram serve`. CONFIG GET shows all of them, and CONFIG SET changes some.
 #pragma once
 
 #include <cstddef>
@@ -14,7 +14,7 @@ namespace ram::cli {
 
 class LiveOptions final : public resp::ProgramOptions {
  public:
-  // `clients_room`: for how many clients this process may open files.
+  // `clients_room` is the number of clients that the limit on open files allows.
   LiveOptions(ServeOptions options, size_t clients_room)
       : options_(std::move(options)), clients_room_(clients_room) {}
 

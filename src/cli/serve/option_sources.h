@@ -25,7 +25,7 @@ class OptionSources {
 
  private:
   ServeOptions options_;
-  std::map<std::string_view, std::string> source_of_;  // by the names of the table
+  std::map<std::string_view, std::string> source_of_;  // by OptionRow name
 };
 
 }  // namespace ram::cli

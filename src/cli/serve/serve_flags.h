@@ -1,4 +1,4 @@
-// The options of `ram serve`, as they are typed.
+// The command-line flags of `ram serve`.
 #pragma once
 
 #include <CLI/CLI.hpp>
@@ -7,7 +7,7 @@
 
 namespace ram::cli {
 
-// Adds them to `serve`. Parsing the command line sets them in `sources`.
+// Adds the flags to `serve`. Parsing the command line sets them in `sources`.
 void add_serve_flags(CLI::App& serve, OptionSources& sources);
 
 }  // namespace ram::cli

@@ -1,14 +1,14 @@
-// When `ram serve` is to stop: SIGTERM, SIGINT, the end of its terminal, or a client that asks.
+// Decides when `ram serve` stops: on SIGTERM or SIGINT, when its terminal closes, or at a client's
+// request.
 //
-// Signals within a second are one wish, as some senders signal a process and then its group, in
-// which it is again. A later one ends the process at once: whoever repeats it does not want to
-// wait.
+// Signals within one second count as one, because some senders signal both a process and its
+// process group. A later signal ends the process at once, since its sender does not want to wait.
 //
-// SIGHUP means two things. To a process that was started in a terminal it says that the terminal
-// is gone, and nobody is left to press Ctrl-C: it stops. To any other, and under nohup, it is the
-// wish to read files again: whoever has some is told, and the process goes on.
+// SIGHUP has two meanings. A process that was started in a terminal stops, because the terminal is
+// gone and nobody can press Ctrl-C any more. Any other process, and one under nohup, keeps running
+// and calls the registered functions to reload files.
 //
-// Thread-safe, once made. No thread is interrupted by a signal: one waits for all of them.
+// Thread-safe after construction. Signals interrupt no thread: one thread waits for all of them.
 #pragma once
 
 #include <atomic>
@@ -27,17 +27,17 @@ namespace ram::cli {
 
 class StopSignals {
  public:
-  // To be made before any other thread is: they inherit the mask.
+  // Construct it before any other thread starts, so that all threads inherit the signal mask.
   explicit StopSignals(std::function<void(Severity, std::string_view)> log);
   ~StopSignals();
   StopSignals(const StopSignals&) = delete;
   StopSignals& operator=(const StopSignals&) = delete;
 
-  // Returns once the process is to stop, with the reason for the log.
+  // Blocks until the process should stop, and returns the reason for the log.
   std::string wait();
-  // From now on `read` is called for that, on the thread of the signals.
+  // Registers `read` to be called for each reload, on the signal thread.
   void on_read_again(std::function<void()> read);
-  // Without a signal: a first one that comes later is then the same wish.
+  // Requests a stop without a signal. The first signal after that counts as the same request.
   void stop(std::string_view reason);
 
  private:
@@ -51,14 +51,13 @@ class StopSignals {
   std::atomic<bool> ending_{false};
   std::mutex mutex_;
   std::condition_variable stopped_;
-  std::string reason_;  // empty: the process is to go on
+  std::string reason_;  // empty: no stop was requested
   std::vector<std::function<void()>> readers_;
   std::thread thread_;
 };
 
-// The first process of a container is the parent of all in it that lost theirs: those that end are
-// let go, where they would stay as zombies. Of any other process the children are its own business,
-// and nothing happens.
+// Reaps orphaned processes, which would otherwise stay zombies, if this is the first process of a
+// container. In any other process it does nothing.
 void let_orphans_go();
 
 }  // namespace ram::cli

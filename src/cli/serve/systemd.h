@@ -1,5 +1,5 @@
-// What a service of Type=notify owes systemd: the readiness protocol of sd_notify(3). It is one
-// datagram, so libsystemd is not linked.
+// The readiness protocol of sd_notify(3), for a systemd service of Type=notify. It is one datagram,
+// so libsystemd is not linked.
 //
 // Main thread only.
 #pragma once

@@ -20,7 +20,7 @@ enum class Health : uint8_t {
   kServes,
   kLoads,   // it is not a member yet, or lacks some of the data
   kCutOff,  // it has no quorum
-  kLeaves,  // it takes no more writes; that lasts if no quorum is there to let it go
+  kLeaves,  // it takes no more writes; without a quorum, it stays in this state
 };
 
 Health health_of(const NodeStatus& status);
@@ -37,7 +37,7 @@ enum class ClusterHealth : uint8_t {
 std::string_view cluster_health_name(ClusterHealth health);
 
 ClusterHealth cluster_health_of(const NodeStatus& status);
-// Why it is not kOk, one line for people; empty if it is.
+// One readable line that says why the health is not kOk; empty if it is.
 std::string cluster_health_reason(const NodeStatus& status);
 // "voter n3 is unreachable". Requires: at least one name.
 std::string unreachable_reason(const std::vector<std::string>& voters);

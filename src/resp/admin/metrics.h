@@ -54,27 +54,30 @@ enum class Section : uint8_t {
 };
 
 enum class Measure : uint8_t {
-  kState,  // a number that goes up and down
+  kState,  // a gauge: it goes up and down
   kText,
   kCount,  // only grows while the process runs
-  kBytes,  // a state; INFO tells it to people, too
+  kBytes,  // a gauge that INFO also shows in human-readable form
 };
 
 struct Metric {
-  // In RAM.STATUS: a contract, never renamed. Empty: it is told by INFO alone.
+  // The name in RAM.STATUS. Clients rely on it, so it never changes. Empty: only INFO has the
+  // metric.
   std::string_view name;
-  // What Redis calls it. Empty: INFO has it in its section `ram`, as "ram_" and the name.
+  // The section and name in Redis' INFO. If `redis` is empty, INFO shows the metric in the section
+  // `ram`, as "ram_" + `name`.
   Section section = Section::kRam;
   std::string_view redis;
-  // In /metrics, before what metric_name() makes of it. Empty: as `name`.
+  // The name in /metrics, before metric_name() adds its prefix and suffixes. Empty: the same as
+  // `name`.
   std::string_view prometheus;
   Measure measure = Measure::kState;
   std::string_view help;
-  // In which line `ram status` has it, and the words behind the number. Empty: it is not a number
-  // that stands there by itself.
+  // The line of `ram status` that shows it, and the words after the number. Empty: `ram status`
+  // does not show it as a number of its own.
   std::string_view line;
   std::string_view words;
-  // One of them: what the node says, or what is known here.
+  // Exactly one is set. The value comes from the node's status, or from the server.
   Value (*of_node)(const NodeStatus& node) = nullptr;
   Value (*of_server)(const MetricSource& source) = nullptr;
 
@@ -96,12 +99,14 @@ struct MemberField {
 };
 std::span<const MemberField> member_fields();
 
-// The name in /metrics: "ram_", with the usual suffixes. Empty: it is not there, as it is no number
-// or has no name. Times are told in milliseconds here, and in seconds there.
+// The name in /metrics: "ram_", with the usual suffixes. Empty if the metric is not exported,
+// because it is not a number or has no name. Times are in milliseconds here, and in seconds in
+// /metrics.
 std::string metric_name(const Metric& metric);
 bool is_in_seconds(std::string_view metric);
 
-// Clients make one map of all sections: what Redis has no word for is under a name of its own.
+// The name in INFO. Clients merge all sections into one map, so a metric that Redis lacks gets a
+// distinct name.
 std::string info_name(const Metric& metric);
 
 }  // namespace ram::resp

@@ -1,7 +1,8 @@
 // WAIT, in a form that can be cancelled.
 //
-// The node cannot take a wait back, so a long one is asked for in slices, and a cancelled one ends
-// with its current slice. A later slice waits for later writes too, so it never counts too many.
+// The node cannot cancel a wait, so a long wait is split into slices, and a cancelled one ends with
+// its current slice. A later slice also waits for later writes, so it never counts too many
+// replicas.
 //
 // Thread-safe. Shared with the node's callback.
 #pragma once
@@ -23,7 +24,7 @@ namespace ram::resp {
 
 class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
  public:
-  // `timeout`: nothing for none. `node` and `clock` live until the reply, or until cancel().
+  // An empty `timeout` means no limit. `node` and `clock` live until the reply, or until cancel().
   ReplicaWait(Node& node, const Clock& clock, size_t wanted, std::optional<Duration> timeout,
               Finish finish)
       : node_(node), clock_(clock), wanted_(wanted), left_(timeout), finish_(finish) {}
@@ -63,7 +64,7 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
   std::optional<Duration> left_;
   const Finish finish_;
   std::mutex mutex_;
-  bool is_cancelled_ = false;  // under it
+  bool is_cancelled_ = false;  // under mutex_
 };
 
 }  // namespace ram::resp

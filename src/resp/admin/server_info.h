@@ -1,4 +1,4 @@
-// What clients are told about the server: INFO, in the words that Redis' clients look for.
+// The reply to INFO, with the field names that Redis clients look for.
 //
 // Loop thread only.
 #pragma once
@@ -16,7 +16,7 @@
 
 namespace ram::resp {
 
-// For a node that reaches none there is no master to name; clients must not take this for a host.
+// Shown as the master when the node reaches none. Clients must not mistake it for a host name.
 inline constexpr std::string_view kNoMaster = "?";
 
 // The sections that `names` ask for (none: all), as "# Section\r\nfield:value\r\n...".
@@ -25,10 +25,10 @@ std::string info_text(const MetricSource& source, const std::vector<TableInfo>& 
                       std::span<const std::string> names);
 FrontReport::Detail info_detail(std::span<const std::string> names);
 
-// What Redis calls it: "noeviction", "volatile-ttl".
+// The eviction policy under its Redis name: "noeviction", "volatile-ttl".
 std::string_view policy_of(const FrontOptions& options);
 
-// "1.50M", as Redis shows sizes to people.
+// A size in Redis' human-readable form: "1.50M".
 std::string human_bytes(uint64_t bytes);
 
 }  // namespace ram::resp

@@ -1,7 +1,7 @@
 // Runs the commands of a transaction on an Attempt, in order. The run can stop before any command
 // and between the slices of a long read, and continue later.
 //
-// The thread of the attempt.
+// Use it only on the thread of the attempt.
 #pragma once
 
 #include <cstddef>
@@ -24,7 +24,7 @@ struct CommandReplies {
   // The elements that follow the header of a long reply, in the order of the commands.
   std::vector<std::pair<size_t, std::vector<std::string>>> pieces;
 
-  // Leaves `commands` empty replies.
+  // Resets this to one empty reply for each of `commands`.
   void reset(size_t commands);
   void write_unwritten(uint64_t revision, Version version);
   // Appends the pieces to their replies.
@@ -41,7 +41,7 @@ class AttemptRun {
   };
   // Asked before each command and before each further slice of it.
   using MayRun = FunctionRef<bool(const Deferred& command)>;
-  // Gets every command that is no data command.
+  // Runs each command that is not a data command.
   using RunOther = FunctionRef<void(const Deferred& command, std::string& reply)>;
 
   // Resets `replies`. Both references outlive this. `owner` is for the commands with kOwns.
@@ -51,7 +51,7 @@ class AttemptRun {
   // Sets the table, words and owner of `call` for each command. Its attempt must stay the same.
   End run(UpdateCall& call, MayRun may_run, RunOther run_other);
 
-  // Of the finished replies.
+  // The size of the finished replies.
   size_t bytes() const { return bytes_; }
 
  private:

@@ -1,6 +1,6 @@
-// Calls of a node by callback, waited for: for threads that have nothing else to do.
+// Blocking wrappers for the node's callback API, for threads that have nothing else to do.
 //
-// Any thread but the node's and the loop's.
+// Never call these on the node's thread or the loop thread.
 #pragma once
 
 #include <future>
@@ -13,7 +13,7 @@
 
 namespace ram::resp {
 
-// What `ask` has its callback called with.
+// Calls `ask` with a callback, waits for that to be called, and returns its argument.
 template <class Answer, class Ask>
 Answer answer_of(Ask ask) {
   auto promise = std::make_shared<std::promise<Answer>>();

@@ -53,7 +53,7 @@ class ExecutorPort {
 
   // Returns false if the reply is not known yet. It is then called again with the same command.
   virtual bool run_control(const Deferred& command, std::string& reply) = 0;
-  // Has the Executor run again in the next turn.
+  // Schedules the Executor for the next turn.
   virtual void yield() = 0;
   // Reports lookups for INFO, and keys for keymiss notifications.
   virtual void note_reads(const Lookups& lookups, std::span<const Looked> looked) = 0;
@@ -97,12 +97,12 @@ class Executor {
   const std::optional<std::string>& refusal() const { return refusal_; }
   CommandReplies& replies() { return replies_; }
   const Transaction& transaction() const { return *transaction_; }
-  // Of the replies that an optimistic run has gathered.
+  // The size of the replies that an optimistic run has gathered.
   size_t bytes() const { return run_ ? run_->bytes() : 0; }
 
  private:
   enum class Stage : uint8_t { kLogged, kFence, kAttempt, kCommit, kWorker, kControl, kFinished };
-  // Where a data command stands in a logged transaction.
+  // The position of a data command in a logged transaction.
   struct Step {
     size_t command;
     size_t step;

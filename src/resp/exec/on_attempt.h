@@ -1,7 +1,7 @@
-// Commands that are about keys, run on an Attempt: by EXEC where the log does not work them out
-// itself, by scripts, and by those commands that run in no other way.
+// Runs data commands on an Attempt (an optimistic transaction). This serves scripts, an EXEC that
+// cannot be a single log entry, and the Update commands, which run in no other way.
 //
-// Needs neither a connection nor its thread; to be called in the thread of the attempt.
+// Call it on the thread of the attempt. It needs neither a connection nor the loop thread.
 #pragma once
 
 #include <cstddef>
@@ -18,34 +18,34 @@
 namespace ram::resp {
 
 struct AttemptLimits {
-  size_t reply_bytes_max = kClientOutputBytesMax;  // beyond: an error
-  size_t keys_per_turn = 4'096;                    // more only in the next turn
+  size_t reply_bytes_max = kClientOutputBytesMax;  // a larger reply is an error
+  size_t keys_per_turn = 4'096;                    // the rest waits for the next turn
   size_t turn_bytes_max = kClientTurnBytesMax;
 };
 
 // Whether its reply is the revision of its transaction: RAM.CAS, RAM.OWN.
 bool answers_revision(const Command& command, Words words);
-// Whether it is that, or the revision of a key.
+// Whether its reply has that revision, or the revision of a key.
 bool tells_revision(const Command& command, Words words);
 
-// What a write did whose reply waits for the revision, and who says so: `answer`, unless it is
-// null.
+// The result of a write whose reply needs the revision. `answer` writes that reply; it is null if
+// no reply is pending.
 struct Written {
   AnswerWriter answer = nullptr;
   BatchResult result;
 
-  // Of a transaction that got `revision`. Requires: there is an `answer`.
+  // Writes the reply, once the transaction has its `revision`. Requires: `answer` is not null.
   void say(uint64_t revision, Reply& reply);
 };
 
-// Returns true when `reply` is written, which the pieces of `progress` follow; or, if the command
-// answers_revision(), perhaps it is up to `written`. False: nothing was written; call again with
-// the same `progress`, which begins empty. Requires: command.is_data_command(), and call.words fit
-// its arity.
+// Returns true when the command is finished. Its reply is then `reply`, followed by the pieces of
+// `progress`. If the command answers_revision(), the reply may be left to `written` instead.
+// Returns false if nothing was written; call again with the same `progress`, which starts empty.
+// Requires: command.is_data_command(), and call.words fit its arity.
 bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimits& limits,
                     Progress& progress, Written& written, Reply& reply);
 
-// What a read that is done has looked for.
+// Adds the keys of a finished read to `looked`.
 void note_looks(const Command& command, const ReadCall& call, std::vector<Looked>& looked);
 
 // The whole reply, for a script or RAM.ONCE. A command whose reply would have to wait for the

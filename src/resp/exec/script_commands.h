@@ -1,10 +1,10 @@
-// What scripts' clients asked for, done on an attempt: EVAL and its like, SCRIPT, and of an EXEC
-// with scripts all that is about keys.
+// Runs one script job on an Attempt: EVAL and its variants, SCRIPT, and the data commands of an
+// EXEC that has scripts.
 //
-// A job is done whole or not at all: of one that does not get to its end here, the attempt keeps
-// what was done so far, and is to be undone.
+// A job is atomic. If it does not finish here, its partial edits stay in the attempt, and the
+// caller must undo them.
 //
-// One thread, but where it says otherwise.
+// Not thread-safe, except where noted.
 #pragma once
 
 #include <atomic>
@@ -26,18 +26,18 @@
 
 namespace ram::resp {
 
-// What a script may take while others wait behind it; most take some microseconds.
+// The time slice of a script while others wait behind it. Most scripts take a few microseconds.
 inline constexpr Duration kScriptSlice = std::chrono::milliseconds(1);
 
-// The attempts at some jobs, one after the other.
+// The state shared by the successive attempts at one group of jobs.
 struct ScriptTries {
-  Duration slice;  // what takes longer is slow
+  Duration slice;  // a job that takes longer counts as slow
   ScriptPool pool = ScriptPool::kWriting;
   Pauses pauses;
-  // Whether a moment taken now has all that was acknowledged before they were asked for.
+  // Whether a snapshot taken now has every write that was acknowledged before the jobs arrived.
   bool is_fresh = false;
-  // Whether what takes effect may have more than was asked for, which older members do not
-  // understand; and whether that of the last one has.
+  // Whether the transaction may include bookkeeping writes that the client did not ask for, which
+  // older members do not understand; and whether the last attempt included any.
   bool may_add = true;
   bool has_added = false;
   CallTime time = {};
@@ -45,37 +45,37 @@ struct ScriptTries {
   bool cannot_write = false;
 };
 
-// What is said to who had no time left when `now` it was its turn, or would have been.
+// The error line for a job that had no time left when its turn came, or would have come, at `now`.
 std::string why_late(const ScriptJob& job, Instant now);
 
 class ScriptCommands {
  public:
-  // All outlive this.
+  // The references outlive this.
   ScriptCommands(const Clock& clock, Log& log, ScriptSources& sources);
 
-  // What comes next is done on `attempt`, which has done nothing yet.
+  // Runs the following jobs on `attempt`, which has no edits yet.
   void begin(Attempt& attempt, ScriptTries& tries);
 
   enum class End : uint8_t {
     kDone,
-    kLate,     // its slice was over
-    kSlow,     // it would be, or has to be alone for another reason
-    kWrites,   // it may not, here
-    kRefused,  // the job says why
+    kLate,     // the job used up its time slice
+    kSlow,     // it is expected to be slow, or must run alone for another reason
+    kWrites,   // it writes, which this pool does not allow
+    kRefused,  // the job has the error
   };
-  // The replies are in the job.
+  // Leaves the replies in `job`.
   End run(ScriptJob& job);
-  // Whether the last one has done anything to the attempt, or might have.
+  // Whether the last job has, or might have, changed the attempt.
   bool has_begun() const { return has_begun_; }
-  // It is late again and again: so is its script, and who sent it.
+  // Call it for a job that overran its slice repeatedly. Marks its script and its client as slow.
   void remember_slow(const ScriptJob& job);
-  // Of all that was done since begin().
+  // The size of all commands that scripts have run since begin().
   size_t bytes() const { return host_.bytes(); }
 
-  // From any thread. Ends the script that runs, so that nothing of it is applied; returns whether
-  // there is one.
+  // Thread-safe. Stops the running script, so that none of it is applied. Returns whether one was
+  // running.
   bool kill() { return !stop_.exchange(true); }
-  // From any thread: no script runs any more.
+  // Thread-safe. Stops the running script and all later ones.
   void close() {
     is_closing_ = true;
     stop_ = true;
@@ -92,15 +92,15 @@ class ScriptCommands {
                   std::string& reply);
   End load(ScriptJob& job, std::string_view source, std::string& reply);
   void flush(Words how, Reply& reply);
-  // Null: there is no such one.
+  // Null if the script is unknown.
   ScriptSources::Known find(std::string_view sha);
-  // Caches it for all nodes, unless it is too large.
+  // Caches the script for all nodes, unless it is too large.
   void keep(const script::Program& program, ScriptJob& job);
   std::string why_ended(script::Ending ending, const ScriptJob& job, const std::string& sha) const;
 
   bool has_slice(const ScriptJob& job) const { return slice_end_ < job.deadline; }
-  // Whether others may write in the same transaction. Then the revision that it answers may be
-  // that of another's portion.
+  // Whether other jobs may write in the same transaction. If so, a revision in this job's reply
+  // could be that of another job's portion.
   bool shares_revision() const { return writes_together(tries_->pool); }
   bool is_slow(const KnownScript& known, const ScriptJob& job) const;
 
@@ -108,19 +108,19 @@ class ScriptCommands {
   ScriptSources& sources_;
   ScriptHost host_;
   script::Interpreter interpreter_;
-  // Of begin().
+  // Set by begin().
   Attempt* attempt_ = nullptr;
   ScriptTries* tries_ = nullptr;
   bool has_flushed_ = false;  // SCRIPT FLUSH
-  // Of the job at hand; its slice ends no later than its deadline.
+  // For the current job. Its slice ends no later than its deadline.
   Instant began_{};
   Instant slice_end_{};
   bool has_begun_ = false;
   ScriptSources::Known late_;  // the script that took most of the slice, if one did
-  // Clients that sent scripts that took longer than a slice, and until when that counts: perhaps
-  // each has another source.
+  // The clients whose scripts overran a slice, and until when they count as slow. This catches a
+  // client that sends a different source each time.
   std::unordered_map<uint64_t, Instant> slow_clients_;
-  // Whether the script at hand is to end; so it is while there is none.
+  // Whether the current script must stop. It is true while no script runs.
   std::atomic<bool> stop_ = true;
   std::atomic<bool> is_closing_ = false;
 };

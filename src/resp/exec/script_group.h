@@ -1,10 +1,10 @@
-// Runs jobs that wait at the same time, one after the other on the same Attempt: each sees what
-// those before it did, and all of it can become one transaction.
+// Runs the waiting jobs one after the other on the same Attempt. Each job sees the edits of the
+// earlier ones, and all of them can commit as one transaction.
 //
-// One that takes long or ends at a limit is taken out, and the others run once more, as if it had
-// never been. Of commands that only came together none fails for another.
+// A job that is slow or hits a limit is removed, and the others run again without it. Commands that
+// were merely pipelined together never make each other fail.
 //
-// One thread, but where it says otherwise.
+// Not thread-safe, except where noted.
 #pragma once
 
 #include <cstddef>
@@ -23,15 +23,15 @@ class ScriptGroup {
  public:
   using Jobs = std::vector<ScriptJob>;
 
-  // All but `pass_on` outlive this.
+  // The references outlive this.
   ScriptGroup(const Clock& clock, Log& log, ScriptSources& sources, PassOn pass_on)
       : clock_(clock), commands_(clock, log, sources), pass_on_(std::move(pass_on)) {}
 
-  // Runs `jobs` on `attempt`, which has done nothing yet. Who does not stay among them is answered
-  // or passed on; for whom there is no room is put in front of `later`.
+  // Runs `jobs` on `attempt`, which has no edits yet. A job that is removed from `jobs` is answered
+  // or passed on to another pool. Jobs that do not fit are put at the front of `later`.
   void run(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Jobs& later);
 
-  // From any thread, as ScriptCommands has them.
+  // Thread-safe; see ScriptCommands.
   bool kill() { return commands_.kill(); }
   void close() { commands_.close(); }
 
@@ -42,10 +42,10 @@ class ScriptGroup {
   const Clock& clock_;
   ScriptCommands commands_;
   const PassOn pass_on_;
-  bool is_clean_ = true;  // nobody who did something has left
+  bool is_clean_ = true;  // no removed job has touched the attempt
 };
 
-// Whether it is a row whose commands may yet fare better one by one.
+// Whether the job is several pipelined commands, which may still succeed one by one.
 inline bool has_several(const ScriptJob& job) {
   return job.is_row && job.said->commands.size() > 1;
 }

@@ -1,7 +1,7 @@
-// What a script is answered: commands about keys, on an Attempt, with the rights of its user; and a
-// few others that are no business of a connection.
+// Executes the commands that a script calls. Data commands run on an Attempt, with the rights of
+// the script's user. A few Control commands that need no connection are allowed too.
 //
-// The thread of the attempt.
+// Use it only on the thread of the attempt.
 #pragma once
 
 #include <cstddef>
@@ -18,7 +18,8 @@
 
 namespace ram::resp {
 
-// Scripts that name more keys are not looked after so closely.
+// If a script declares more keys than this, its reads are not matched against them, and count as
+// reads of undeclared keys.
 inline constexpr size_t kNamedKeysMax = 16;
 
 class ScriptHost final : public script::Host {
@@ -26,17 +27,17 @@ class ScriptHost final : public script::Host {
   // Both outlive this.
   ScriptHost(const Clock& clock, Log& log) : clock_(clock), log_(log) {}
 
-  // What comes next is of `job`. If it may not look at whole tables, such commands do not run;
-  // if it shares its revision with other jobs, it is told none that may be theirs.
+  // Starts `job`. Without `may_look_at_all`, commands that read whole tables do not run. With
+  // `shares_revision`, the job is never told a revision that may belong to another job.
   void begin(Attempt& attempt, ScriptJob& job, bool may_look_at_all, bool shares_revision);
-  // The next script of it begins in `table`, was given `keys` there, and may write.
+  // Starts the job's next script, in `table` and with the declared `keys`.
   void begin_script(std::string_view table, Words keys, bool may_write);
-  // Bytes of what all of them did to their attempts.
+  // The size of the commands that all jobs have run on their attempts.
   size_t bytes() const { return bytes_; }
   void forget_bytes() { bytes_ = 0; }
-  // Whether the job at hand wanted to do more than one transaction can hold.
+  // Whether the current job has exceeded the size limit of a transaction.
   bool is_too_much() const { return is_too_much_; }
-  // Whether it wanted what it may not, as begin() has it.
+  // Whether the job tried something that begin() ruled out, and so must run alone.
   bool wants_to_be_alone() const { return wants_to_be_alone_; }
 
   void call(Words words, int version, std::string& reply) override;
@@ -56,10 +57,10 @@ class ScriptHost final : public script::Host {
   ScriptJob* job_ = nullptr;
   std::string table_;
   Words keys_;
-  int64_t now_us_ = 0;  // of TIME, which stands still
+  int64_t now_us_ = 0;  // for TIME, which is constant during a script
   bool may_write_ = false;
   size_t bytes_ = 0;
-  // Of the job at hand.
+  // For the current job.
   size_t read_bytes_ = 0;
   size_t written_bytes_ = 0;
   bool is_too_much_ = false;

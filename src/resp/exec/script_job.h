@@ -1,7 +1,6 @@
-// What a client wants done on the scripts' threads: a command that runs a script, or an EXEC that
-// has one.
+// A client's work for the script threads: a command that runs a script, or an EXEC that has one.
 //
-// Made on the loop thread, then of the thread that works on it.
+// Created on the loop thread, then owned by the thread that runs it.
 #pragma once
 
 #include <cstdint>
@@ -25,21 +24,21 @@ namespace ram::resp {
 
 class LoopLink;
 
-// Whether it runs a script, or is about those that are known.
+// Whether the command runs a script, or manages the known scripts.
 inline bool is_script(const Command& command) {
   return command.is<Scripted>();
 }
 
-// Where a job goes on that does not end where it is.
+// Where a job continues if it cannot finish in its current pool.
 enum class ScriptPool : uint8_t {
-  kWriting,    // with all that may write
-  kReading,    // with what only reads, and so waits for nobody's writes
+  kWriting,    // with all jobs that may write
+  kReading,    // with the read-only jobs, which never wait for writers
   kSlow,       // alone, for as long as it takes
-  kContended,  // with others that are outrun again and again
-  kOneByOne,   // its commands, as they only came together
+  kContended,  // with other jobs that keep conflicting
+  kOneByOne,   // split into its commands, which were merely pipelined together
 };
 
-// Whether those that are there may take effect as one transaction.
+// Whether the jobs of this pool may commit as one transaction.
 inline bool writes_together(ScriptPool pool) {
   return pool == ScriptPool::kWriting || pool == ScriptPool::kContended;
 }
@@ -47,32 +46,32 @@ inline bool writes_together(ScriptPool pool) {
 struct ScriptJob {
   // There is a reply for each script and data command. The others are empty.
   struct Replies : CommandReplies {
-    // Then nothing was applied, and there are no others: an error line; empty: something that was
-    // watched has changed.
+    // If refused, nothing was applied and there are no other replies. `refusal` is the error line,
+    // or empty if a watched key has changed.
     bool is_refused = false;
     std::string refusal;
-    // The first, if any.
-    std::string_view denied;  // "command", "key", ...; empty: none was
+    // The first ACL denial, if any.
+    std::string_view denied;  // "command", "key", ...; empty: no denial
     std::string denied_object;
     Lookups lookups;
-    std::vector<Looked> looked;  // if somebody asks
+    std::vector<Looked> looked;  // only with asks_for_looks
   };
 
-  // Nothing of it is applied, and that is why: as Replies::refusal.
+  // Marks the job as not applied. `why` becomes Replies::refusal.
   void refuse(std::string why) {
     replies.each.clear();
     replies.unwritten.clear();
     replies.refusal = std::move(why);
     replies.is_refused = true;
   }
-  // With its replies so far. Once.
+  // Completes the job with its current replies. Call it once.
   void answer() {
     replies.write_unwritten(revision, version);
     done(std::move(replies));
   }
 
   std::shared_ptr<const Transaction> said;
-  // Whether its commands only came together: each has a reply, or an error, of its own.
+  // Whether the commands were merely pipelined together, so that each has its own reply or error.
   bool is_row = false;
   Version version;
   Reads reads;
@@ -80,28 +79,29 @@ struct ScriptJob {
   bool asks_for_looks = false;
   size_t memory_limit = 0;  // of the cluster, which sizes the script cache; 0: none
   std::shared_ptr<const access::User> user;
-  // Also known where `user` is null: an EXEC runs again after a conflict, and it may be off by
-  // then.
+  // Set even if `user` is null: an EXEC runs again after a conflict, and its user may be disabled
+  // by then.
   std::string user_name = {};
-  // As UpdateCall. Shared: it must not end before what it writes has taken effect, or that stays.
+  // As in UpdateCall. Shared, because the owner must live until the job's writes are applied.
+  // Otherwise its ephemeral keys would never be deleted.
   std::shared_ptr<const Owner> owner = nullptr;
   // The connection's owner, if it has one: these writes are its own (Attempt::written_by).
   std::weak_ptr<const Owner> writer = {};
   std::shared_ptr<LoopLink> loop = nullptr;  // for Control commands that need the node or front
-  uint64_t client = 0;                       // who sent it
+  uint64_t client = 0;                       // the id of the sender
   Instant asked;
   Instant deadline;
   std::function<void(Replies)> done;  // once, from any thread
   Replies replies;                    // so far
-  Duration ran{};                     // so long
-  bool writes = false;                // it was about to, at least once
+  Duration ran{};                     // the time that it has run
+  bool writes = false;                // it has tried to write, at least once
   bool allows_oom = false;            // all its writes come from scripts with that flag
-  bool strays = false;                // it read what it had not named
-  bool is_outrun = false;             // at least once
-  uint64_t revision = 0;              // at which it took effect
+  bool strays = false;                // it read a key that it had not declared
+  bool is_outrun = false;             // it has conflicted at least once
+  uint64_t revision = 0;              // of its commit
 };
 
-// Takes a job over.
+// Hands a job to another pool.
 using PassOn = std::function<void(ScriptJob job, ScriptPool to)>;
 
 }  // namespace ram::resp

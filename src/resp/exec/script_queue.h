@@ -1,4 +1,4 @@
-// Scripts that wait for a thread, and how much they take meanwhile.
+// The script jobs that wait for a thread, and their total size.
 //
 // Not thread-safe.
 #pragma once
@@ -22,14 +22,14 @@ class ScriptQueue {
     bytes_ += job.said->bytes;
     jobs_.push_back(std::move(job));
   }
-  // Before all others.
+  // Puts `jobs` at the front of the queue.
   void put_back(std::vector<ScriptJob> jobs) {
     for (; !jobs.empty(); jobs.pop_back()) {
       bytes_ += jobs.back().said->bytes;
       jobs_.push_front(std::move(jobs.back()));
     }
   }
-  // The first ones, but no more than that.
+  // Removes and returns up to `most` jobs from the front.
   std::vector<ScriptJob> take(size_t most) {
     std::vector<ScriptJob> taken;
     for (; taken.size() < most && !jobs_.empty(); jobs_.pop_front()) {

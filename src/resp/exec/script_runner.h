@@ -1,14 +1,18 @@
-// The threads that scripts run on: no other client ever waits for a script, and no script that does
-// not take long for one that does.
+// The threads that run scripts. Other clients never wait for a script, and a fast script never
+// waits for a slow one.
 //
-// They stand in *pools*. One thread takes all that waits and may write, as one transaction
-// (script_worker.h); another what only reads, as far as is known: that waits for nobody's writes.
-// A third has those that others outrun again and again, and for a while all that name the same key.
-// What takes long goes to a few more, one script each. They begin with the first script. Commands
-// that only came together, and cannot take effect together, do so one after the other.
+// The threads start with the first script, and form four pools:
 //
-// Transactions without scripts come here when they take long or are outrun. They have such pools
-// of their own.
+// - Writing: one thread runs all waiting jobs that may write, as one transaction (script_worker.h).
+// - Reading: one thread runs the jobs that are believed to only read. They never wait for writers.
+// - Contended: one thread runs the jobs that keep conflicting and, for a while, all jobs that name
+//   the same key.
+// - Slow: a few threads run the slow jobs, one each.
+//
+// Commands that were merely pipelined together, and cannot commit together, run one by one.
+//
+// Transactions without scripts come here when they are slow or conflict. They have a separate set
+// of pools.
 //
 // Thread-safe.
 #pragma once
@@ -39,19 +43,20 @@ bool has_scripts(const Transaction& said);
 
 class ScriptRunner {
  public:
-  // All outlive this.
+  // The references outlive this.
   ScriptRunner(Node& node, const Clock& clock, Log& log,
                size_t waiting_bytes_max = kMailboxBytesMax);
-  // Waits for what is under way. What nobody has begun is refused.
+  // Waits for the running jobs, and refuses those that have not started.
   ~ScriptRunner();
   ScriptRunner(const ScriptRunner&) = delete;
   ScriptRunner& operator=(const ScriptRunner&) = delete;
 
-  // Beyond `waiting_bytes_max` of its like it is refused at once. What is given between two calls
-  // of go() is begun together.
+  // Queues a job, or refuses it at once if its set of pools would exceed `waiting_bytes_max`. Jobs
+  // that are queued between two calls of go() start together.
   void run(ScriptJob job);
   void go();
-  // Ends what has taken long: nothing of it was applied. Returns whether there was any.
+  // Stops the running slow scripts; none of their writes is applied. Returns whether there were
+  // any.
   bool kill();
 
  private:
@@ -72,13 +77,13 @@ class ScriptRunner {
   static Pools make_pools();
   Pools& pools_of(const ScriptJob& job) { return has_scripts(*job.said) ? scripted_ : plain_; }
   ScriptPool pool_for(const ScriptJob& job);
-  // Null: it names no key. Requires: mutex_ is held.
+  // Null if the job names no key. Requires: mutex_ is held.
   Instant* contended_until(const ScriptJob& job);
   bool only_reads(const Deferred& said);
   void pass_on(ScriptJob job, ScriptPool to);
   void wake(Pool& pool);
   void work(Pool& pool, ScriptWorker& worker);
-  // The commands of `row` that have no reply yet, one after the other.
+  // Runs the commands of `row` that have no reply yet, one after the other.
   void run_one_by_one(const std::shared_ptr<ScriptJob>& row);
 
   Node& node_;
@@ -87,12 +92,12 @@ class ScriptRunner {
   const size_t waiting_bytes_max_;
   ScriptSources sources_;
 
-  std::atomic<bool> is_given_ = false;  // something, since go()
+  std::atomic<bool> is_given_ = false;  // a job was queued since go()
   std::mutex mutex_;
   Pools scripted_;
   Pools plain_;
   std::vector<Pool*> all_;  // of both
-  // Until when a key counts as contended; keys share the places.
+  // Until when a key counts as contended, by its hash. Keys may share a slot.
   std::array<Instant, 1'024> contended_until_{};
   std::list<SizedThread> threads_;
   bool is_closing_ = false;

@@ -26,13 +26,13 @@
 
 namespace ram::resp {
 
-// A script, and what it was like so far: hints, on which nothing rests.
+// A script, and how it has behaved so far. These are only hints: correctness never depends on them.
 struct KnownScript {
   explicit KnownScript(script::Program of) : program(std::move(of)) {}
 
   const script::Program program;
-  std::atomic<bool> has_run = false;  // and held up nobody
-  std::atomic<bool> writes = false;   // at least once it did
+  std::atomic<bool> has_run = false;  // without delaying other jobs
+  std::atomic<bool> writes = false;   // it has written at least once
   std::atomic<Instant> slow_until{Instant{}};
 };
 
@@ -40,27 +40,27 @@ class ScriptSources {
  public:
   using Known = std::shared_ptr<KnownScript>;
 
-  // Remembers it. Errors: kInvalid, its first line makes no sense.
+  // Remembers the script. Returns kInvalid if its first line (#!) is not valid.
   Result<Known> remember(std::string_view source);
-  // Null: neither remembered nor stored, as far as `moment` shows.
+  // Null if the script is neither remembered nor stored in `moment`.
   Known find(std::string_view sha, const Moment& moment);
-  // The same, whatever is remembered.
+  // The same, but ignores the remembered scripts.
   Known find_loaded(std::string_view sha, const Moment& moment);
-  // Forgets what it remembers if all were to be forgotten since.
+  // Forgets the remembered scripts if `moment` shows a new SCRIPT FLUSH.
   void follow(const Moment& moment);
 
-  // Whether it is remembered, and has done nothing but read.
+  // Whether the script is remembered, and has only read so far.
   bool only_reads(std::string_view source);
   bool named_only_reads(std::string_view sha);
 
-  // Somebody was told that there is no such one.
+  // A client got NOSCRIPT for this script.
   void on_missing(const std::string& sha);
   bool is_wanted(const std::string& sha);
-  // It is there for everybody.
+  // The script is now stored for all nodes.
   void on_loaded(const std::string& sha);
 
  private:
-  // Views of the scripts themselves.
+  // The keys are views into the scripts themselves.
   using Index = std::unordered_map<std::string_view, Known>;
   struct Scripts {
     Index by_name;
@@ -73,11 +73,12 @@ class ScriptSources {
   void keep(const Known& known);
 
   std::mutex mutex_;
-  // What was not used since the older ones were the newer ones is forgotten.
+  // Two generations. When newer_ replaces older_, the scripts that were not used since the previous
+  // such change are forgotten.
   Scripts newer_;
   Scripts older_;
   std::unordered_set<std::string> wanted_;
-  uint64_t flushed_ = 0;  // the revision of that
+  uint64_t flushed_ = 0;  // the revision of the last SCRIPT FLUSH
 };
 
 }  // namespace ram::resp

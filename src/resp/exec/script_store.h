@@ -7,7 +7,7 @@
 // Nodes of version 0.2.0 know only the table of loaded scripts. They add to it without updating its
 // usage row, and their SCRIPT FLUSH leaves the cache. Both cases are detected here.
 //
-// To be used in the thread of the moment or attempt.
+// Call these on the thread of the moment or attempt.
 #pragma once
 
 #include <cstddef>

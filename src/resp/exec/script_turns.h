@@ -1,10 +1,10 @@
-// Whose turn it is, when nodes want the same keys all the time.
+// Keeps a node from starving when several nodes keep writing the same keys.
 //
-// A node whose attempts are outrun again and again, since it is further from the leader than
-// others, says so in a table of the system's own; the others then let it go ahead for some
-// milliseconds. It is a hint, on which nothing rests.
+// A node that is further from the leader than others can lose every conflict. It then asks for a
+// turn, in a system table, and the others let it go first for a few milliseconds. This is only a
+// hint: correctness never depends on it.
 //
-// The thread of one worker.
+// Use it only on the thread of one worker.
 #pragma once
 
 #include <cstdint>
@@ -18,15 +18,15 @@ namespace ram::resp {
 
 class ScriptTurns {
  public:
-  // `name` is that of no other. Node and clock outlive this.
+  // `name` must be unique. `node` and `clock` outlive this.
   ScriptTurns(Node& node, const Clock& clock, uint64_t name)
       : node_(node), clock_(clock), name_(std::to_string(name)) {}
 
-  // Before an attempt: waits while it is another's turn, but not for long.
+  // Call it before an attempt. Waits for a short time while another worker has the turn.
   void give_way();
-  // An attempt was outrun, for the so-manieth time.
+  // Call it after a conflict. `times` is the number of conflicts so far.
   void on_outrun(uint32_t times);
-  // Has the turn end with what `attempt` does, if there is one. Returns whether there is.
+  // If this worker has asked for a turn, adds a write to `attempt` that ends it, and returns true.
   bool take(Attempt& attempt) const;
   void on_done() { is_asked_ = false; }
 
@@ -35,7 +35,7 @@ class ScriptTurns {
   const Clock& clock_;
   const std::string name_;
   bool is_asked_ = false;
-  uint64_t waited_for_ = 0;  // the revision of a turn: once is enough
+  uint64_t waited_for_ = 0;  // the revision of a turn that was waited out, and is ignored now
 };
 
 }  // namespace ram::resp

@@ -1,14 +1,14 @@
-// Has scripts take effect: those that wait at the same time as one transaction.
+// Runs and commits script jobs. Jobs that wait at the same time become one transaction.
 //
-// They run together (script_group.h), and that is committed if what they saw is still so; if not,
-// all of them run again. So a key that all of them want costs one round trip for all, not one for
-// each. What changed nothing is no transaction: its moment has to have all that was acknowledged
-// before. Who only reads is told nothing of what became of the others' transaction.
+// The jobs run together (script_group.h), and commit if nothing that they read has changed. After a
+// conflict all of them run again. So a key that all of them use costs one round trip in total. A
+// group that changes nothing needs no commit, but its snapshot must have every write that was
+// acknowledged before. A job that only reads is not affected by the outcome of the others' commit.
 //
-// After a few times each is tried by itself, and who is outrun even then is passed on to those that
-// are contended: the others do not wait for its pauses.
+// After a few conflicts each job is tried alone. A job that still conflicts moves to the contended
+// pool, so that the others do not wait for its backoff.
 //
-// One thread. It blocks while the node works.
+// Not thread-safe, except where noted. It blocks while it waits for the node.
 #pragma once
 
 #include <optional>
@@ -31,14 +31,14 @@ class ScriptWorker {
  public:
   using Jobs = ScriptGroup::Jobs;
 
-  // All but `pass_on` outlive this.
+  // The references outlive this.
   ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSources& sources, PassOn pass_on);
 
-  // Works on `jobs`, which are in `pool`, and answers them or passes them on. What takes longer
-  // than `slice` is slow. Returns those for which there was no room: they are next.
+  // Runs `jobs` of `pool`, and answers them or passes them on. A job that takes longer than `slice`
+  // counts as slow. Returns the jobs that did not fit, which should run next.
   Jobs work(Jobs jobs, Duration slice, ScriptPool pool = ScriptPool::kWriting);
 
-  // From any thread, as ScriptCommands has them.
+  // Thread-safe; see ScriptCommands.
   bool kill() { return group_.kill(); }
   void close() { group_.close(); }
 

@@ -1,4 +1,4 @@
-// What a client has said since MULTI, and what it watches.
+// The commands that a client has queued since MULTI, and the keys that it watches.
 //
 // Loop thread only.
 #pragma once
@@ -18,7 +18,8 @@
 
 namespace ram::resp {
 
-// A command that waits for EXEC, with words of its own, and the table that is selected by then.
+// A command that waits for EXEC. It owns a copy of its words, and of the name of the table that it
+// will run in.
 class Deferred {
  public:
   Deferred(const Command& command, std::string_view table, Words words);
@@ -30,42 +31,42 @@ class Deferred {
  private:
   const Command* command_;
   std::unique_ptr<char[]> bytes_;
-  std::string_view table_;  // views of them
+  std::string_view table_;  // this and words_ are views of bytes_
   std::vector<std::string_view> words_;
 };
 
 struct Transaction {
-  // Of a key that is watched: as of then.
+  // The state of a watched key at the time of WATCH.
   struct Watch {
     uint64_t change;  // Moment::last_change()
     bool exists;
     uint64_t revision;  // of the Moment
-    // Of an absent key, as AbsentKeys::follow() keeps it; null: only `change` tells.
+    // For an absent key, the result of AbsentKeys::follow(). If null, only `change` shows a write.
     std::shared_ptr<const uint64_t> written;
   };
 
-  // Both return false, with nothing done, when it would be more than one transaction can hold.
+  // Both return false, and do nothing, if the transaction would exceed its size limit.
   bool add(const Command& command, Words words);
   bool watch(const Moment& moment, std::string_view table, std::string_view key,
              std::shared_ptr<const uint64_t> written = nullptr);
 
-  // Whether nothing that is watched has changed.
+  // Whether all watched keys are unchanged.
   bool holds(const Moment& moment) const;
-  // Takes the stamps of absent keys anew from `moment`, where only other keys have moved them.
-  // `followed_to`: the revision up to which Watch::written is current. Returns whether there are
-  // such keys, and no watched key is known to have changed.
+  // Refreshes the change stamps of absent keys from `moment`, where only writes to other keys have
+  // advanced them. Watch::written is current up to the revision `followed_to`. Returns whether
+  // there are such keys, and no watched key is known to have changed.
   bool renew(const Moment& moment, uint64_t followed_to);
-  // On the condition that it holds.
+  // Makes `batch` conditional on all watched keys being unchanged.
   void guard(Batch& batch) const;
 
-  bool is_open = false;     // MULTI was said
-  bool is_refused = false;  // a command of it was
-  std::string table;        // where what is said next will run
+  bool is_open = false;     // MULTI was received
+  bool is_refused = false;  // a command was refused while it was queued
+  std::string table;        // the table of the next queued command
   std::vector<Deferred> commands;
   std::map<std::pair<std::string, std::string>, Watch> watches;  // by table and key
-  // A WATCH was refused: what changes meanwhile is not known, and EXEC does nothing.
+  // A WATCH was refused, so changes may go unnoticed, and EXEC applies nothing.
   bool has_failed_watch = false;
-  size_t bytes = 0;  // of all that
+  size_t bytes = 0;  // of the commands and watches
 };
 
 }  // namespace ram::resp

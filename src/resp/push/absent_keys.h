@@ -25,15 +25,15 @@ class AbsentKeys {
   // As ChangeFeed.
   AbsentKeys(Node& node, std::function<void()> wake) : feed_(node, std::move(wake)) {}
 
-  // Follows a key that is absent at `revision`, for as long as the caller keeps the result. That
-  // holds the last revision that may have written the key. Null: the node keeps no history.
+  // Follows a key that is absent at `revision`, for as long as the caller keeps the result. The
+  // result holds the last revision that may have written the key. Null: the node keeps no history.
   std::shared_ptr<const uint64_t> follow(std::string_view table, std::string_view key,
                                          uint64_t revision);
   // Whether catch_up() may have work.
   bool is_active() const { return feed_.is_open(); }
   // Reads the latest changes, and returns the revision up to which all keys have been followed.
   uint64_t catch_up();
-  // Each second or so: forgets the keys that no client watches.
+  // Call it about once a second. Forgets the keys that no client watches.
   void sweep();
 
  private:

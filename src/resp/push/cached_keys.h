@@ -1,12 +1,12 @@
 // Which keys clients may have cached, and which of them have changed since.
 //
-// A client is noted before it looks at a key, and told once when that changes: so no change after
-// what it saw is missed. Clients look on the server's thread, and changes are heard in another.
+// A client is recorded before it reads a key, and gets one invalidation when the key changes. So no
+// change after its read is missed. Reads run on the server's thread, and changes arrive on another.
 //
-// Who has to forget something and is not told in time is told to forget everything, and so are
-// those whose keys are too many: nothing here grows without a bound.
+// Memory is bounded. If invalidations cannot be delivered in time, or there are too many keys, the
+// clients are told to drop their whole cache.
 //
-// Thread-safe. Shared: the node may have a word for it when the server is gone.
+// Thread-safe. Shared, because the node may call it after the server is gone.
 #pragma once
 
 #include <cstddef>
@@ -27,48 +27,49 @@ namespace ram::resp {
 
 class CachedKeys {
  public:
-  // Beyond, the oldest are given up. As in Redis.
+  // Beyond the first two limits the oldest keys are invalidated, as in Redis. Beyond the third,
+  // which bounds the pending invalidations, all keys are.
   static constexpr size_t kKeysMax = 1'000'000;
   static constexpr size_t kBytesMax = size_t{256} << 20;
   static constexpr size_t kNewsBytesMax = size_t{16} << 20;
 
-  // Something that is not what it was.
+  // A key to invalidate.
   struct Stale {
     std::string table;
     std::string key;
-    uint64_t revision = 0;          // 0: it may not have changed, but is not followed any more
-    bool is_there = false;          // it has another value; else it is gone
-    std::vector<uint64_t> clients;  // that looked at it
+    uint64_t revision = 0;          // 0: perhaps unchanged, but no longer tracked
+    bool is_there = false;          // it has a new value; otherwise it was deleted
+    std::vector<uint64_t> clients;  // that have read it
   };
   struct News {
-    bool is_all = false;  // all that was cached before
+    bool is_all = false;  // everything cached so far is invalid
     std::vector<Stale> stale;
-    Status ended;  // not OK: nothing is heard any more
+    Status ended;  // not OK: no more changes will arrive
   };
 
-  // `wake` is called from any thread when there is news, and was none.
+  // `wake` is called from any thread when the pending News stops being empty.
   explicit CachedKeys(std::function<void()> wake) : wake_(std::move(wake)) {}
-  // Nobody will take any news: `wake` is not called again.
+  // After this, `wake` is not called again. Call it when take_news() has no caller left.
   void close();
 
-  // `client` is about to look at it.
+  // Records that `client` is about to read the key.
   void note(std::string_view table, std::string_view key, uint64_t client);
   // Adds a BCAST client for this prefix, or removes one if `by` is -1.
   void follow(std::string_view prefix, int by);
 
   void hear(const Result<Change>& heard);
-  // All of it may be old.
+  // Invalidates everything, because any cached key may be stale.
   void doubt() { give_up_all({}); }
 
   News take_news();
-  // As if nobody had looked at anything.
+  // Forgets all recorded reads.
   void clear();
 
   size_t size() const;
-  void set_max(size_t keys);  // 0: only their bytes count
+  void set_max(size_t keys);  // 0: only the limit on bytes applies
 
  private:
-  // The length of the table's name, it, and the key.
+  // `name` is the length of the table's name, that name, and the key.
   struct Entry {
     std::string name;
     std::vector<uint64_t> clients;  // in order
@@ -93,7 +94,7 @@ class CachedKeys {
   std::unordered_map<std::string_view, Entries::iterator> by_name_;
   size_t bytes_ = 0;
   size_t keys_max_ = kKeysMax;
-  std::map<std::string, size_t, std::less<>> prefixes_;  // and how many want each
+  std::map<std::string, size_t, std::less<>> prefixes_;  // with their client counts
   News news_;
   size_t news_bytes_ = 0;
 };

@@ -30,7 +30,7 @@ class ChangeFeed {
 
   // Call before reading. Not OK: the history has ended, and the feed is closed.
   Status poll();
-  // The place after the latest change.
+  // The position in the history after the latest change.
   Place end() const { return node_.place(); }
   // As Watch::replay(). Requires: is_open().
   Result<Place> read(const Place& after, const std::function<bool(const Change&)>& each) const {
@@ -47,7 +47,7 @@ class ChangeFeed {
   std::atomic<bool> has_news_{false};
   std::mutex mutex_;
   Status ended_;                // under mutex_
-  std::optional<Watch> watch_;  // last, as its listener uses the others
+  std::optional<Watch> watch_;  // last, because its listener uses the other members
 };
 
 }  // namespace ram::resp

@@ -1,10 +1,11 @@
-// Which clients of this server subscribe to what, and the way of a message to them.
+// The pub/sub subscriptions of this server's clients, and the delivery of messages to them.
 //
-// The node is asked for each name once, however many clients want it, and hands each message over
-// once. Its bytes are made once for each protocol; if they are many, connections share them.
+// The server subscribes at the node once for each channel or pattern, however many clients want it,
+// and gets each message once. A message is encoded once for each protocol version. Connections
+// share the bytes of a large one.
 //
-// Nothing is skipped without a word: who does not read what it subscribed to is closed
-// (Subscriber::tell), and so is everybody whose subscription has ended at the node.
+// No message is dropped silently. A client that does not read its messages is closed
+// (Subscriber::tell), and so is a client whose subscription has ended at the node.
 //
 // After a client subscribes or unsubscribes, its output is held back until the other nodes have the
 // new count. So a PUBLISH that follows the confirmation counts it, on any node.
@@ -43,38 +44,39 @@ class Channels {
 
   SentinelEvents& sentinel() { return sentinel_; }
 
-  // Not OK: the node takes no subscription now, and says why. Both may be said again.
+  // Fails, with the reason, if the node accepts no subscription now. Both functions are idempotent.
   Status subscribe(Subscriber& subscriber, const Topic& topic);
   void unsubscribe(Subscriber& subscriber, const Topic& topic);
-  // From all.
+  // Unsubscribes the client from all topics.
   void forget(Subscriber& subscriber);
 
-  // How many names of that kind clients of this server subscribe to.
+  // The number of topics of that kind that clients of this server subscribe to.
   size_t topics(ChannelKind kind) const { return topics_[static_cast<size_t>(kind)]; }
-  // Of messages that connections share: each counts once, until the last of them has sent it.
+  // The size of the shared messages. Each counts once, until the last connection has sent it.
   size_t unread_bytes() const { return *unread_bytes_; }
-  // Makes such a message of `bytes`.
+  // Makes a shared message of `bytes`.
   SharedBytes share(std::string bytes) const;
 
-  // Whether `topic` carries news of this node itself, which a partition does not stop.
+  // Whether the messages of `topic` come from this node itself, so that a partition does not stop
+  // them.
   static bool is_local(const Topic& topic);
 
-  // What the node told.
+  // Delivers a message, or the end of a subscription, that came from the node.
   void deliver(const Completed::Heard& heard);
-  // The client is in Completed::counted.
+  // Call it for each entry of the client in Completed::counted.
   static void on_counted(Subscriber& subscriber);
   // Closes the subscribers of all topics that are not local.
   void dismiss_all(std::string_view why);
-  // As if the node had told it, but to clients of this server alone.
+  // Delivers a message only to the subscribers on this server.
   void tell_here(std::string_view channel, std::string_view text);
-  // Each second or so.
+  // Call it about once a second.
   void sweep();
 
  private:
   // The clients that subscribe to one channel or pattern.
   struct TopicSubscribers {
-    uint64_t number = 0;                      // by which the node calls it
-    std::optional<Subscription> at_node;      // none: it has ended, or is not taken yet
+    uint64_t number = 0;                      // its id in Completed::Heard
+    std::optional<Subscription> at_node;      // empty: ended, or not accepted yet
     std::map<uint64_t, Subscriber*> clients;  // by id
   };
   using SubscribersByTopic = std::map<Topic, TopicSubscribers>;
@@ -97,8 +99,8 @@ class Channels {
   std::map<uint64_t, SubscribersByTopic::iterator> by_number_;
   uint64_t last_number_ = SentinelEvents::kNumber;
   std::array<size_t, 3> topics_{};
-  bool some_wait_ = false;  // of Sentinel's topics, to be taken by the node
-  // Shared: with the messages, which may outlive this.
+  bool some_wait_ = false;  // some Sentinel topics wait for the node to accept them
+  // Shared with the messages, which may outlive this.
   const std::shared_ptr<size_t> unread_bytes_ = std::make_shared<size_t>(0);
 
   // Since the last sweep().

@@ -1,14 +1,14 @@
-// What the node answered, on its way from the node's thread to the loop's.
+// The queue that carries the node's results from its thread to the loop thread.
 //
-// The node's callbacks only move their result in here; the loop is woken by the first of them and
-// takes all there are. A hop between threads costs more than most commands, so it is shared by as
-// many as possible.
+// The node's callbacks only move their results in here. The first result wakes the loop, which
+// takes all of them. A switch between threads costs more than most commands, so as many results as
+// possible share one.
 //
-// The node may answer after the server is gone: while answers are outstanding a Completions keeps
-// itself alive (shared_ptr for that reason). A callback so needs only a plain pointer and a number,
-// which std::function stores without an allocation.
+// The node may answer after the server is gone, so a Completions keeps itself alive with a
+// shared_ptr while results are outstanding. A callback therefore needs only a plain pointer and a
+// number, which std::function stores without an allocation.
 //
-// The pushes are thread-safe, the rest is for the loop thread.
+// The push functions are thread-safe. The rest is for the loop thread.
 #pragma once
 
 #include <atomic>
@@ -43,17 +43,17 @@ struct Completed {
     uint64_t number;
     Status status;
   };
-  // What a subscription heard; it has a number (channels.h).
+  // A message for a subscription. `topic` is the subscription's number (channels.h).
   struct Heard {
     uint64_t topic;
     std::string channel;
     std::string text;
-    Status ended;  // not OK: why it will hear no more
+    Status ended;  // not OK: why the subscription has ended
   };
   std::vector<Write> writes;
   std::vector<Call> calls;
   std::vector<Fence> fences;
-  std::vector<uint64_t> lost;     // clients whose keys may be another's
+  std::vector<uint64_t> lost;     // clients that may have lost their ephemeral keys
   std::vector<uint64_t> counted;  // clients, once for each subscription that all nodes now count
   std::vector<Heard> heard;
 
@@ -66,35 +66,36 @@ struct Completed {
 
 class Completions final : public AnswerSink {
  public:
-  // `wake` is called from any thread, when there was nothing to take and now there is.
+  // `wake` is called from any thread when the queue stops being empty.
   static std::shared_ptr<Completions> create(std::function<void()> wake);
 
-  // `count` more answers will come, one push for each.
+  // Announces `count` more results, one push for each.
   void expect(size_t count);
 
   void push(uint32_t call, Result<BatchResult> result);
   void push(uint32_t call, AnswerFunction answer) override;
   void push_fence(uint64_t number, Status status);
 
-  // Nobody expects these.
+  // These are not announced with expect().
   void push_lost(uint64_t client);
   void push_counted(uint64_t client);
-  // kMessagesWaitingBytesMax may wait. Beyond that each subscription has a small allowance, and
-  // ends when it has used it up: a flood on one channel does not end the others.
+  // Up to kMessagesWaitingBytesMax of messages may wait. Beyond that each subscription has a small
+  // allowance, and ends when it has used it up. So a flood on one channel does not end the others.
   void push_heard(uint64_t topic, const Result<Message>& heard);
 
   // False: take() would find nothing. It becomes true before `wake` is called.
   bool has_any() const { return has_any_.load(std::memory_order_acquire); }
-  // Moves all to `out`, which has no answers; what was heard only if it has nothing of that left.
+  // Moves the results to `out`, which must have none. Messages are moved only if `out.heard` is
+  // empty.
   void take(Completed& out);
 
-  // Nobody will take any more: what comes is dropped, and `wake` is not called again.
+  // After this, pushes are dropped, and `wake` is not called again.
   void close();
 
  private:
   explicit Completions(std::function<void()> wake) : wake_(std::move(wake)) {}
 
-  // Adds by `add` to what waits.
+  // Calls `add` to append to waiting_.
   template <class Add>
   void push_one(Add add);
   template <class Add>
@@ -102,7 +103,7 @@ class Completions final : public AnswerSink {
 
   std::atomic<bool> has_any_ = false;  // written under mutex_
   std::mutex mutex_;
-  // Under mutex_, wake_ while it is called as well: so that it is not called after close().
+  // The rest is under mutex_. wake_ is also called under it, so it is never called after close().
   std::function<void()> wake_;
   bool closed_ = false;
   Completed waiting_;

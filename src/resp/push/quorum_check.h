@@ -1,4 +1,5 @@
-// Whether this node is cut off from its cluster, so that clients that only listen should move.
+// Detects that this node is cut off from its cluster, so that subscribers and watchers should move
+// to another node.
 //
 // A node reports a lost quorum only after several election timeouts. Two such reports in a row are
 // required here, so that even a slow failover closes no connection.
@@ -25,7 +26,7 @@ class QuorumCheck {
   // `node` outlives this.
   explicit QuorumCheck(Node& node) : node_(node) {}
 
-  // Each second or so.
+  // Call it about once a second.
   void look() const {
     node_.status([failures = failures_](const Result<NodeStatus>& status) {
       if (status.ok()) *failures = status->state == NodeState::kNoQuorum ? *failures + 1 : 0;

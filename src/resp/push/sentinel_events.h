@@ -27,7 +27,7 @@ class Node;
 
 namespace ram::resp {
 
-// The cluster as one node sees it. Members go by their client addresses.
+// The cluster as one node sees it. Members are identified by their client addresses.
 struct SentinelView {
   std::string self;
   std::string master;
@@ -55,10 +55,10 @@ class SentinelEvents {
   // accepted and kept whatever the state of the node.
   static bool is_known(const Topic& topic);
 
-  // A topic has its first subscriber, or has lost its last.
+  // Called when a topic gets its first subscriber, and when it loses its last.
   void want(const Topic& topic);
   void forget(const Topic& topic);
-  // The topics with subscribers that some event is for.
+  // The subscribed topics that match some event.
   const std::set<Topic>& topics() const { return topics_; }
 
   const std::string& master_name() const { return master_name_; }

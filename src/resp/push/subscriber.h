@@ -29,8 +29,8 @@ using ClientWatches = std::map<Watched, WatchState>;
 struct SubscriberState {
   uint64_t id = 0;
   Version version = Version::k2;
-  // The address at which it reached this node, if it cannot use the addresses that members
-  // advertise: those are for TLS and it is not, or the reverse. Otherwise empty.
+  // The address at which the client reached this node, if it cannot use the addresses that members
+  // advertise, because only one of the two uses TLS. Otherwise empty.
   std::string unadvertised_address;
 
   Topics topics;          // kept by Channels
@@ -54,15 +54,16 @@ class Subscriber {
   virtual void tell(const SharedBytes& message) = 0;
   // Sends a message that could have waited; the caller applies backpressure by wants_more().
   virtual void feed(const SharedBytes& message) = 0;
-  // Whether the client keeps up with its output. If not, another turn follows when it may.
+  // Whether the client keeps up with its output. If not, another turn follows when it may have
+  // caught up.
   virtual bool wants_more() = 0;
   // Output is held back while state().uncounted is not 0. This says that it has become 0.
   virtual void release_output() = 0;
   // Closes the connection after its pending output. A client with watches is told `why`.
   virtual void dismiss(std::string_view why) = 0;
 
-  // The number of the last command that may have taken effect, or seen what it answers, by now, but
-  // has no reply yet; 0: there is none.
+  // The number of the last command that has no reply yet, but may already have taken effect or read
+  // its result; 0 if there is none.
   virtual uint64_t under_way() const = 0;
   // Whether all commands up to that one have their replies.
   virtual bool has_answered(uint64_t number) const = 0;

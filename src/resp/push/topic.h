@@ -26,22 +26,22 @@ struct Topic {
 struct Watched {
   std::string table;
   std::string key;
-  bool is_prefix = false;  // all keys that begin with it
+  bool is_prefix = false;  // watches all keys that begin with `key`
 
   // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 takes the implicit 0 for a pointer
   auto operator<=>(const Watched&) const = default;
 };
 
-// "subscribe", "unsubscribe" and "message" as Redis has them for each kind.
+// Gives "subscribe", "unsubscribe" or "message" the prefix that Redis uses for `kind`.
 inline std::string as_said(ChannelKind kind, std::string_view word) {
   std::string said(kind == ChannelKind::kPattern ? "p" : kind == ChannelKind::kSharded ? "s" : "");
   return said += word;
 }
 
-// Those of one client, each once.
+// The set of topics that one client subscribes to.
 class Topics {
  public:
-  // Whether it changed anything.
+  // Both return whether the set has changed.
   bool add(const Topic& topic) {
     const bool is_new = all_.insert(topic).second;
     if (is_new) ++counts_[static_cast<size_t>(topic.kind)];

@@ -1,8 +1,8 @@
-// CLIENT TRACKING: tells clients which of the keys that they have cached are not what they were.
+// CLIENT TRACKING: sends clients invalidations for the keys that they have cached.
 //
-// What changes is heard from the node while any client wants to know. A client is told behind the
-// replies to all that it had asked for by then: these may be older than the change, and with NOLOOP
-// the change may be what it asked for.
+// The node's changes are watched while any client has tracking on. An invalidation is sent after
+// the replies to all requests that the client had sent by then. Those replies may be older than the
+// change, and with NOLOOP the change may come from one of those requests.
 //
 // Loop thread only.
 #pragma once
@@ -36,9 +36,9 @@ class Tracking {
  public:
   // The model test must catch each of these.
   struct InjectedBugs {
-    bool tells_early = false;   // whatever a client still waits for
+    bool tells_early = false;   // an invalidation overtakes pending replies
     bool drops_own = false;     // a writer is not told of later changes to its key
-    bool ignores_gaps = false;  // when something was missed
+    bool ignores_gaps = false;  // missed changes invalidate nothing
   };
 
   struct Clients {
@@ -55,14 +55,14 @@ class Tracking {
   Tracking(const Tracking&) = delete;
   Tracking& operator=(const Tracking&) = delete;
 
-  // Not OK: the node tells nobody what changes, for this reason.
+  // Fails, with the reason, if the node cannot report changes.
   Status begin(Subscriber& subscriber, TrackingState tracked);
   void end(Subscriber& subscriber);
 
   // The client is about to read the keys of a command. Requires: begin().
   void note(Subscriber& subscriber, const Command& command, Words words, std::string_view table);
-  // The client knows what these keys were: it is told of those that are not so any more, or when
-  // they change.
+  // Tracks keys that the client has already read. Each is invalidated now if it has changed since,
+  // or else when it changes.
   void follow(Subscriber& subscriber, std::span<const Looked> known);
 
   // Sends an invalidation that a client of another front has redirected to `to`. No key: all keys.
@@ -70,11 +70,12 @@ class Tracking {
 
   // Whether turn() or settle() may have work.
   bool is_active() const { return watch_ || !clients_.empty() || !late_.empty(); }
-  // Tells what was heard, a turn's worth at a time.
+  // Sends the pending invalidations, as many as fit into one turn.
   void turn();
   // Sends the invalidations that were waiting for earlier replies.
   void settle();
-  // Each second or so. A node that cannot confirm within `timeout` that it is current is cut off.
+  // Call it about once a second. A node that cannot confirm within `timeout` that it is up to date
+  // counts as cut off.
   void sweep(std::optional<Duration> timeout);
 
   size_t clients() const { return clients_.size(); }
@@ -100,11 +101,11 @@ class Tracking {
   const Clients directory_;
   const std::function<void()> wake_;
   std::set<uint64_t> clients_;
-  std::map<std::string, std::set<uint64_t>, std::less<>> broadcasts_;  // to whom, by prefix
+  std::map<std::string, std::set<uint64_t>, std::less<>> broadcasts_;  // clients, by prefix
   const std::shared_ptr<CachedKeys> keys_;
-  std::optional<Watch> watch_;  // none: nobody wants to know, or the node does not tell
+  std::optional<Watch> watch_;  // empty: no client tracks, or the node reports no changes
   std::deque<CachedKeys::Stale> stale_;
-  std::vector<uint64_t> late_;  // clients that are told later
+  std::vector<uint64_t> late_;  // clients with delayed invalidations
   InjectedBugs injected_bugs_;
 };
 

@@ -1,4 +1,4 @@
-// What CLIENT TRACKING and CLIENT CACHING have set for a client, and what it is to be told.
+// A client's settings from CLIENT TRACKING and CLIENT CACHING, and its delayed invalidations.
 //
 // A value.
 #pragma once
@@ -19,23 +19,25 @@ namespace ram::resp {
 struct Invalidation;  // tracking.cc
 
 struct TrackingState {
-  bool broadcasts = false;  // BCAST: it is told of all keys with one of its prefixes
+  bool broadcasts = false;  // BCAST: it tracks all keys with one of its prefixes
   bool opts_in = false;
   bool opts_out = false;
   bool no_loop = false;
-  uint64_t redirect = 0;   // to which client; 0: none
-  bool is_broken = false;  // that one is gone
+  uint64_t redirect = 0;   // the client that gets the invalidations; 0: none
+  bool is_broken = false;  // that client has disconnected
   std::set<std::string, std::less<>> prefixes;
-  std::optional<bool> caching;  // said of the next command
+  std::optional<bool> caching;  // CLIENT CACHING, for the next command
 
-  // Whether what the next command reads is remembered.
+  // Whether the keys that the next command reads are tracked.
   bool remembers() const {
     return !broadcasts && (!opts_in || caching == true) && (!opts_out || caching != false);
   }
-  // The same of a script, and of others that come with it and may not be meant.
+  // The same for a script. It ignores CLIENT CACHING NO, which may not be meant for the other
+  // scripts that are pipelined with it.
   bool remembers_scripts() const { return !broadcasts && (!opts_in || caching == true); }
 
-  // Of its own writes the last revisions, in order: with NOLOOP it knows of them.
+  // Records the revisions of the client's latest writes, in order. With NOLOOP they cause no
+  // invalidation.
   void wrote(uint64_t revision) {
     constexpr size_t kOwnMax = 1'024;
     if (!no_loop || revision == 0) return;
@@ -47,7 +49,8 @@ struct TrackingState {
   }
   std::deque<uint64_t> own;
 
-  // It is told when that command of its connection is answered, and all before it.
+  // An invalidation that is sent once command number `behind`, and all before it, have their
+  // replies.
   struct Late {
     std::shared_ptr<Invalidation> what;
     uint64_t behind;

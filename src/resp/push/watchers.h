@@ -1,12 +1,13 @@
 // RAM.WATCH: sends each client the changes that it watches, as fast as it reads them.
 //
-// The node's history is the only queue. Clients that stand at the same place in it form a cohort,
-// for which each change is read and encoded once. The live cohort follows the latest changes and
-// waits for nobody. A client leaves it when its output is full, or when a burst has more for it
-// than one turn can send. It then waits until it has room, and catches up in another cohort. So
-// does a client that resumes from an earlier place.
+// The node's history is the only queue. Clients at the same position in it form a cohort, for which
+// each change is read and encoded once. The live cohort follows the latest changes and never waits
+// for a client. A client leaves it when its output is full, or when a burst has more for it than
+// one turn can send. It then waits until it has room, and catches up in another cohort. So does a
+// client that resumes from an earlier position.
 //
-// A client whose place has dropped out of the history gets `ram.end` and is closed, alone.
+// A client whose position has dropped out of the history gets `ram.end` and is closed. Other
+// clients are not affected.
 //
 // Loop thread only.
 #pragma once
@@ -37,7 +38,7 @@
 namespace ram::resp {
 
 struct WatchCohort {
-  Place place;  // it reads on after this
+  Place place;  // reading continues after this
   std::set<uint64_t> clients;
   WatchIndex index;
 };
@@ -48,7 +49,7 @@ struct WatchReader {
   WatchCohort* cohort = nullptr;  // null: it waits
   Place from;                     // it had all changes up to here when it left its last cohort
   uint64_t served_in = 0;         // the last turn in which it was sent a change
-  bool is_dropping_out = false;   // of its cohort, after the change at hand
+  bool is_dropping_out = false;   // it leaves its cohort after the current change
 };
 
 class Watchers {
@@ -72,7 +73,8 @@ class Watchers {
   bool is_active() const { return feed_.is_open(); }
   // Sends about `bytes` to the live cohort, and as much to one other.
   void turn(size_t bytes);
-  // Each second or so: sends progress, and closes clients that have fallen too far behind.
+  // Call it about once a second. Sends progress, and closes clients that have fallen too far
+  // behind.
   void sweep();
 
  private:
@@ -81,7 +83,7 @@ class Watchers {
     Place place;
     std::string name;
     std::weak_ptr<const void> block;
-    std::string_view bytes;  // in it
+    std::string_view bytes;  // within `block`
   };
 
   void poll();
@@ -101,7 +103,7 @@ class Watchers {
   ChangeFeed feed_;
 
   std::map<uint64_t, WatchReader> readers_;  // by client
-  size_t bytes_ = 0;                         // of all watches, about
+  size_t bytes_ = 0;                         // the approximate size of all watches
   WatchCohort live_;
   std::list<WatchCohort> behind_;  // the first has the next turn
   std::set<uint64_t> waiting_;

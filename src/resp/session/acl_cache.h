@@ -1,5 +1,5 @@
-// The users that the clients of one front are logged in as, read like any linearizable read: from
-// this node's memory.
+// Caches the users that the clients of one front are logged in as. They are read from this node's
+// memory, like any linearizable read.
 //
 // Each turn looks up each active user once. Everything that a turn parses arrived before the turn
 // began, so a right that was revoked before a request was sent, on any node, is gone. Rights are
@@ -26,17 +26,17 @@ struct CachedUser {
   std::string name;
   std::shared_ptr<const access::User> user;  // null: it is disabled or deleted
   uint64_t changes = 0;                      // of `user`
-  // As of the last look: whether this node had all that was acknowledged of it.
+  // Whether this node had every acknowledged change of the user at the last lookup.
   bool is_current = false;
 
-  uint64_t turn = 0;       // of that look
+  uint64_t turn = 0;       // of that lookup
   uint64_t revision = 0;   // of its entry; 0: there is none
-  uint64_t passwords = 0;  // the version of this node's own
+  uint64_t passwords = 0;  // the version of this node's own passwords
 };
 
 class AclCache {
  public:
-  // `users` is of `node`, which outlives this.
+  // `users` belongs to `node`, which outlives this.
   AclCache(const Node& node, std::shared_ptr<access::Users> users);
 
   void begin_turn() { ++turn_; }
@@ -51,18 +51,18 @@ class AclCache {
   // Whether a client that does not authenticate is `default`.
   bool lets_anybody_in();
 
-  // Now and then: forgets the users that no connection is logged in as.
+  // Call it periodically. Forgets the users that no connection is logged in as.
   void sweep();
 
-  // Whether this node's memory has all that was acknowledged of that user.
+  // Whether this node's memory has every acknowledged change of that user.
   bool is_current(std::string_view name) const;
-  // Whether it may tell so at all by itself: if not, only others can say what it misses.
+  // Whether this node has a read lease. Without one, only other nodes can say what it is missing.
   bool has_lease() const;
   // Whether there are users, as far as this node knows.
   bool has_users() const;
 
-  // Of the state, when this looked last: in this turn, if anything was asked for in it. What goes
-  // by another entry need not look again while it is the same.
+  // The store's revision at the last lookup, which was in this turn if the turn has had a request.
+  // A cache of any other entry stays valid while this is unchanged.
   uint64_t revision() const { return revision_; }
 
   access::Users& users() { return *users_; }
@@ -77,7 +77,7 @@ class AclCache {
   const std::shared_ptr<access::Users> users_;
   uint64_t turn_ = 1;
   uint64_t revision_ = 0;
-  // Those that were asked for and exist: no more than there are users.
+  // Only users that were looked up and exist, so the number of users bounds its size.
   std::map<std::string, std::shared_ptr<CachedUser>, std::less<>> cached_users_;
   std::shared_ptr<CachedUser> default_user_;  // `default`
   AccessRequest request_;

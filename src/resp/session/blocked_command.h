@@ -24,8 +24,9 @@ class BlockedCommand {
   // A timeout up to this is waited out, unless the connection owns keys that others may need.
   static constexpr Duration kShortTimeout = std::chrono::seconds(10);
 
-  // `timeout`: the command's own; nothing: it has none. `cancel` is called when this is destroyed,
-  // also after the reply. The command must still call its Finish, soon after that at the latest.
+  // `timeout` is the command's own, or empty if it has none. `cancel` is called when this is
+  // destroyed, also after the reply. The command must still call its Finish, at the latest soon
+  // after that.
   BlockedCommand(std::optional<Duration> timeout, std::function<void()> cancel)
       : is_short_(timeout && *timeout <= kShortTimeout), cancel_(std::move(cancel)) {}
   ~BlockedCommand() { cancel_(); }

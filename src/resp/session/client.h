@@ -31,19 +31,19 @@ struct Client : SubscriberState {
 
   std::string table = "0";
   Reads reads = Reads::kLocal;
-  std::unique_ptr<Transaction> transaction;  // null: neither MULTI nor WATCH was said
+  std::unique_ptr<Transaction> transaction;  // null: no MULTI or WATCH is active
   AbsentKeys* absent_keys = nullptr;         // the front's, for WATCH
   bool replies_off = false;
   bool skip_next_reply = false;
   bool no_evict = false;
   bool no_touch = false;
-  std::unique_ptr<DumpStream> dump;  // that is under way
+  std::unique_ptr<DumpStream> dump;  // the running dump, if any
 
   bool in_multi() const { return transaction != nullptr && transaction->is_open; }
   bool listens() const { return !topics.empty() || !watches.empty(); }
-  // In RESP2 it may say little else then.
+  // A RESP2 client that listens may send only a few commands.
   bool only_listens() const { return version == Version::k2 && listens(); }
-  // Where what is said next will run.
+  // The table in which the next command will run.
   std::string_view next_table() const { return in_multi() ? transaction->table : table; }
 };
 

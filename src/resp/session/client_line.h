@@ -1,4 +1,4 @@
-// A connection as CLIENT LIST has it.
+// Formats a connection as a line of CLIENT LIST.
 #pragma once
 
 #include <string>
@@ -9,7 +9,7 @@ namespace ram::resp {
 
 class Connection;
 
-// Without an end of line.
+// The result has no newline.
 std::string client_line(const Connection& connection, Instant now);
 
 }  // namespace ram::resp

@@ -1,4 +1,4 @@
-// What a client may call itself, and its library: HELLO, CLIENT SETNAME, CLIENT SETINFO.
+// Validates the names of a client and its library, for HELLO, CLIENT SETNAME and CLIENT SETINFO.
 #pragma once
 
 #include <algorithm>

@@ -1,8 +1,8 @@
-// Which commands of one connection may touch the same keys.
+// Detects which commands in one connection's pipeline may touch the same keys.
 //
-// Each key falls into one of some hundred bits, which are set for the reads, and for the writes,
-// that are under way. They are taken back all at once, when none of that kind is any more: keys
-// that share a bit, or were done with earlier, only wait longer than they must.
+// Each key hashes to one of a few hundred bits. One set of bits is for the pending reads, and one
+// for the pending writes. A set is cleared all at once, when no command of its kind is pending. A
+// shared bit, or one left from a finished command, only makes a command wait longer than necessary.
 //
 // Not thread-safe.
 #pragma once
@@ -14,14 +14,15 @@
 
 namespace ram::resp {
 
-// The keys of one kind of commands. These are numbered, and all up to `done` are answered.
+// The keys of the pending reads, or of the pending writes. Commands are numbered, and all up to
+// `done` have their replies.
 class PendingKeys {
  public:
   void begin(uint64_t number, uint64_t done) {
     if (!has_any(done)) bits_.reset();
     last_ = number;
   }
-  // Of the command that began last.
+  // Adds a key of the command that began last.
   void add(std::string_view key) { bits_.set(bit_of(key)); }
 
   bool has_any(uint64_t done) const { return last_ > done; }

@@ -44,35 +44,36 @@ class Connection final : public Subscriber {
   RunQueue::Entry& run_entry() { return run_entry_; }
   NodeCalls::Caller& caller() { return caller_; }
 
-  // For the wire: memory for what the client sends, and how much of it was filled.
+  // For the wire: the buffer for the client's input, and how many bytes of it were filled.
   std::span<char> space() { return input_.space(); }
   void filled(size_t bytes);
 
-  // For the front, when something may have changed: answers, parses and runs as much as may be.
+  // For the front, when something may have changed: answers, parses and runs as much as possible.
   void pump();
   // For the front, at the end of a turn: hands the replies to the wire.
   void flush();
-  // For the front, each second or so: closes a client that does not read, gives memory back.
+  // For the front, about once a second: closes a client that does not read, and releases memory.
   void sweep(Instant now);
-  // Ends a client that listens to what it may not hear any more, or owns keys and has no user.
+  // Closes a client that has lost the right to a subscription or watch, or that owns ephemeral keys
+  // and has lost its user.
   void recheck_rights();
 
   // ---- buffers ----
 
   size_t output_bytes() const { return output_.size() + wire_.unsent_bytes(); }
   size_t input_bytes() const { return input_.size(); }
-  // Whether the client has so much to read that no more of its requests are parsed.
+  // Whether the client has so much unread output that no more of its requests are parsed.
   bool is_output_full() const;
-  // All that is kept of replies until the client reads: also of those that are not written yet.
+  // The memory held for replies until the client reads them, including unfinished replies.
   size_t unread_bytes() const;
-  // Those of them that other clients may have, too.
+  // The part of unread_bytes() that may be shared with other clients.
   size_t shared_bytes() const { return evicted_ ? 0 : wire_.unsent_shared_bytes(); }
   // Updates this connection's part of the OutputBudget.
   void count_unread();
-  // The unread bytes, times their share of all that the client was ever sent: of two that leave as
-  // much, one may be reading.
+  // The unread bytes, multiplied by their share of all bytes ever sent to the client. Of two
+  // clients with the same backlog, the one that has been reading gets the lower score.
   double burden() const;
-  // It has something to read, and took nothing of it for a while.
+  // Whether the client has unread output, and has read none of it for a while.
   bool reads_nothing(Instant now) const { return now - read_at_ >= kReadsNothing; }
   size_t queued() const { return pipeline_.size(); }
 
@@ -104,27 +105,27 @@ class Connection final : public Subscriber {
 
   // ---- closing ----
 
-  // After the reply at hand, and what comes before it, is sent. QUIT, CLIENT KILL of oneself.
+  // Closes once the current reply and all earlier ones are sent: QUIT, or CLIENT KILL of itself.
   void close_after_reply() { closing_ = true; }
-  // The client sends no more: closes when all that it sent is answered, or a command stays blocked.
+  // The input has ended. Closes when all requests are answered, or when a command stays blocked.
   void end();
-  // Closes when all that was taken is answered; takes nothing more.
+  // Accepts no more requests, and closes when the accepted ones are answered.
   void stop();
-  // At once.
+  // Closes at once.
   void kill();
-  // For the front: at once, even if it is being finished.
+  // For the front: closes at once, even during a graceful close.
   void evict();
-  // Closing or closed: asks for nothing more.
+  // Whether it is closing or closed, and so makes no more requests.
   bool closing() const { return closing_ || gone_; }
   bool gone() const { return gone_; }
 
-  // As after connecting, but for the name of the library: RESET.
+  // RESET: restores the state of a new connection, but keeps the library's name.
   void reset();
   // Applies the limits on requests and output, which are small until the client has authenticated.
   void apply_login_limits();
 
  private:
-  // Two looks of sweep().
+  // Two periods of sweep().
   static constexpr Duration kReadsNothing = std::chrono::seconds(2);
 
   const Owner* acquire_owner();
@@ -143,14 +144,14 @@ class Connection final : public Subscriber {
   Input input_;
   ReplyBuffer output_;
   OutputMeter output_meter_;
-  bool is_unauthenticated_ = false;  // and has the limits for that
+  bool is_unauthenticated_ = false;  // the smaller limits apply
   bool paused_ = false;
-  uint64_t acknowledged_ = 0;  // as last asked for
-  Instant read_at_{};          // when it was last seen to read, or to have nothing to
+  uint64_t acknowledged_ = 0;  // the last Wire::acknowledged_bytes()
+  Instant read_at_{};          // when it last read, or had nothing to read
 
-  bool closing_ = false;  // after what is in output_
-  bool ended_ = false;    // after what has come
-  bool stopped_ = false;  // after what is queued
+  bool closing_ = false;  // closes after sending output_
+  bool ended_ = false;    // closes after answering the input received
+  bool stopped_ = false;  // closes after answering the queued commands
   bool gone_ = false;
   bool evicted_ = false;
 

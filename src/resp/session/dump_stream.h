@@ -1,7 +1,7 @@
-// One moment of all tables, as the commands that make it again, in pieces.
+// Streams a snapshot of all tables, in pieces, as the commands that recreate it.
 //
-// While it is under way the node keeps what writers displace. So a reader that takes nothing for
-// kPatience is given up, and one for whom the node has come to keep too much.
+// While a dump runs, the node keeps the old values that writers replace. So the dump is aborted if
+// its reader takes nothing for kPatience, or if those values take too much memory.
 //
 // Loop thread only.
 #pragma once
@@ -27,12 +27,13 @@ class DumpStream {
     bool has_password_file = false;  // so `default` needs a password, whatever its rules say
   };
 
-  // Of what `node` has applied now. Both outlive this. `permit` is held until the dump is over.
+  // Dumps what `node` has applied by now. `node` and `clock` outlive this. `permit` is held until
+  // the dump is over.
   DumpStream(Node& node, const Clock& clock, Options options, std::shared_ptr<const void> permit);
   ~DumpStream();
 
-  // Whole commands, some `bytes` of them, or none for now. Nothing: that was all, or why_over()
-  // says why there is no more.
+  // Returns about `bytes` of whole commands, or an empty string if none is ready yet. Returns
+  // nullopt when the dump is complete, or has failed as why_over() says.
   std::optional<std::string> next(size_t bytes);
   const std::string& why_over() const { return why_over_; }
   bool is_over() const { return taken_ == nullptr; }
@@ -40,26 +41,27 @@ class DumpStream {
   // Ends the dump early; why_over() then has `why`.
   void give_up(std::string why);
 
-  // Each second or so.
+  // Call it about once a second.
   void look();
 
  private:
   static constexpr Duration kPatience = std::chrono::seconds(20);
 
-  // A Moment that can be made where it stays.
+  // Wraps a Moment so that it can be constructed in place.
   struct Taken {
     explicit Taken(const Node& node) : moment(node.moment()) {}
     Moment moment;
     std::shared_ptr<const void> permit;  // see ServerState::DumpPermit
   };
-  // What the node's thread says of its memory. Shared: it may answer when this is gone.
+  // The memory figures that the node's thread reports. Shared: the node may answer when this is
+  // gone.
   struct Memory {
     std::atomic<uint64_t> bytes{0};  // 0: not known yet
     std::atomic<uint64_t> bytes_max{0};
   };
 
   void write_head(std::string& piece) const;
-  // Looks for more keys. False: there are none.
+  // Scans for more keys. Returns false if none is left.
   bool look_on(std::string& piece);
   bool is_owned(std::string_view key, const Found& found) const;
   void write_key(std::string_view key, const Found& found, std::string& piece);
@@ -68,12 +70,12 @@ class DumpStream {
   Node& node_;
   const Clock& clock_;
   const Options options_;
-  bool omits_users_ = false;         // the cluster has some
-  std::unique_ptr<Taken> taken_;     // null: it is over
-  std::vector<std::string> tables_;  // those left, the last one first
-  std::vector<std::string> owned_;   // those that say which keys have owners
-  std::optional<uint64_t> cursor_;   // in that one, 0: past its end; nothing: before it
-  std::vector<std::pair<std::string_view, Found>> found_;  // in there, to be written
+  bool omits_users_ = false;         // the cluster has users, and the dump leaves them out
+  std::unique_ptr<Taken> taken_;     // null: the dump is over
+  std::vector<std::string> tables_;  // still to dump; back() is the current one
+  std::vector<std::string> owned_;   // the tables that list the ephemeral keys
+  std::optional<uint64_t> cursor_;   // in the current table; 0: at its end; empty: not begun
+  std::vector<std::pair<std::string_view, Found>> found_;  // scanned, not yet written
   uint64_t keys_ = 0;                                      // written
   bool begun_ = false;
   std::string why_over_;

@@ -30,7 +30,8 @@ void ask_every_front(ControlCall& call, Reply& reply, Ask ask, Write write) {
       });
 }
 
-// The figures of the whole server. Call it only while the reply is written, on the call's thread.
+// The statistics of the whole server. Call it only while the reply is written, on the call's
+// thread.
 using ServerReport = std::function<FrontReport()>;
 
 // Collects the reports of the other fronts, and then calls `next` from any thread. `next` may ask

@@ -1,4 +1,4 @@
-// A transaction of one connection, while it runs: its Executor, and that Executor's way to the
+// A running transaction of one connection: its Executor, and the adapter between that and the
 // front.
 //
 // Loop thread only.

@@ -7,7 +7,7 @@
 
 namespace ram::resp {
 
-// `command` of this client was answered with an error.
+// Call it when `command` of this client was answered with an error.
 inline void on_failed(const Command& command, Client& client) {
   if (!command.has(kGuardsExec) || client.in_multi()) return;
   if (client.transaction == nullptr) client.transaction = std::make_unique<Transaction>();

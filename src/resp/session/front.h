@@ -45,16 +45,16 @@ class Front {
   // `wake` is called from any thread and must cause a turn() soon, on the loop thread. `server`
   // outlives this.
   Front(ServerState& server, std::function<void()> wake);
-  // Requires: no connection left. Calls under way end without anyone to tell.
+  // Requires: no connection is left. The results of pending calls are dropped.
   ~Front();
   Front(const Front&) = delete;
   Front& operator=(const Front&) = delete;
 
   // At the end of each pass of the loop.
   void turn();
-  // Each second or so.
+  // Call it about once a second.
   void sweep();
-  // Has all connections close when their commands are answered. Watchers are told first.
+  // Closes each connection once its commands are answered. Watchers are told first.
   void stop();
 
   // ---- the connections of this front; ServerState reaches all others ----
@@ -67,7 +67,7 @@ class Front {
   void for_each_connection(FunctionRef<void(Connection&)> each);
   // Something happened to `connection`: it is pumped in this turn.
   void mark(Connection& connection) { run_queue_.mark(connection.run_entry()); }
-  // Another turn is to follow at once.
+  // Runs `connection` in the next turn, which follows at once.
   void again(Connection& connection) { run_queue_.again(connection.run_entry()); }
   // After a change of rights: closes the clients that listen to what they may no longer read. Each
   // sweep() does so too.
@@ -108,7 +108,8 @@ class Front {
   AbsentKeys& absent_keys() { return absent_keys_; }
   bool is_cut_off() const { return quorum_.is_cut_off(); }
   const std::shared_ptr<LoopLink>& loop_link() const { return loop_link_; }
-  // The words of the request at hand; one for all, as only one is at hand at a time.
+  // A buffer for the words of the current request. All connections share it, because only one
+  // request is current at a time.
   std::vector<std::string_view>& scratch() { return scratch_; }
 
  private:

@@ -46,7 +46,7 @@ class Login {
     if (session_.changes != cached_->changes) follow_user();
     return session_.is_authenticated ? cached_->user.get() : nullptr;
   }
-  // The error line for such a client.
+  // The error line for a client that is not authenticated.
   std::string_view why_unauthenticated() const;
   // The user that the client claims to be, as last looked up, even if the claim no longer holds.
   const CachedUser& claimed() const { return *cached_; }
@@ -55,7 +55,7 @@ class Login {
   std::string_view log_in(std::string_view name, std::string_view password);
   // The client's certificate has this name. Logs in as that user, if there is one.
   void certify(std::string_view name);
-  // Back to the user that the client had after connecting.
+  // Returns to the user that the client had after connecting.
   void log_out();
 
   // Checks a request against the user's current rights. kWaits: ask again when the connection runs.
@@ -76,7 +76,7 @@ class Login {
     bool was_authenticated = false;
     bool is_authenticated = false;  // as of `changes` of the user
     uint64_t changes = 0;
-    uint64_t may_listen_as_of = 0;  // this many changes
+    uint64_t may_listen_as_of = 0;  // `changes` when may_listen() last held
   };
 
   void follow_user();

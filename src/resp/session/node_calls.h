@@ -1,4 +1,4 @@
-// What the connections of one front have asked the node, and the node's answers.
+// The requests that the connections of one front have made to the node, and their results.
 //
 // The requests of one turn are handed over together at its end: one commit for all writes, and one
 // read barrier (fence) for all reads. The barrier is requested after the reads were parsed, so each

@@ -1,4 +1,5 @@
-// Bounds and facts of a Redis front: ServerOptions has them all, tests shrink them.
+// The limits and settings of a Redis front. ServerOptions has all of them; tests use smaller
+// limits.
 #pragma once
 
 #include <chrono>
@@ -26,45 +27,47 @@ class Users;
 
 namespace ram::resp {
 
-// A request_timeout that common clients wait for: the least patient give up after two seconds. A
-// failover with the default settings is waited out.
+// A request_timeout that common clients wait for: the least patient give up after two seconds. It
+// is long enough for a failover with the default settings.
 inline constexpr std::chrono::milliseconds kClientPatience{1'800};
 
 struct FrontOptions {
   Parser::Limits parser;
 
-  // RAM.LEAVE: has this process stop as a signal would, and tells, from any thread and once, how
-  // its node left; no later than leave_timeout, which RAM.STATUS shows. Empty: the command is
-  // refused.
+  // For RAM.LEAVE. Stops this process as a signal would, and calls `left` with the outcome of
+  // leaving the cluster. That call comes once, from any thread, and within leave_timeout, which
+  // RAM.STATUS shows. If this is empty, the command is refused.
   std::function<void(Callback<Status> left)> leave;
   Duration leave_timeout{};
 
-  // Connections; one more is answered with an error and closed.
+  // The limit on connections. A further one gets an error and is closed.
   size_t clients_max = kClientsMax;
-  // Of those that are one too many, while they read why; beyond: closed without a word.
+  // How many rejected connections may stay open to read their error. Further ones are closed
+  // silently.
   size_t clients_rejected_max = kClientsRejectedMax;
-  // Replies that one connection has not read; beyond, its commands wait.
+  // The unread replies of one connection. Above this limit, its commands wait.
   size_t output_bytes_max = kClientOutputBytesMax;
-  // One reply that is gathered before it is sent (KEYS, a large MGET); beyond: an error.
+  // One reply that is gathered before it is sent (KEYS, a large MGET). A larger one is an error.
   size_t reply_bytes_max = kClientOutputBytesMax;
   // A connection that has replies to read and reads none for so long is closed.
   Duration unread_max = std::chrono::seconds(60);
-  // Replies that all connections together have not read. From a quarter of it on, `turn_bytes_max`
-  // stands for `output_bytes_max`; beyond it, connections are closed.
+  // The unread replies of all connections. Above a quarter of this limit, `turn_bytes_max` replaces
+  // `output_bytes_max`. Above the limit, connections are closed.
   size_t all_unread_bytes_max = kClientsUnreadBytesMax;
 
-  // What one connection of each class may leave unread; beyond, it is closed.
+  // What one connection of each class may leave unread before it is closed.
   OutputBufferLimits output_limits;
 
-  // Commands of all connections that wait for the node, and the bytes of writes among them. Beyond,
-  // requests stay unparsed, then unread; a connection that has nothing waiting may always have one.
-  // Well below what the node's mailbox takes, so that deep pipelines meet no TRYAGAIN.
+  // The commands of all connections that wait for the node, and the bytes of the writes among them.
+  // Above these limits requests are not parsed, and eventually not read. A connection with no
+  // waiting command may always start one. The limits are well below the capacity of the node's
+  // mailbox, so that deep pipelines get no TRYAGAIN.
   size_t waiting_commands_max = 65'536;
   size_t writing_bytes_max = kMailboxBytesMax / 2;
-  // Of one connection. Bounds what a turn costs the others, too.
+  // The same for one connection. It also bounds how long its turn delays the others.
   size_t waiting_commands_per_client_max = 16'384;
 
-  // In one turn of the loop, before other connections have theirs.
+  // What one connection may do in a turn of the loop, before the others run.
   size_t commands_per_turn = 1'024;
   size_t keys_per_turn = 4'096;
   size_t turn_bytes_max = kClientTurnBytesMax;  // of replies; the one that reaches it is finished
@@ -75,16 +78,16 @@ struct FrontOptions {
   // How long the node may take for a command; empty: as long as the node's own calls may. A client
   // that gives up first may send its command again and have it applied twice: see kClientPatience.
   std::optional<std::chrono::nanoseconds> request_timeout;
-  // The same for what this front tries itself, as often as it must.
+  // The timeout for work that this front retries itself.
   Duration patience() const { return request_timeout.value_or(kClientPatience); }
 
   // Unless the cluster exists already, it is bootstrapped from a dump. Clients wait until then.
   bool bootstraps_from_dump = false;
 
-  // How a connection reads until it says otherwise, and what it may not ask less than.
+  // The default read mode of a connection, and the weakest that it may choose.
   Reads reads = Reads::kLocal;
 
-  // Of the node; null: the front makes its own, which knows no passwords of this node.
+  // The node's users. If null, the front creates its own, without this node's passwords.
   std::shared_ptr<access::Users> users;
   // Called about once a second, on the front's thread, with the server's current load.
   std::function<void(uint64_t commands_per_second, size_t clients)> on_sweep;
@@ -111,8 +114,8 @@ struct FrontOptions {
   // For INFO and CONFIG GET.
   WhenFull when_full = WhenFull::kRefuse;
   uint16_t port = 0;
-  // Of the certificate that is shown here and to peers: until when it is good, 0: there is none;
-  // and what is to be said of that.
+  // The expiry time of the certificate that clients and peers see (0: no certificate), and any
+  // warning about it.
   uint64_t certificate_until_ms = 0;
   std::string certificate_trouble;
 };

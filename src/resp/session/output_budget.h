@@ -1,8 +1,8 @@
 // Bounds the replies that all clients together leave unread.
 //
-// A client that asks for more than it reads first only has to wait, which harms nobody: it has
-// something to read. If that is not enough, connections are closed: clients that read nothing
-// before those that do read, and the largest first.
+// First, a client that asks for more than it reads has to wait. That is harmless, because it has
+// replies to read. If that is not enough, connections are closed: clients that read nothing before
+// those that do read, and the largest first.
 //
 // The limit is for the whole server, but a front closes its connections only while it also holds
 // more than an equal share of the limit. So it never pays for the clients of another front.
@@ -28,7 +28,8 @@ class ServerState;
 
 class OutputBudget {
  public:
-  // What a connection was last counted with. The connection holds it, and only this changes it.
+  // A connection's bytes at its last count. The connection holds it, and only this class changes
+  // it.
   struct Account {
     size_t bytes = 0;
   };

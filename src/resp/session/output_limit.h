@@ -31,10 +31,10 @@ class OutputMeter {
   }
 
  private:
-  Instant over_since_ = kNever;  // the soft limit
+  Instant over_since_ = kNever;  // since when it is above the soft limit
 };
 
-// One line a second, as there may be thousands.
+// Logs the closed clients in one line a second, because there may be thousands.
 class SlowClientLog {
  public:
   void add(bool is_subscriber, std::string_view address, size_t unsent) {

@@ -1,19 +1,19 @@
 // The requests of one connection in order, and their replies in the same order.
 //
-// Requests are parsed as far as they have come and queued. A read waits for a fence, a write for
-// its answer; replies leave from the front of the queue only. So a pipeline of any depth keeps the
-// node busy, under three rules:
+// Requests are parsed and queued as they arrive. A read waits for a read barrier (fence), and a
+// write for its result. Replies leave only from the front of the queue. So a pipeline of any depth
+// keeps the node busy, under three rules:
 //
-// - A read whose key an earlier write in the queue touches waits with everything behind it; so does
-//   a write whose key an earlier read touches (conflicts.h). Then each connection sees its own
-//   writes, and no read sees what was asked for later.
-// - Commands that concern more than keys (kSolo, and all local ones and calls) begin when the queue
-//   is empty, and nothing is parsed until they are done.
+// - A read waits if an earlier write in the queue touches its key, and a write waits if an earlier
+//   read does (conflicts.h). All later requests wait too. So each connection sees its own writes,
+//   and no read sees a write that was sent after it.
+// - Commands that concern more than keys (kSolo, and all Control commands) begin when the queue is
+//   empty, and nothing is parsed until they are done.
 // - Nothing is parsed while too much is queued here or on the server, or too many replies are
 //   unread.
 //
-// A read is looked up when its reply is written, in a Moment taken then: after its fence, after the
-// writes before it, and before any later command that it conflicts with.
+// A read is executed when its reply is written, on a snapshot (Moment) taken then. That is after
+// its barrier, after the writes before it, and before any later command that it conflicts with.
 //
 // Loop thread only.
 #pragma once
@@ -60,10 +60,10 @@ class Pipeline {
 
   bool empty() const { return queue_.empty(); }
   size_t size() const { return queue_.size(); }
-  // Whether there are requests that may not be taken yet.
+  // Whether there are requests that cannot be started yet.
   bool is_stalled() const { return stalled_; }
   size_t unparsed_bytes() const { return input_.end() - parsed_; }
-  // Of a reply that takes several turns, and is not in the output yet.
+  // The size so far of a reply that takes several turns, and is not in the output yet.
   size_t partial_reply_bytes() const {
     return slow_ == nullptr && execution_ == nullptr ? 0 : count_partial_reply();
   }
@@ -84,32 +84,32 @@ class Pipeline {
 
  private:
   enum class Kind : uint8_t { kRead, kWrite, kCall };
-  // A command on its way to its reply.
+  // A command that waits for its reply.
   struct Queued {
     const Command* command;
     Kind kind;
     bool exclusive;           // nothing is parsed until it is answered
-    bool is_tracked = false;  // the client is to know when what it reads changes
-    uint32_t words;           // how many of words_ are its; 0: not kept
-    uint32_t call;            // kWrite, kCall: which, at the front
-    uint64_t fence;           // kRead: which to wait for; 0: none
+    bool is_tracked = false;  // the client gets invalidations for its keys
+    uint32_t words;           // its number of entries in words_; 0: not kept
+    uint32_t call;            // kWrite, kCall: its index in NodeCalls
+    uint64_t fence;           // kRead: the barrier to wait for; 0: none
     AnswerWriter answer;      // kWrite
     uint64_t begin;           // the input it still needs begins here
     Instant asked{};          // when its last byte was read
     SlowLogArguments arguments{};
   };
-  // A Moment that can be made where it stays.
+  // Wraps a Moment so that it can be constructed in place.
   struct Taken {
     explicit Taken(const Node& node) : moment(node.moment()) {}
     Moment moment;
     Progress progress;  // of a read that takes several turns
   };
 
-  // Both return whether they got anywhere.
+  // Both return whether they made progress.
   bool parse();
   bool drain();
 
-  // Whether the request at hand was taken; false: it waits, nothing happened.
+  // Starts the current request. Returns false, with nothing changed, if it has to wait.
   bool dispatch();
   bool dispatch_control(const Command& command, ControlHandler handler, Words words);
   bool dispatch_read(const Command& command, Words words);
@@ -119,11 +119,11 @@ class Pipeline {
   bool dispatch_exec(const Command& command, Words words);
   void execute(const Command& command, Words words, std::unique_ptr<Transaction> transaction,
                bool is_alone);
-  // Scripts that came together go together, at the end of pump().
+  // Scripts that arrived together are handed over together, at the end of pump().
   bool dispatch_script(const Command& command, Words words);
   bool is_next_script();
   void hand_over_scripts();
-  // Keeps it for EXEC.
+  // Queues the command for EXEC.
   bool defer(const Command& command, Words words);
   bool refuse(std::string_view error);
   void log_slow(const Queued& queued, Duration took);
@@ -159,27 +159,27 @@ class Pipeline {
   ReplyBuffer& output_;
 
   Parser parser_;
-  uint64_t parsed_ = 0;  // the request that the parser looks at begins here, in the stream
+  uint64_t parsed_ = 0;  // the stream offset of the request being parsed
   bool held_ = false;    // the parser has a request that waits
 
   Fifo<Queued> queue_;
   Fifo<Span> words_;     // of queued commands that need them, in order; counted from their `begin`
   uint64_t number_ = 0;  // of the last command queued
   uint64_t done_ = 0;    // of the last command answered
-  uint64_t prefetched_ = 0;  // of the last one whose key was asked for ahead of its reply
+  uint64_t prefetched_ = 0;  // of the last command whose key was prefetched
   // A read waits for writes, a write for reads: the log orders writes, and reads need no order.
   PendingKeys reads_;
   PendingKeys writes_;
-  bool solo_ = false;                     // the one queued runs alone
+  bool solo_ = false;                     // the queued command runs alone
   std::unique_ptr<Taken> slow_;           // of the read at the front, if it may take several turns
   std::unique_ptr<Execution> execution_;  // of the EXEC at the front
   std::unique_ptr<BlockedCommand> blocked_;  // the call at the front, if it is one
-  std::shared_ptr<Transaction> scripts_;     // that were taken in this turn
-  // What may still be done in this turn: commands taken, keys looked up for replies.
+  std::shared_ptr<Transaction> scripts_;     // the scripts parsed in this turn
+  // What is left of this turn's budget: commands to start, and keys to look up for replies.
   size_t budget_ = 0;
   size_t keys_budget_ = 0;
   size_t bytes_budget_ = 0;  // of replies
-  bool stalled_ = false;     // there are requests that may not be taken yet
+  bool stalled_ = false;     // see is_stalled()
 };
 
 }  // namespace ram::resp

@@ -1,4 +1,4 @@
-// The options of the program around a front, as CONFIG shows and changes them.
+// The options of the program that runs the server, as CONFIG shows and changes them.
 //
 // ServerState serializes all calls.
 #pragma once
@@ -17,10 +17,10 @@ struct FrontOptions;
 class ProgramOptions {
  public:
   virtual ~ProgramOptions() = default;
-  // By name, as somebody would type them.
+  // The name and value of each option, as a user would type them.
   virtual std::vector<std::pair<std::string, std::string>> all() const = 0;
-  // All of `values`, by name, or nothing; those that are the front's own are changed in `front`.
-  // kInvalid: "NAME: why not".
+  // Applies all of `values`, by name, or none. The options that belong to the front are changed in
+  // `front`. Errors: kInvalid, "NAME: why not".
   virtual Status change(const std::map<std::string, std::string>& values, FrontOptions& front) = 0;
 };
 

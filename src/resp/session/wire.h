@@ -17,17 +17,18 @@ class Wire {
   virtual ~Wire() = default;
   // Takes all of `output` and leaves it empty.
   virtual void send(std::string& output) = 0;
-  // What others may get as well.
+  // Sends bytes that other connections may share.
   virtual void share(const SharedBytes& output) = 0;
-  // Sent by us, not taken by the kernel yet.
+  // The bytes given to send() or share() that the kernel has not accepted yet.
   virtual size_t unsent_bytes() const = 0;
-  // Those of them that were shared and not copied.
+  // The part of unsent_bytes() that is shared and was not copied.
   virtual size_t unsent_shared_bytes() const = 0;
-  // In total, taken by the client: it goes on growing for as long as that reads. Asks the kernel.
+  // The total bytes that the client has acknowledged. It grows for as long as the client reads.
+  // Asks the kernel.
   virtual uint64_t acknowledged_bytes() const = 0;
   virtual void pause() = 0;
   virtual void resume() = 0;
-  // Has the connection pumped after `time` at the latest.
+  // Schedules a pump() of the connection within `time`.
   virtual void wake_within(Duration time) = 0;
   // Closes once everything is sent; what the client sends meanwhile is thrown away.
   virtual void finish() = 0;

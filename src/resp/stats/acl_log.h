@@ -25,7 +25,7 @@ struct AclLogEntry {
   std::string user;
   std::string client;  // its line of CLIENT LIST
   uint64_t count = 1;
-  Instant at{};  // the last time
+  Instant at{};  // of the latest occurrence
 };
 
 class AclLog {
@@ -35,12 +35,12 @@ class AclLog {
   // `log` outlives this.
   explicit AclLog(Log& log) : log_(log) {}
 
-  // The same again within a minute is counted, not listed.
+  // A repeat within a minute raises the count of the existing entry.
   void add(AclLogEntry denied);
   // `client`: its line of CLIENT LIST.
   void on_wrong_password(std::string_view user, std::string_view address, std::string client,
                          Instant now);
-  // Now and then.
+  // Call it periodically.
   void sweep(Instant now);
 
   // At most `count` entries, the latest first.
@@ -52,7 +52,7 @@ class AclLog {
   mutable std::mutex mutex_;
   std::deque<AclLogEntry> all_;
   net::Tally wrong_passwords_;
-  std::string last_wrong_;  // its address and user
+  std::string last_wrong_;  // the address and user of the last failed login
 };
 
 }  // namespace ram::resp

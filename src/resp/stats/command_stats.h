@@ -1,9 +1,9 @@
-// How often each command was called, and how long its callers waited: what INFO commandstats, INFO
-// latencystats and /metrics show.
+// The call counts and latencies of each command, for INFO commandstats, INFO latencystats and
+// /metrics.
 //
-// A command takes from the moment its last byte was read until its reply went to the kernel. So
-// that this costs next to nothing on its way, a reply only leaves a note, one for all alike in a
-// row, and the clock is read once for all that a turn of the loop answered.
+// A command's latency runs from when its last byte was read until its reply is handed to the
+// kernel. To keep this cheap, a reply only leaves a note, which consecutive similar replies share.
+// The clock is read once for all replies of a turn of the loop.
 //
 // Loop thread of the front only.
 #pragma once
@@ -19,11 +19,11 @@
 
 namespace ram::resp {
 
-// How long things took: counts in four buckets to each power of two, so a time is known to a
-// quarter of itself, between a microsecond and a quarter of a minute.
+// A latency histogram with four buckets for each power of two. It is accurate to 25%, from a
+// microsecond to about 15 seconds.
 class Latencies {
  public:
-  // What took no longer than a power of two of microseconds, up to this one, is counted exactly.
+  // within() is exact for each power of two of microseconds, up to this exponent.
   static constexpr size_t kPowersMax = 24;
 
   void add(Duration each, uint64_t count);
@@ -32,10 +32,9 @@ class Latencies {
   Duration total() const { return total_; }
   // How many took at most 2^power microseconds. Requires: power <= kPowersMax.
   uint64_t within(size_t power) const;
-  // What this share of them did not exceed; zero if there are none.
+  // The latency that this share of the samples did not exceed; zero if there are none.
   Duration quantile(double share) const;
-  // Calls `each` with the limit of every bucket that is not empty, the shortest first, and with
-  // what it has.
+  // Calls `each` with the upper limit and the count of every non-empty bucket, in ascending order.
   template <class Each>
   void for_each(Each each) const {
     for (size_t i = 0; i < kBuckets; ++i) {
@@ -44,7 +43,7 @@ class Latencies {
   }
 
   Latencies& operator+=(const Latencies& more);
-  // Requires: these have all that `before` has.
+  // The samples added since `before`. Requires: this includes all samples of `before`.
   Latencies since(const Latencies& before) const;
 
  private:
@@ -70,7 +69,7 @@ class CommandStats {
   // The clock outlives this.
   explicit CommandStats(const Clock& clock);
 
-  // Its reply is made, and leaves at the next settle().
+  // Notes that a reply was written. Its latency ends at the next settle().
   void answered(const Command& command, Instant asked, bool failed) {
     if (notes_.empty() || notes_.back().command != &command || notes_.back().asked != asked) {
       if (notes_.size() == kNotesMax) settle();
@@ -82,9 +81,9 @@ class CommandStats {
   void rejected(const Command& command) { ++at(command).rejected; }
   void settle();
 
-  // Of a row of the command table.
+  // The counts for one row of the command table.
   const CommandCounts& of(const Command& command) const;
-  // Of all of them.
+  // The sum over all commands.
   CommandCounts sum() const;
   // Adds what `more` has settled.
   CommandStats& operator+=(const CommandStats& more);
@@ -107,7 +106,7 @@ class CommandStats {
   std::vector<Note> notes_;
 };
 
-// The lines of INFO, as Redis has them.
+// The lines of INFO, in Redis' format.
 std::string commandstats_text(const CommandStats& stats);
 std::string latencystats_text(const CommandStats& stats);
 

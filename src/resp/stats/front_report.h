@@ -1,4 +1,4 @@
-// The figures of one front, or their sum over all fronts: what INFO and /metrics show about
+// The statistics of one front, or their sum over all fronts: what INFO and /metrics show about
 // clients.
 //
 // Values.
@@ -22,8 +22,8 @@ struct FrontStats {
   Lookups lookups;
   uint64_t connections_received = 0;
   uint64_t connections_rejected = 0;
-  uint64_t connections_evicted = 0;  // for what they left unread
-  uint64_t subscribers_closed = 0;   // for messages that they left unsent
+  uint64_t connections_evicted = 0;  // because of unread replies
+  uint64_t subscribers_closed = 0;   // because of unread messages
   uint64_t commands_processed = 0;
   uint64_t errors_replied = 0;
   uint64_t input_bytes = 0;
@@ -38,7 +38,7 @@ struct FrontStats {
 };
 
 struct FrontReport {
-  // The figures of each command are large, so a report has them only on request.
+  // The per-command statistics are large, so a report has them only on request.
   enum class Detail : uint8_t { kTotals, kWithCommands };
 
   FrontStats stats;

@@ -7,9 +7,9 @@
 
 namespace ram::resp {
 
-// Resident: what is in memory now of all that the process uses. 0: not known.
+// The resident set size of this process; 0 if unknown.
 uint64_t resident_bytes();
-// Of the machine. 0: not known.
+// The memory of the machine; 0 if unknown.
 uint64_t system_memory_bytes();
 
 }  // namespace ram::resp

@@ -12,12 +12,12 @@
 
 namespace ram::resp {
 
-// A second, or what the clock made of it.
+// One sampling interval, which is about a second.
 struct RateSample {
   WallMs at{};  // its end
   double calls_per_second = 0;
   double failed_per_second = 0;
-  // Of its calls; zero if there were none.
+  // The latencies of its calls; zero if there were none.
   Duration p50{};
   Duration p99{};
 };
@@ -26,9 +26,9 @@ class RateHistory {
  public:
   static constexpr size_t kSamples = 300;
 
-  // `since` the last one; longer than zero.
+  // Adds a sample. `since` is the time since the previous one, and must be positive.
   void record(const CommandStats& stats, WallMs at, Duration since);
-  // The stats were reset.
+  // Call it when the CommandStats were reset.
   void reset();
   // The oldest first.
   std::vector<RateSample> samples() const;

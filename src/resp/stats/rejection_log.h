@@ -1,4 +1,4 @@
-// One line of log a minute, at most, for clients that are refused because there are too many.
+// Logs the clients that are refused at the connection limit, in at most one line a minute.
 //
 // Loop thread only.
 #pragma once
@@ -18,13 +18,13 @@ class RejectionLog {
   // `log` outlives this.
   explicit RejectionLog(Log& log) : log_(log) {}
 
-  // `clients_max`: how many there may be now.
+  // `clients_max` is the current limit.
   void add(Instant now, size_t clients_max) {
     clients_max_ = clients_max;
     tally_.add();
     sweep(now);
   }
-  // To be called now and then.
+  // Call it periodically.
   void sweep(Instant now) {
     const uint64_t refused = tally_.take(now);
     if (refused == 0) return;
