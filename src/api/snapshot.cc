@@ -3,6 +3,7 @@
 #include "ram/snapshot.h"
 
 #include <algorithm>
+#include <atomic>
 #include <mutex>
 #include <optional>
 #include <shared_mutex>
@@ -49,9 +50,18 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
         node_life(TableAccess::inside(table).life),
         followed(std::move(what)) {}
 
+  // The listener may call the node. So this runs where ~Node waits for it: on the watch thread, or
+  // with `node_life` locked.
+  void report(const Status& interruption) const {
+    if (followed.on_interrupted) followed.on_interrupted(interruption);
+  }
+
   Status watch_after(const Place& place, std::optional<Duration> timeout) {
     const auto listener = [this](const Result<Change>& change) {
-      change.ok() ? followed.on_change(*change) : interrupted.set(change.status());
+      listening_thread = std::this_thread::get_id();
+      change.ok() ? followed.on_change(*change) : report(change.status());
+      listening_thread = std::thread::id();
+      if (!change.ok()) interrupted.set(true);
     };
     Result<Watch> started =
         TableAccess::inside(table).watch(followed.topic, listener, {place, timeout});
@@ -80,13 +90,15 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
     const StoppableWaiter<Status> fenced;
     node.fence({}, [fenced](Status status) { fenced.set(std::move(status)); });
     std::optional<Status> status = fenced.wait(stop);
-    if (status && status->ok()) return load_and_watch();
+    if (!status || !status->ok()) return status;
+    status = load_and_watch();
+    // The listener has a new snapshot, and would take it for current.
+    if (!status->ok()) report(*status);
     return status;
   }
 
   void run(const std::stop_token& stop) {
-    while (const std::optional<Status> why = interrupted.wait(stop)) {
-      if (followed.on_interrupted) followed.on_interrupted(*why);
+    while (interrupted.wait(stop).has_value()) {
       for (;; pause_before_retry(stop)) {
         const std::optional<Status> status =
             stop.stop_requested() ? std::nullopt : start_over(stop);
@@ -100,7 +112,8 @@ struct [[gnu::visibility("hidden")]] SnapshotWatch::Inside {
   const Table table;
   const std::shared_ptr<NodeLife> node_life;
   const TableAccess::Followed followed;
-  const StoppableWaiter<Status> interrupted;
+  const StoppableWaiter<bool> interrupted;
+  std::atomic<std::thread::id> listening_thread;  // the watch thread, while it is in a callback
   // These come last: the thread ends first, then the watch, and then what they both use.
   mutable std::mutex mutex;
   Watch watch;  // under mutex
@@ -123,7 +136,9 @@ SnapshotWatch::~SnapshotWatch() {
     [[maybe_unused]] const Inside* const leaked = inside_.release();
     return;
   }
-  const bool destroyed_by_its_own_callback = inside_->thread.get_id() == std::this_thread::get_id();
+  const std::thread::id caller = std::this_thread::get_id();
+  const bool destroyed_by_its_own_callback =
+      caller == inside_->thread.get_id() || caller == inside_->listening_thread.load();
   RAM_CHECK(!destroyed_by_its_own_callback);
 }
 

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <atomic>
+#include <chrono>
 #include <future>
 #include <map>
 #include <mutex>
@@ -132,6 +133,20 @@ TEST_F(Snapshots, AListenerThatFallsBehindTheHistoryGetsANewSnapshot) {
               ElementsAre("snapshot", "k=1", "overloaded", "snapshot k=2", "k=gone"));
 }
 
+TEST_F(Snapshots, ANewSnapshotThatCannotBeFollowedIsAnotherInterruption) {
+  int snapshots = 0;
+  SnapshotListener listener = calls_.listener();
+  listener.on_change = [this](const Change&) { overrun_history(); };
+  listener.on_snapshot = [&, note = listener.on_snapshot](const Snapshot& snapshot) {
+    note(snapshot);
+    if (++snapshots == 2) overrun_history();
+  };
+  const Result<SnapshotWatch> watch = table_.follow("k", listener);
+  EXPECT_TRUE(table_.put("k", "1").ok());
+  EXPECT_THAT(calls_.lines(5),
+              ElementsAre("snapshot", "overloaded", "snapshot k=1", "overloaded", "snapshot k=1"));
+}
+
 TEST_F(Snapshots, APositionThatIsTooOldGivesASnapshot) {
   const Place old = table_.snapshot().place();
   ASSERT_TRUE(table_.put("k", "1").ok());
@@ -149,11 +164,45 @@ TEST_F(Snapshots, AWatchIsToldThatItsNodeIsGoneAndOutlivesIt) {
   EXPECT_EQ(watch->place().revision, revision);
 }
 
+TEST_F(Snapshots, TheLastCallbackMayCallTheNodeThatIsBeingDestroyed) {
+  std::promise<void> destroyed;
+  std::promise<Code> answer;
+  SnapshotListener listener = calls_.listener();
+  listener.on_interrupted = [&, is_destroyed = destroyed.get_future().share()](const Status&) {
+    // Gives a destructor that does not wait for this callback the time to end.
+    const bool is_late =
+        is_destroyed.wait_for(std::chrono::milliseconds(200)) == std::future_status::ready;
+    answer.set_value(is_late ? Code::kOk : table_.put("k", "1").status().code());
+  };
+  const Result<SnapshotWatch> watch = table_.follow("k", listener);
+  cluster_.kill(0);
+  destroyed.set_value();
+  EXPECT_EQ(answer.get_future().get(), Code::kUnavailable);
+}
+
 TEST_F(Snapshots, BadArgumentsAreRefused) {
   const std::string too_long(size_t{1} << 20, 'k');
   EXPECT_EQ(table_.snapshot(too_long).status().code(), Code::kInvalid);
   EXPECT_EQ(table_.follow(too_long, calls_.listener()).status().code(), Code::kInvalid);
   EXPECT_EQ(table_.follow("k", {}).status().code(), Code::kInvalid);
+}
+
+TEST(SnapshotsDeathTest, AWatchThatItsOwnCallbackDestroysEndsTheProcessWithItsReason) {
+  const auto destroy_in_callback = [](bool on_change) {
+    TestCluster cluster(1);
+    Table table = cluster[0].table("t");
+    SnapshotWatch watch;
+    watch = *table.follow("k", {.on_snapshot = [](const Snapshot&) {},
+                                .on_change = [&watch](const Change&) { watch = {}; },
+                                .on_interrupted = [&watch](const Status&) { watch = {}; }});
+    if (on_change) {
+      (void)table.put("k", "1");
+      eventually([] { return false; });
+    }
+    cluster.kill(0);
+  };
+  EXPECT_DEATH(destroy_in_callback(true), "destroyed_by_its_own_callback");
+  EXPECT_DEATH(destroy_in_callback(false), "destroyed_by_its_own_callback");
 }
 
 TEST(SnapshotsOfACluster, AWatchResumesOnAnotherNodeWithoutASnapshot) {
