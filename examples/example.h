@@ -41,7 +41,7 @@ inline ram::Result<std::unique_ptr<ram::Node>> join(int argc, char** argv,
   options.log_from = ram::Severity::kWarning;
   auto node = ram::Node::start(options);
   if (!node.ok()) return node;
-  const std::stop_callback give_up(stop, [&node] { (void)(*node)->stop(); });
+  const std::stop_callback give_up(stop, [&started = **node] { (void)started.stop(); });
   if (ram::Status joined = (*node)->wait_until_ok(1min); !joined.ok()) return joined;
   return std::move(*node);
 }
