@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/c_locale.h"
 #include "base/callback_log.h"
 #include "base/check.h"
 #include "base/limits.h"
@@ -376,7 +377,10 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, ServerOptions options)
                (in->tls_listener ? ", with TLS at " + in->tls_address : ""));
   in->warn_of_strangers(listen, in->local_address);
   if (in->tls_listener) in->warn_of_strangers(tls_listen, in->tls_address);
-  in->thread = std::thread([in] { in->loop.run(); });
+  in->thread = std::thread([in] {
+    const CLocale locale;
+    in->loop.run();
+  });
   return std::unique_ptr<Server>(new Server(std::move(inside)));
 }
 

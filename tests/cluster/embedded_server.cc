@@ -1,9 +1,10 @@
-// An application with a ram::Server, for test_embedded.py. It takes some flags of `ram serve`,
-// writes the key NAME through its own node, and stops at SIGTERM.
+// An application with a ram::Server, for test_embedded.py. It takes some flags of `ram serve`
+// and its environment's locale, writes the key NAME through its own node, and stops at SIGTERM.
 
 #include <pthread.h>
 
 #include <chrono>
+#include <clocale>
 #include <csignal>
 #include <cstdio>
 #include <map>
@@ -35,6 +36,7 @@ ram::ServerOptions options_of(std::map<std::string, std::string> flags) {
 }  // namespace
 
 int main(int argc, char** argv) {
+  (void)std::setlocale(LC_ALL, "");
   sigset_t term;
   sigemptyset(&term);
   sigaddset(&term, SIGTERM);

@@ -3,7 +3,9 @@
 import json
 import os
 import signal
+import subprocess
 import unittest
+import unittest.mock
 import urllib.request
 
 import nodes
@@ -91,6 +93,30 @@ class Embedded(unittest.TestCase):
         passwords.write_text("second-password\n")
         nodes.wait_until(lambda: accepts("second-password"), "the new password is accepted")
         self.assertFalse(accepts("first-password"))
+
+    def compile_locale_with_decimal_comma(self):
+        """Returns the variables that select it."""
+        folder = self.nodes.directory
+        (folder / "source").write_text(
+            'LC_NUMERIC\ndecimal_point ","\nthousands_sep ""\ngrouping -1\nEND LC_NUMERIC\n')
+        (folder / "charmap").write_text("<code_set_name> ASCII\n<escape_char> /\n"
+                                        "CHARMAP\n<U0000>..<U007F> /x00\nEND CHARMAP\n")
+        # It warns of the missing categories, and exits with 1.
+        subprocess.run(["localedef", "-c", "-f", "./charmap", "-i", "./source", "./comma"],
+                       cwd=folder, capture_output=True, check=False)
+        variables = {"LOCPATH": str(folder), "LC_ALL": "comma"}
+        self.assertEqual(subprocess.check_output(["/usr/bin/printf", "%.1f", "1"], env=variables),
+                         b"1,0")
+        return variables
+
+    def test_numbers_do_not_depend_on_the_programs_locale(self):
+        with unittest.mock.patch.dict(nodes.ENVIRONMENT, self.compile_locale_with_decimal_comma()):
+            node = self.start("a", *nodes.free_ports(1)).wait_ok()
+        with self.subTest("commands"):
+            self.assertEqual(node.ask("INCRBYFLOAT", "n", "1.5"), b"1.5")
+        with self.subTest("scripts"):
+            script = "return cjson.encode({cjson.decode('0.25') + tonumber('1.25'), 2})"
+            self.assertEqual(node.ask("EVAL", script, 0), b"[1.5,2]")
 
     def test_the_peer_port_says_how_a_program_gets_a_client_port(self):
         node = self.start("a", *nodes.free_ports(1)).wait_ok()

@@ -11,6 +11,7 @@
 #include <variant>
 
 #include "base/ascii.h"
+#include "base/c_locale.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "resp/exec/on_attempt.h"
@@ -171,7 +172,10 @@ void ScriptRunner::wake(Pool& pool) {
     ScriptWorker& worker = *pool.workers.emplace_back(std::make_unique<ScriptWorker>(
         node_, clock_, log_, sources_,
         [this](ScriptJob passed, ScriptPool to) { pass_on(std::move(passed), to); }));
-    threads_.emplace_back(script::kStackBytes, [this, &pool, &worker] { work(pool, worker); });
+    threads_.emplace_back(script::kStackBytes, [this, &pool, &worker] {
+      const CLocale locale;
+      work(pool, worker);
+    });
   }
   if (!pool.jobs.empty()) pool.changed.notify_all();
 }
