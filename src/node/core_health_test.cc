@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -127,6 +128,24 @@ TEST(CoreHealth, AMemberThatCannotReceiveStaysLost) {
   for (const size_t at : {leader, other}) {
     EXPECT_EQ(cluster.take(at), Events{named_event("member-lost", deaf)});
   }
+}
+
+TEST(CoreHealth, AVoterThatCannotReceiveLosesItsVoteAndCanBeEvicted) {
+  ObservedCluster cluster(4);
+  const size_t leader = cluster.settle();
+  const size_t deaf = (leader + 1) % 4;
+  for (size_t at = 0; at < 4; ++at) {
+    if (at != deaf) cluster.village.cut_one_way(at, deaf);
+  }
+  cluster.run(2s);
+  EXPECT_EQ(cluster.status(leader).voters, 3U);
+  std::optional<Status> evicted;
+  const Instant now = cluster.village.now();
+  cluster.village.core(leader).evict(now, "n" + std::to_string(deaf), now + 1s,
+                                     [&](const Status& status) { evicted = status; });
+  ASSERT_TRUE(cluster.village.until([&] { return evicted.has_value(); }));
+  EXPECT_TRUE(evicted->ok()) << evicted->message();
+  EXPECT_EQ(cluster.status(leader).members, 3U);
 }
 
 TEST(CoreHealth, ADeadMemberStaysLostWhenLeadershipMoves) {

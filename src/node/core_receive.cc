@@ -72,7 +72,7 @@ void NodeCore::Inside::receive(Instant now, const Peer& from, SharedBytes bytes)
 
 void NodeCore::Inside::take(Instant now, const Peer& from, Frame frame) {
   if (node_.leads() && node_.replica().latest().find(from.id) != nullptr &&
-      !is_status_probe(frame.message)) {
+      answers_leader(frame.message)) {
     membership_.heard(now, from.id);
   }
   if (node_.has_replica() && frame.heading.cluster == node_.cluster()) {

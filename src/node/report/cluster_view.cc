@@ -9,7 +9,8 @@ namespace {
 
 constexpr int kHeartbeatsPerReport = 4;
 
-// True if `message` shows that its sender hears its leader.
+}  // namespace
+
 bool answers_leader(const PeerMessage& message) {
   if (const auto* const raft = std::get_if<RaftMessage>(&message)) {
     return std::holds_alternative<consensus::AppendEntriesResult>(raft->message);
@@ -20,17 +21,9 @@ bool answers_leader(const PeerMessage& message) {
   return std::holds_alternative<Pong>(message);
 }
 
-}  // namespace
-
-bool is_status_probe(const PeerMessage& message) {
-  const auto* const report = std::get_if<StatusReport>(&message);
-  return report != nullptr && report->kind == StatusReport::Kind::kProbe;
-}
-
 // ---- what arrives ----
 
 void ClusterView::on_contact(const Context& context, NodeId from, const PeerMessage& message) {
-  // A member that can send but not receive is unreachable for its leader.
   if (context.replica.is_leader() && !answers_leader(message)) return;
   const auto found = members_.find(from);
   if (found == members_.end()) return;

@@ -26,8 +26,9 @@
 
 namespace ram::node {
 
-// True for the status report of a member that hears no leader.
-bool is_status_probe(const PeerMessage& message);
+// True if `message` shows that its sender hears its leader. A leader counts only such messages as
+// signs of life, so a member that can send but not receive is unreachable.
+bool answers_leader(const PeerMessage& message);
 
 class ClusterView {
  public:
