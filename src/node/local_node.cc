@@ -1,11 +1,42 @@
 #include "node/local_node.h"
 
+#include <algorithm>
 #include <chrono>
+#include <string>
+#include <string_view>
 
 #include "consensus/entry_log.h"
 #include "machine/record.h"
 
 namespace ram::node {
+namespace {
+
+// Names the options in which the cluster differs from this node. An option at its default counts
+// as not set, and is no reason for a warning.
+void log_adopted_options(const machine::Parameters& own, const machine::Parameters& cluster,
+                         Log& log) {
+  machine::Parameters defaults;
+  defaults.owner_timeout = std::max(defaults.owner_timeout, 2 * own.failover_after);
+  std::string overridden;
+  std::string adopted;
+  const auto compare = [&](std::string_view flag, auto field) {
+    if (own.*field == cluster.*field) return;
+    std::string& flags = own.*field == defaults.*field ? adopted : overridden;
+    flags.append(flags.empty() ? "" : ", ").append(flag);
+  };
+  compare("--failover-after", &machine::Parameters::failover_after);
+  compare("--owner-timeout", &machine::Parameters::owner_timeout);
+  compare("--max-voters", &machine::Parameters::voters_max);
+  compare("--leases", &machine::Parameters::leases);
+  compare("--clock-drift", &machine::Parameters::clock_drift_permille);
+  if (!overridden.empty()) {
+    log.warning("ignoring " + overridden +
+                ": the cluster was bootstrapped with other settings, and those apply");
+  }
+  if (!adopted.empty()) log.info("using the cluster's " + adopted + " instead of the default");
+}
+
+}  // namespace
 
 LocalNode::LocalNode(CoreOptions options, store::StoreSlot& slot, const Clock& clock,
                      Network& network, Log& log)
@@ -21,15 +52,7 @@ void LocalNode::enter(const machine::Parameters& parameters, consensus::Transpor
                       consensus::StateMachine& listener, ReadGate& gate) {
   cluster_ = parameters.cluster;
   failover_after_ = parameters.failover_after;
-  if (parameters.failover_after != options_.parameters.failover_after ||
-      parameters.voters_max != options_.parameters.voters_max ||
-      parameters.leases != options_.parameters.leases ||
-      parameters.clock_drift_permille != options_.parameters.clock_drift_permille ||
-      parameters.owner_timeout != options_.parameters.owner_timeout) {
-    log_.warning(
-        "the cluster was bootstrapped with settings that differ from this node's flags; the "
-        "cluster's settings apply");
-  }
+  log_adopted_options(options_.parameters, parameters, log_);
   replica_ = std::make_unique<consensus::Replica>(options_.id, replica_options(parameters),
                                                   static_cast<uint32_t>(random_.next()), transport,
                                                   listener, options_.mistakes.safeguards);

@@ -55,6 +55,29 @@ class Votes(unittest.TestCase):
                 node.kill()
             self.assertEqual(leader.ask("INCR", "count"), 2)
 
+    def test_the_health_stays_degraded_when_a_dead_voter_of_three_is_removed(self):
+        with nodes.Nodes() as all_nodes:
+            cluster = all_nodes.cluster(3, (*FLAGS, "--evict-after", "1s"))
+            cluster[0].kill()
+            nodes.wait_until(
+                lambda: cluster[1].status()["health_reason"] == "there are only two voters",
+                "the dead node is removed")
+            self.assertEqual(cluster[1].status()["health"], "degraded")
+            cluster[0].start()
+            nodes.wait_until(lambda: cluster[1].status()["health"] == "ok", "the health is ok")
+
+    def test_a_joining_node_warns_only_of_cluster_options_that_it_has_set(self):
+        with nodes.Nodes() as all_nodes:
+            (first,) = all_nodes.cluster(1, ("--failover-after", "300ms", "--max-voters", "3"))
+            plain, stubborn = (
+                all_nodes.add(name, *nodes.free_ports(2), [first.peer], flags).start().wait_ok()
+                for name, flags in (("plain", ()), ("stubborn", ("--failover-after", "3s"))))
+            nodes.wait_until(lambda: "using the cluster's --failover-after, --max-voters instead"
+                             in plain.log(), "it names what it adopts")
+            self.assertNotIn("bootstrapped with", plain.log())
+            nodes.wait_until(lambda: "ignoring --failover-after: the cluster was bootstrapped with"
+                             in stubborn.log(), "it warns")
+
     def test_a_non_voting_node_needs_a_cluster_to_join(self):
         code, _, error = nodes.run("serve", "--non-voting", "--listen", "127.0.0.1:0",
                                    "--cluster-listen", "127.0.0.1:0")
