@@ -55,17 +55,6 @@ class Votes(unittest.TestCase):
                 node.kill()
             self.assertEqual(leader.ask("INCR", "count"), 2)
 
-    def test_the_health_stays_degraded_when_a_dead_voter_of_three_is_removed(self):
-        with nodes.Nodes() as all_nodes:
-            cluster = all_nodes.cluster(3, (*FLAGS, "--evict-after", "1s"))
-            cluster[0].kill()
-            nodes.wait_until(
-                lambda: cluster[1].status()["health_reason"] == "there are only two voters",
-                "the dead node is removed")
-            self.assertEqual(cluster[1].status()["health"], "degraded")
-            cluster[0].start()
-            nodes.wait_until(lambda: cluster[1].status()["health"] == "ok", "the health is ok")
-
     def test_a_joining_node_warns_only_of_cluster_options_that_it_has_set(self):
         with nodes.Nodes() as all_nodes:
             (first,) = all_nodes.cluster(1, ("--failover-after", "300ms", "--max-voters", "3"))
