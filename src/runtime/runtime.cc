@@ -70,7 +70,7 @@ net::PeerSecurityOptions security_of(const NodeOptions& options) {
           .tls_required = options.cluster_tls_required};
 }
 
-void carry_out(NodeCore& core, Instant now, Runtime::AdminCall admin) {
+void carry_out(NodeCore& core, Instant now, Runtime::AdminCall&& admin) {
   auto& [kind, name, deadline, done] = admin;
   switch (kind) {
     case AdminKind::kEvict:

@@ -27,7 +27,9 @@ class ListenerCalls {
     return {.on_snapshot =
                 [this](const Snapshot& snapshot) {
                   std::string line = "snapshot";
-                  for (const auto& [key, value] : snapshot) line.append(" " + key + "=" + value);
+                  for (const auto& [key, value] : snapshot) {
+                    line.append(" ").append(key).append("=").append(value);
+                  }
                   add(line);
                 },
             .on_change =

@@ -42,7 +42,7 @@ std::string instead_of(const std::string& flag, const std::string& value, const 
 std::string explain_extra_word(const std::string& word, const CLI::App& app) {
   const CLI::Option* const join = app.get_option_no_throw("--join");
   if (join == nullptr) {
-    const std::string what = "'" + word + "' is one word too many";
+    std::string what = "'" + word + "' is one word too many";
     if (app.get_option_no_throw("--output") != nullptr) return what + "; write --output " + word;
     if (app.get_option_no_throw("--to") != nullptr)
       return what + "; write --to before a node's name";

@@ -56,8 +56,8 @@ TEST_F(ScriptStore, TheOldestCachedScriptsAreEvictedAndLoadedOnesStay) {
 }
 
 TEST_F(ScriptStore, TheCacheTakesASixteenthOfTheMemoryLimit) {
-  for (size_t i = 0; i < 10; ++i) ASSERT_TRUE(cache(i, 100, 16 * 350));
-  EXPECT_FALSE(cache(10, 351, 16 * 350));
+  for (size_t i = 0; i < 10; ++i) ASSERT_TRUE(cache(i, 100, size_t{16} * 350));
+  EXPECT_FALSE(cache(10, 351, size_t{16} * 350));
   EXPECT_FALSE(has(6));
   EXPECT_TRUE(has(7));
 }

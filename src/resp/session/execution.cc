@@ -11,8 +11,8 @@
 
 namespace ram::resp {
 
-Execution::Execution(Front& front, Connection& connection, std::shared_ptr<Transaction> transaction,
-                     Options options)
+Execution::Execution(Front& front, Connection& connection,
+                     const std::shared_ptr<Transaction>& transaction, Options options)
     : front_(front),
       connection_(connection),
       options_(std::move(options)),

@@ -25,7 +25,7 @@ class Execution final : private ExecutorPort {
   };
 
   // Starts the transaction. `front` and `connection` outlive this.
-  Execution(Front& front, Connection& connection, std::shared_ptr<Transaction> transaction,
+  Execution(Front& front, Connection& connection, const std::shared_ptr<Transaction>& transaction,
             Options options);
   // An open request still completes, but its result is dropped.
   ~Execution();
