@@ -1,5 +1,6 @@
-// Attempt: a Moment with edits of its own on top, which become one transaction if what was looked
-// at is still so by then. What Node::transact() hands out.
+// Attempt: one run of an optimistic transaction. It is a read snapshot (a Moment) plus buffered
+// edits. The edits commit as one transaction, provided that nothing the attempt read has changed in
+// the meantime. Node::transact() passes an Attempt to your function.
 //
 //   ram::Result<uint64_t> moved = node.transact([](ram::Attempt& attempt) {
 //     const std::optional<ram::Found> seat = attempt.get("seats", "1a");
@@ -8,22 +9,23 @@
 //     attempt.erase("seats", "1a");
 //   });
 //
-// All that is read is of one moment, and shows the edits before it; it is valid until the attempt
-// changes the key. Only tables(), last_change() and revision() show no edits, and may be old by
-// then. Nobody else sees an edit before all of them take effect, at one point.
+// All reads come from one snapshot and include the attempt's earlier edits. The result of a read is
+// valid until the attempt changes that key. The exceptions are tables(), last_change() and
+// revision(): they ignore the edits, and may be out of date by the commit. Other readers see no
+// edit until all of them take effect, atomically.
 //
-// An end that is set here is worked out when the attempt takes effect. Until then its ending() has
-// a `cluster_time` of 0 or less, and gives another key the end as it was asked for: in this
-// attempt, that is the very same.
+// The expiry time of a TTL set here is computed when the attempt commits. Until then, the key's
+// ending() has a `cluster_time` of 0 or less. Passing that Ending to another key gives it the TTL
+// as originally requested. Within this attempt, both keys then get exactly the same expiry time.
 //
-// An attempt sees one time. A TTL that it sets after it has read one counts from that time, so
-// writing a TTL back leaves the deadline unchanged.
+// Time does not advance within an attempt. If it reads a TTL and then sets one, the new TTL counts
+// from the attempt's time, so writing a TTL back leaves the expiry time unchanged.
 //
-// Who needs more than transact() has node.attempt(), calls prepare(), and commits its batch() like
-// any other: after Outcome::kConditionFailed another may do better. What it only read may be old:
-// see Node::fence().
+// For more control than transact() gives, call node.attempt(), read and edit, call prepare(), and
+// commit batch() like any other batch. Outcome::kConditionFailed means a conflict; a new attempt
+// may succeed. An attempt that only reads may see stale data: see Node::fence().
 //
-// To be used in the thread that got it; keep it short, as a Moment.
+// Use an Attempt only in the thread that obtained it. Like a Moment, it should be short-lived.
 #pragma once
 
 #include <chrono>
@@ -44,10 +46,10 @@ namespace channels {
 class Subscriptions;
 }
 
-// What the attempts of one call know about the time; see Attempt::prepare().
+// Timing state shared by all attempts of one call, including retries; see Attempt::prepare().
 struct CallTime {
-  // Set this when a batch that the call has committed has a result, with whatever outcome. The node
-  // then knows a cluster time from after the call began.
+  // Set this once any batch that the call committed has returned a result, whatever the outcome.
+  // The node then knows a cluster time from after the call began.
   bool is_current = false;
   // The cluster time of the first attempt. prepare() sets it.
   std::optional<std::chrono::milliseconds> began;
@@ -59,32 +61,33 @@ class RAM_EXPORT Attempt : public Moment {
   Attempt& operator=(const Attempt&) = delete;
   ~Attempt();
 
-  // How many keys `table` has. Cost: grows with the keys of it that were named here; if somebody
-  // has changed it since the moment, with all of them.
+  // Returns the number of keys in `table`. Cost: proportional to the number of its keys that this
+  // attempt has accessed, or to all its keys if another writer changed it since the snapshot.
   uint64_t size(std::string_view table);
-  // The same; nothing: it would take all of them, which scan() can count in pieces.
+  // Like size(), but returns nullopt if it would have to visit every key. In that case you can
+  // count the keys incrementally with scan().
   std::optional<uint64_t> known_size(std::string_view table);
 
-  // As Batch has them. Who puts a key that was not looked at never conflicts over it. What is
-  // beyond a limit makes the whole attempt fail.
+  // Like Batch::put(). Writing a key that the attempt has not read never causes a conflict on that
+  // key. Exceeding a limit makes the whole attempt fail.
   void put(std::string_view table, std::string_view key, std::string_view value);
   void put(std::string_view table, std::string_view key, std::string_view value, Until end);
-  // Returns whether there was one.
+  // Returns whether the key existed.
   bool erase(std::string_view table, std::string_view key);
 
-  // Whatever a Batch can do, on top of what was done so far; its answers are what they will be.
-  // kInvalid: something is beyond a limit, and `step` was not applied.
+  // Applies any Batch on top of the edits so far. Returns the answers that it will have when the
+  // attempt commits. Error: kInvalid if a limit is exceeded; `step` is then not applied.
   Result<BatchResult> apply(Batch step);
 
-  // Takes all edits back. What was read stays of importance.
+  // Discards all edits. Earlier reads are still checked for conflicts.
   void undo();
 
-  // For who has several callers share an attempt: what is done from now on is the next one's. All
-  // of it takes effect at one point, but each portion has a revision of its own, and who watches is
-  // told of each. More than one needs the cluster's level 1.
+  // Lets several callers share one attempt: starts a new portion, which holds the next caller's
+  // edits. All portions commit together, atomically, but each gets its own revision, and watchers
+  // are notified of each. Using more than one portion requires cluster version (level) 1 or higher.
   void begin_portion();
 
-  // As Batch::written_by(), for the current portion.
+  // Like Batch::written_by(), for the current portion.
   void written_by(const Owner& owner);
 
   // Call this after the last read and edit. If it returns a batch, discard this attempt, commit
@@ -96,7 +99,7 @@ class RAM_EXPORT Attempt : public Moment {
 
   // Whether there is anything to commit.
   bool changes() const;
-  // Conditions on all that was looked at, and the edits.
+  // Returns the batch to commit: the edits, plus conditions that check everything that was read.
   Batch batch() const;
 
  private:
@@ -104,12 +107,13 @@ class RAM_EXPORT Attempt : public Moment {
   friend class Table;
   struct Edits;
 
-  // `slot` as Moment has it. `wall_ms`: this machine's time; without it, the leader's as last
-  // heard.
+  // `slot`: as in Moment's constructor. `wall_ms`: this machine's wall-clock time; the default is
+  // the leader's, as last received.
   Attempt(const void* slot, const channels::Subscriptions& audience,
           std::optional<int64_t> wall_ms = std::nullopt);
 
-  // Ends the Moment. From now on only keys that were looked at can be edited, and nothing read.
+  // Releases the read snapshot. After this, nothing can be read, and only keys that were already
+  // read can be edited.
   void let_go();
 
   std::unique_ptr<Edits> edits_;

@@ -1,13 +1,14 @@
-// Changes: what is written is told to who watches it, each change once and in order.
+// Watches: a watch delivers each change to the watched keys exactly once, in order.
 //
 //   ram::Result<ram::Watch> watch =
 //       node.table("colors").watch("sky", [](const ram::Result<ram::Change>& heard) {
 //         if (heard.ok()) std::printf("%s\n", std::string(heard->value.value_or("gone")).c_str());
 //       });
 //
-// Who hears of a change finds it in its node's memory, or what came after it. All nodes tell the
-// same, and each keeps what changed last (NodeOptions::watch_history_bytes): so a watch that has
-// ended goes on at any of them, after the place that was told last.
+// When a listener receives a change, reads on its node already see that change or a later one. All
+// nodes deliver the same changes, and each keeps a history of the recent ones
+// (NodeOptions::watch_history_bytes). So a watch that has ended can resume on any node, from the
+// last position (Place) that it delivered.
 #pragma once
 
 #include <chrono>
@@ -28,67 +29,69 @@ class Watches;
 }
 
 enum class Cause : uint8_t {
-  kPut,        // it has a value: another one, or another end
-  kErased,     // as somebody asked for
-  kExpired,    // its time was up
-  kEvicted,    // to make room (NodeOptions::when_full)
-  kOwnerGone,  // it lived as long as who wrote it
-  kCleared,    // and with it all of its table, which is told once
+  kPut,        // the key was written, or its TTL changed
+  kErased,     // the key was explicitly deleted
+  kExpired,    // its TTL ran out
+  kEvicted,    // it was removed to free memory (NodeOptions::when_full)
+  kOwnerGone,  // it was an ephemeral key, removed with its Owner
+  kCleared,    // the whole table was cleared; reported once, not for each key
 };
-// "put" "erased" "expired" "evicted" "owner-gone" "cleared"
+// Returns "put", "erased", "expired", "evicted", "owner-gone" or "cleared".
 RAM_EXPORT std::string_view cause_name(Cause cause);
 
-// A point between two changes, the same on all nodes.
+// A watch position: a point between two changes. It means the same on all nodes.
 struct Place {
-  uint64_t revision = 0;  // that the change before it has,
-  uint32_t left = 0;      // and how many more of that revision come after it
-  uint32_t cluster = 0;   // a mark of the cluster; 0: not said, as when `revision` is a Moment's
+  uint64_t revision = 0;  // the revision of the change before this position
+  uint32_t left = 0;      // how many changes of that revision come after this position
+  uint32_t cluster = 0;   // identifies the cluster; 0 if unspecified, as for a Moment's revision
 
   bool operator==(const Place&) const = default;
 
-  // One word, for people and files; empty: `text` is none.
+  // text() formats the position as one word, such as "17-3@beef", for display or storage. of()
+  // parses that form, and returns nullopt if `text` is not a valid position.
   RAM_EXPORT std::string text() const;
   RAM_EXPORT static std::optional<Place> of(std::string_view text);
 };
 
-// Valid while the listener is called.
+// One change. Its views are valid only during the call to the listener.
 struct Change {
   std::string_view table;
   std::string_view key;                   // empty if the table was cleared
-  std::optional<std::string_view> value;  // none: the key is gone
+  std::optional<std::string_view> value;  // nullopt if the key was removed
   Cause cause = Cause::kPut;
-  Place place;  // after it
+  Place place;  // the position just after this change
 };
 
 struct WatchOptions {
-  // All that came after it is told first. Nothing: what this node sees from now on.
+  // Resume from this position: all changes after it are delivered first. If unset, the watch
+  // delivers the changes that this node sees from now on.
   std::optional<Place> after;
-  // How long a place is waited for that this node has not seen yet. Empty:
-  // NodeOptions::request_timeout. Zero or less: not at all.
+  // How long to wait if this node has not reached `after` yet. If unset,
+  // NodeOptions::request_timeout applies. Zero or less means do not wait.
   std::optional<std::chrono::nanoseconds> timeout;
 };
 
-// Lasts until this goes. Thread-safe but for moves.
+// A handle to a watch. Destroying it cancels the watch. Thread-safe, except for moves.
 class RAM_EXPORT Watch {
  public:
-  Watch();  // of nothing
+  Watch();  // an empty handle that watches nothing
   Watch(Watch&& other) noexcept;
   Watch& operator=(Watch&& other) noexcept;
-  // Afterwards the listener is not called any more. If it is being called in another thread, this
-  // waits until that is over: hold no lock that it takes.
+  // The listener is not called after the destructor returns. If it is running in another thread,
+  // the destructor waits for it, so do not hold a lock that it takes.
   ~Watch();
 
-  // Up to here all was told. It goes on while other keys change, so that it does not become too old
-  // to go on from.
+  // Returns the position up to which all changes have been delivered. It also advances when
+  // unwatched keys change, so that it stays recent enough to resume from.
   Place place() const;
 
   // Reads the node's history at the caller's pace: calls `each`, in this thread and in order, with
-  // the changes after `after` that this watch covers, whether or not its listener has heard them.
-  // `each` returns false to leave that change, and all later ones, for another call. Returns the
-  // place to continue from.
+  // the changes after `after` that this watch covers, whether or not its listener has received
+  // them. `each` returns false to leave that change, and all later ones, for another call. Returns
+  // the position to continue from.
   //
-  // Does not block. Errors: kInvalid, the history no longer reaches back to `after`; kJoining or
-  // kUnavailable, the node has left its cluster or has stopped.
+  // Does not block. Errors: kInvalid if the history no longer reaches back to `after`; kJoining or
+  // kUnavailable if the node has left its cluster or has stopped.
   Result<Place> replay(const Place& after, const std::function<bool(const Change&)>& each) const;
 
  private:

@@ -1,5 +1,5 @@
-// Messages: what is published on a channel reaches everybody who subscribes to it then, at
-// whichever node, in one order for all.
+// Publish/subscribe: a message reaches everyone who is subscribed to its channel when it is
+// published, on any node. All subscribers receive messages in the same order.
 //
 //   ram::Result<ram::Subscription> news =
 //       node.subscribe("news", [](const ram::Result<ram::Message>& heard) {
@@ -7,8 +7,8 @@
 //       });
 //   ram::Result<uint64_t> reached = node.publish("news", "hello");
 //
-// A message never comes before the data that it speaks of: who hears it finds in its node's memory
-// all that was written before it was published. Nothing is kept for those who are away.
+// A message never overtakes earlier writes: when a subscriber receives it, reads on that node see
+// everything written before it was published. Messages are not stored for absent subscribers.
 #pragma once
 
 #include <cstdint>
@@ -24,30 +24,32 @@ namespace channels {
 class Subscriptions;
 }
 
-// What a subscription is to. A channel has any name of at most 65 535 bytes, and comes to be by it.
+// The kind of channel to subscribe to. A channel name is any string of at most 65 535 bytes.
+// Channels need not be created: using the name is enough.
 enum class ChannelKind : uint8_t {
   kPlain,
-  kPattern,  // all plain ones whose name matches: * ? [abc] [^a-z] and \ before a plain character
-  kSharded,  // those of Redis' SPUBLISH, which have names of their own
+  kPattern,  // all plain channels that match a glob: * ? [abc] [^a-z], and \ to escape
+  kSharded,  // the channels of Redis' SPUBLISH, which have a separate namespace
 };
 
-// Valid while the listener is called.
+// One message. Its views are valid only during the call to the listener.
 struct Message {
   std::string_view channel;
   std::string_view text;
 };
 
-// Lasts until this goes. Thread-safe but for moves.
+// A handle to a subscription. Destroying it unsubscribes. Thread-safe, except for moves.
 class RAM_EXPORT Subscription {
  public:
-  Subscription();  // to nothing
+  Subscription();  // an empty handle that is subscribed to nothing
   Subscription(Subscription&& other) noexcept;
   Subscription& operator=(Subscription&& other) noexcept;
-  // Afterwards the listener is not called any more. If it is being called in another thread, this
-  // waits until that is over: hold no lock that it takes.
+  // The listener is not called after the destructor returns. If it is running in another thread,
+  // the destructor waits for it, so do not hold a lock that it takes.
   ~Subscription();
 
-  // For who hands messages on: is counted as so many subscribers from now on.
+  // From now on, this subscription counts as `subscribers` subscribers. For a program that forwards
+  // messages to clients of its own.
   void count_as(uint64_t subscribers);
 
   // Calls `done` once the other nodes count this subscription, as it is now, in the result of a

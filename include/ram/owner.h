@@ -1,21 +1,25 @@
-// Owner: whose keys go when it goes, on all nodes at one point. For locks, presence, registries.
+// Owner: the owner of ephemeral keys. When an Owner is destroyed, its keys are removed on all nodes
+// at the same point in the order of writes. Use it for locks, presence and service registries.
 //
 //   ram::Result<ram::Owner> me = node.owner([] { std::puts("whatever I had is lost"); });
 //   const auto lock = locks.compare_and_set("job", 0, "n1", {.owner = &*me});  // if nobody has it
 //
-// Its keys go within a second after it, or after a stop() of its node; and after the cluster's
-// NodeOptions::owner_timeout when the node dies, or is cut off from the others. An owner that is
-// there still learns that before anybody else can have its keys.
+// The keys are removed within a second after the Owner is destroyed or its node's stop() is called.
+// If the node crashes or is partitioned, they are removed after the cluster's
+// NodeOptions::owner_timeout. An owner that is still running learns of the loss before anyone else
+// can take its keys.
 //
-// An owner also loses when one of its keys expires, is evicted, or is deleted or written by
-// somebody else. Then `lost` is called, and its other keys go. Writes through the owner's own Node
-// count as its own and lose nothing, unless they give the key to another owner. The loss is known
-// before any read or fence on this node shows that change.
+// An owner also loses its keys when one of them expires, is evicted, or is deleted or written by
+// someone else. Then the `lost` callback is called, and the other keys are removed. Writes through
+// the owner's Node count as its own and cause no loss, unless they give the key to another owner.
+// The loss is recorded before any read or fence on this node shows that change.
 //
-// A key belongs to who wrote it last: if anybody writes it without an owner, or gives it another
-// end, it stays. The revision of the write is a fencing token: who has the key later has a higher
-// one. What the lock is for should refuse a lower one than it has seen, as no clock can vouch for a
-// program that stands still.
+// A key belongs to its last writer. If anyone writes it without an owner, or changes its TTL, it
+// becomes an ordinary key and outlives the owner.
+//
+// The revision of the write is a fencing token: each later holder of the key has a higher one. The
+// resource that a lock protects should reject a token lower than the highest it has seen, because
+// no timeout can stop a paused process from resuming and acting on a lock that it has lost.
 #pragma once
 
 #include <memory>
@@ -28,21 +32,22 @@ namespace owners {
 class Owners;
 }
 
-// Thread-safe but for moves.
+// Thread-safe, except for moves.
 class RAM_EXPORT Owner {
  public:
   Owner(Owner&& other) noexcept;
   Owner& operator=(Owner&& other) noexcept;
-  // Afterwards `lost` is not called any more. If it is being called in another thread, this waits
-  // until that is over: hold no lock that it takes.
+  // `lost` is not called after the destructor returns. If it is running in another thread, the
+  // destructor waits for it, so do not hold a lock that it takes.
   ~Owner();
 
-  // False, for good: it has lost what it had. Does not block; reads a clock: so it is true of a
-  // program, too, that stood still until now.
+  // Returns whether this owner still holds its keys. Once false, it stays false. Does not block. It
+  // checks a clock, so the answer is correct even if the process has just resumed from a pause.
   bool holds() const;
 
-  // From now on a write through this node is this owner's own only if it says so with written_by()
-  // (Batch, Attempt). For a program that writes for several independent clients.
+  // From now on, a write through this node counts as this owner's own only if it names the owner:
+  // in written_by() (Batch, Attempt), or as the key's owner. For a program that writes on behalf of
+  // several independent clients.
   void require_written_by();
 
  private:

@@ -1,13 +1,13 @@
-// Until: when a key is to end, after a time or at one of the wall clock.
+// Until: when a key expires, either after a duration (a TTL) or at a wall-clock time.
 //
 //   locks.expire("job", 30s);
 //   offers.expire("spring", std::chrono::sys_days{2027y / 6 / 1});
 //
-// In whole milliseconds, rounded up: nothing ends early. After a time means by a clock that runs
-// only while the cluster has a leader, and that nobody sets. A time of the wall clock is turned
-// into that once, by the clock of the node that leads then.
+// Times are rounded up to whole milliseconds, so no key expires early. Durations are measured in
+// cluster time, a clock that runs only while the cluster has a leader and that cannot be set. A
+// wall-clock time is converted to cluster time once, using the clock of the leader at that time.
 //
-// A value.
+// Until is a value type.
 #pragma once
 
 #include <chrono>
@@ -18,23 +18,23 @@
 
 namespace ram {
 
-// For ever: how long a key stays that has no end.
+// The TTL of a key that never expires.
 inline constexpr std::chrono::nanoseconds kForever = std::chrono::nanoseconds::max();
 
-// When a key ends.
+// When an existing key expires.
 struct Ending {
-  // How long it stays yet; at least 1 ms while it is there.
+  // The remaining TTL; at least 1 ms as long as the key exists.
   std::chrono::milliseconds left{};
-  // By the wall clock: as it was asked for, or as it looked when it was set. For people; no clock
-  // that is set afterwards moves the end itself.
+  // The wall-clock expiry time, as requested or as computed when the TTL was set. For display:
+  // setting a clock later does not change when the key expires.
   std::chrono::sys_time<std::chrono::milliseconds> at;
-  // By the clock that ends follow: for Until, which gives another key the very same.
+  // The expiry time in cluster time. Until uses it to give another key exactly the same expiry.
   std::chrono::milliseconds cluster_time{};
 };
 
 class Until {
  public:
-  // When another key ends, to the millisecond.
+  // Expires at the same time as another key, to the millisecond.
   constexpr Until(const Ending& same)  // NOLINT: implicit on purpose
       : ms_(same.left.count()), same_(same) {}
   template <class Rep, class Period>
@@ -44,14 +44,14 @@ class Until {
   constexpr Until(std::chrono::sys_time<Duration> at)  // NOLINT: implicit on purpose
       : ms_(round_up(at.time_since_epoch())), is_wall_(true) {}
 
-  // From now on; of the wall clock: since 1970.
+  // The duration from now or, if is_wall(), the time since the Unix epoch.
   constexpr std::chrono::milliseconds time() const { return std::chrono::milliseconds(ms_); }
   constexpr bool is_wall() const { return is_wall_; }
-  // Another key's, if it is that.
+  // The Ending that this was constructed from, if any.
   constexpr const std::optional<Ending>& same() const { return same_; }
 
  private:
-  // What is beyond 64 bits stays at their end.
+  // Saturates at the limits of int64_t.
   template <class Time>
   static constexpr int64_t round_up(Time time) {
     using Ms = std::chrono::milliseconds;
@@ -66,14 +66,15 @@ class Until {
   std::optional<Ending> same_;
 };
 
-// On what it depends whether a key is given an end. One that has none ends later than any other.
+// The condition under which a key is given a new expiry time. A key without a TTL counts as
+// expiring later than any other.
 enum class EndRule : uint8_t {
   kAlways,
-  kIfNone,         // it has no end
-  kIfSome,         // it has one
-  kIfLater,        // the new end is later than the one it has
-  kIfEarlier,      // the new end is earlier
-  kIfSomeEarlier,  // it has one, and the new one is earlier
+  kIfNone,         // the key has no TTL
+  kIfSome,         // the key has a TTL
+  kIfLater,        // the new expiry is later than the current one
+  kIfEarlier,      // the new expiry is earlier than the current one
+  kIfSomeEarlier,  // the key has a TTL, and the new expiry is earlier
 };
 
 }  // namespace ram

@@ -21,14 +21,15 @@ inline void answer_ok(const BatchResult&, Reply& reply) {
   reply.ok();
 }
 
-// The sum of the operations' numbers, such as how many keys they deleted.
+// Replies with the sum of the operations' numeric results, such as the number of keys deleted.
 inline void answer_count(const BatchResult& result, Reply& reply) {
   int64_t count = 0;
   for (const Answer& one : result.answers) count += one.number;
   reply.integer(count);
 }
 
-// The value that the first operation found. Null if it found none, or if a condition failed.
+// Replies with the value that the first operation found, or with null if it found none or a
+// condition failed.
 inline void answer_old_value(const BatchResult& result, Reply& reply) {
   if (result.outcome != Outcome::kApplied) return reply.null();
   const std::optional<std::string>& value = result.answers[0].value;

@@ -1,6 +1,6 @@
-// What handlers of writes and attempts do with values.
+// Helpers for reading and writing values in write and update command handlers.
 //
-// Functions of their arguments.
+// These functions keep no state of their own.
 #pragma once
 
 #include <string_view>
@@ -11,19 +11,19 @@
 
 namespace ram::resp {
 
-// What `key` holds in the call's table; an absent one holds nothing.
+// Returns the value of `key` in the call's table, or an empty string if the key does not exist.
 std::string_view value_of(const UpdateCall& call, std::string_view key);
 
-// Says which event the next edit is, "$ setrange", where the edit alone would be another one
-// (value/key_events.h).
+// Names the keyspace event for the next edit, such as "$ setrange". Needed where the edit alone
+// would be reported as a different event (value/key_events.h).
 void call_it(UpdateCall& call, std::string_view event);
 void call_it(WriteCall& call, std::string_view event);
 
-// Sets it; a key that is there keeps its end.
+// Sets `key` to `value` and reports the edit as `event`. An existing key keeps its TTL.
 void set_value(UpdateCall& call, std::string_view key, std::string_view value,
                std::string_view event);
 
-// Whether a value may be so large; else the error is written.
+// Returns whether `size` is within the value size limit. If not, writes the error to `reply`.
 bool fits(uint64_t size, Reply& reply);
 
 }  // namespace ram::resp

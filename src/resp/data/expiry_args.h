@@ -1,4 +1,4 @@
-// When a key is to end, in the words of a request: EX 10, PXAT 1700000000000.
+// Parsing and applying the expiry arguments of a command, such as EX 10 or PXAT 1700000000000.
 //
 // Pure functions.
 #pragma once
@@ -15,43 +15,48 @@
 namespace ram::resp {
 
 struct TimeUnit {
-  bool in_seconds = false;  // else milliseconds
-  bool is_wall = false;     // since 1970, else from now on
+  bool in_seconds = false;  // true: seconds; false: milliseconds
+  bool is_wall = false;     // true: a Unix timestamp; false: relative to now
 
   bool operator==(const TimeUnit&) const = default;
 };
 
-// "EX" "PX" "EXAT" "PXAT", letters of either case.
+// Parses "EX", "PX", "EXAT" or "PXAT", ignoring case. Returns nullopt for any other word.
 std::optional<TimeUnit> unit_of(std::string_view word);
 
-// Nothing: it is beyond 64 bits of milliseconds.
+// Converts `time` to an Until. Returns nullopt if the expiry time in milliseconds overflows
+// int64_t.
 std::optional<Until> until(int64_t time, TimeUnit unit, WallMs now);
 
-// What options of SET and GETEX say about the end.
+// The expiry option of a command such as SET or GETEX.
 struct ExpiryArgs {
-  std::optional<TimeUnit> unit;  // none: no time was given
+  std::optional<TimeUnit> unit;  // nullopt if no expiry was given
   std::string_view time;
 
-  // Takes an option such as EX 10, or fails with a syntax error. A repeated option replaces the
-  // earlier one, and a different one is an error.
+  // Consumes an option such as EX 10, or fails with a syntax error. Repeating the same option
+  // replaces the earlier value; combining different options is an error.
   void take(Args& args);
 };
 
 enum class EndFault : uint8_t { kNone, kMalformed, kOutOfRange };
-// Of a key that is set now: the end has to come. Requires: there is a unit.
+// Parses the expiry for a key that is being set, and stores it in `end`. The time must be positive.
+// Requires: `words.unit` is set.
 EndFault parse_end(const ExpiryArgs& words, WallMs now, std::optional<Until>& end);
 
-// The same of a write that is being made, where a time was given. False: `error` was written.
+// Like parse_end(), for a write handler. Leaves `end` unchanged if no expiry was given. On failure,
+// writes the error reply to `error` and returns false.
 bool read_end(const WriteCall& call, const ExpiryArgs& words, std::optional<Until>& end,
               Reply& error);
-// Puts `value` into the first key of the call, until `end`; without one for ever, or, if `keeps`,
-// for as long as the one before would have stayed.
+// Sets the call's first key to `value`, expiring at `end`. Without `end`, the key keeps its current
+// TTL if `keeps` is true, and otherwise never expires.
 void put_until(WriteCall& call, std::string_view value, const std::optional<Until>& end,
                bool keeps);
-// The leader's clock is ahead of ours, and the end was beyond 64 bits there: that was the reply.
+// If the expiry time overflowed int64_t on the leader, whose clock may be ahead of this node's,
+// writes the error reply and returns true.
 bool is_beyond(const BatchResult& result, Reply& reply);
 
-// Writes what Redis says to `fault`, which is one, of the command that `words` name.
+// Write the error that Redis gives for the command in `words`: refuse_end() the one for `fault`,
+// which must not be kNone, and refuse_time() "invalid expire time".
 void refuse_end(EndFault fault, Words words, Reply& error);
 void refuse_time(Words words, Reply& error);
 
