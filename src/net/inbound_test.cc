@@ -119,7 +119,10 @@ TEST_F(InboundTest, ClosesNonsenseWithOneLineThatNamesTheAddress) {
                       "\"RAMP\""),
             1U)
       << log.all();
-  EXPECT_TRUE(http->got.starts_with("-ERR ") && http->got.ends_with("--listen\r\n")) << http->got;
+  EXPECT_TRUE(http->got.starts_with("-ERR ") &&
+              http->got.find("one of --listen.") != std::string::npos &&
+              http->got.ends_with("\r\n"))
+      << http->got;
 
   good->send(message("still here"));
   ASSERT_TRUE(until([&] { return frames.size() == 1; }));
