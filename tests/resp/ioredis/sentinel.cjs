@@ -8,6 +8,7 @@
 'use strict';
 
 const assert = require('node:assert/strict');
+const fs = require('node:fs');
 const { setTimeout: pause } = require('node:timers/promises');
 
 const [library, ...ports] = process.argv.slice(2);
@@ -38,6 +39,12 @@ async function processOf(client) {
   return Number(/process_id:(\d+)/.exec(await client.info('server'))[1]);
 }
 
+// SIGSTOP takes effect a moment after kill() has returned, and a thread may answer until then.
+function isFrozen(pid) {
+  return fs.readdirSync(`/proc/${pid}/task`).every(
+    (thread) => /\) T /.test(fs.readFileSync(`/proc/${pid}/task/${thread}/stat`, 'utf8')));
+}
+
 // What applications do with a command that failed as its node died.
 async function until(call) {
   for (;;) {
@@ -55,6 +62,7 @@ async function until(call) {
   assert.equal(await client.set('before', '1'), 'OK');
   const killed = await processOf(client);
   process.kill(killed, signal);
+  while (signal === 'SIGSTOP' && !isFrozen(killed)) await pause(1);
   assert.equal(await until(() => client.set('after', '2')), 'OK');
   assert.equal(await until(() => client.get('before')), '1');
   assert.notEqual(await until(() => processOf(client)), killed);
