@@ -210,6 +210,7 @@ void Loss::confirm_deaths(const std::vector<Place*>& survivors, bool targeted) {
   // An older version that has the best log must be asked directly.
   const bool one_is_enough = swarm_.levels.empty() && joiners_.one_in(2);
   only_at_ = one_is_enough ? left[joiners_.below(left.size())] : nullptr;
+  if (only_at_ != nullptr) world_.line("the operator will confirm only at ", only_at_->name());
 }
 
 std::vector<Place*> Loss::draw_survivors(const std::vector<Place*>& chosen) {
@@ -268,8 +269,11 @@ void Loss::ask() {
     world_.fail("nobody recovered:" + refusals_);
     return;
   }
+  // Chance alone may never pick the one node at which the operator confirms.
+  const bool insists =
+      lost_ && others_are_dead_ && only_at_ != nullptr && world_.now() > give_up_ - kRecoverMax / 2;
   for (uint64_t count = random_.one_in(4) ? 2 : 1; count > 0; --count) {
-    Place& place = *places_[random_.below(places_.size())];
+    Place& place = *places_[insists ? only_at_->number() : random_.below(places_.size())];
     if (place.lives()) ask(place);
   }
   world_.after(draw(milliseconds(20), milliseconds(1'500)), [this] { ask(); });
