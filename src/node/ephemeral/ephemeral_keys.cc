@@ -45,7 +45,8 @@ void EphemeralKeys::watch(Instant now, const char* why_lost, FenceAsker& asker) 
   }
   if (!lease_.wants_proof(now, rules_.ask_every)) return;
   lease_.ask(now);
-  asker.add(kNever, /*quorum=*/false,
+  // A leader that has handed over still answers by its lease, while its successor already counts.
+  asker.add(kNever, /*quorum=*/true,
             [this](const Status& status) { lease_.on_answer(status.ok() && !is_marked()); });
 }
 

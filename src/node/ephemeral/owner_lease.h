@@ -4,8 +4,8 @@
 // has owners it asks the leader for fences. Say it asked at s, by its own clock, and was answered:
 //
 // - Who answered has heard it at s or later.
-// - Nobody else led when the question came (docs/internals/read-leases.md R8.3). So whoever leads
-//   later began after s, and counts from there.
+// - Nobody else led when the question came, as a majority confirmed the leader afterwards. So any
+//   later leader began after s, and counts from there.
 // - A leader may also count from when it applied a silence mark (membership/silence_marks.h). An
 //   answer is a proof only if this node is not marked then, so that time is after s, too.
 //
