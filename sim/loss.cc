@@ -254,6 +254,12 @@ bool Loss::is_lost_with(const std::vector<Place*>& survivors) const {
   return std::all_of(places_.begin(), places_.end(), [&](const auto& place) {
     if (!place->lives() || place->core().replica() == nullptr) return true;
     const consensus::Replica& replica = *place->core().replica();
+    // A leader with half of the voters can remove a dead one before it steps down, and then has a
+    // majority of the rest.
+    if (replica.is_leader() && std::ranges::find(survivors, place.get()) != survivors.end() &&
+        2 * voters_among(survivors, replica.latest()) == replica.latest().voters()) {
+      return false;
+    }
     return voters_among(survivors, replica.committed()) < replica.committed().majority() &&
            voters_among(survivors, replica.latest()) < replica.latest().majority();
   });
