@@ -70,7 +70,10 @@ Duration Loss::draw(Duration low, Duration high) {
 Loss::LogEnd Loss::log_of(const Place& place) const {
   const node::NodeCore& core = place.core();
   const consensus::Replica& replica = *core.replica();
-  if (!replica.installing()) return {replica.term_at(replica.last()), replica.last()};
+  // A snapshot from a follower can be newer than the index that the leader told the node to get.
+  if (!replica.installing() && replica.last() >= core.applied()) {
+    return {replica.term_at(replica.last()), replica.last()};
+  }
   return {agreement_.term_of(core.cluster(), core.applied()), core.applied()};
 }
 
