@@ -71,8 +71,9 @@ void NodeCore::Inside::receive(Instant now, const Peer& from, SharedBytes bytes)
 }
 
 void NodeCore::Inside::take(Instant now, const Peer& from, Frame frame) {
+  // A new owner counts on its write being heard (ephemeral/owner_lease.h).
   if (node_.leads() && node_.replica().latest().find(from.id) != nullptr &&
-      answers_leader(frame.message)) {
+      (answers_leader(frame.message) || std::holds_alternative<RecordForward>(frame.message))) {
     membership_.heard(now, from.id);
   }
   if (node_.has_replica() && frame.heading.cluster == node_.cluster()) {
