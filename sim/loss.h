@@ -102,7 +102,7 @@ class Loss {
   bool lost_ = false;               // and nobody has recovered
   bool others_are_dead_ = false;    // as is known
   bool confirmed_ = false;          // a node was told so
-  const Place* only_at_ = nullptr;  // the one node that is told so; null: any
+  const Place* only_at_ = nullptr;  // the only node at which the operator confirms; null: any
   Promise promise_;
   std::map<size_t, Seen> seen_;  // by place
   WorldTime give_up_{};

@@ -158,7 +158,7 @@ recover() ->
 
 %% @doc Continues from this node's data after a majority of the voters is lost for good. Writes
 %% that only the lost nodes had are gone. Without `others_are_dead => true' it changes nothing, and
-%% the error says who is missing and what could be lost.
+%% the error names the missing nodes and what could be lost.
 -spec recover(#{others_are_dead := boolean()}) -> {ok, Report :: binary()} | {error, term()}.
 recover(#{others_are_dead := OthersAreDead}) when is_boolean(OthersAreDead) ->
     ram_admin:recover(OthersAreDead);

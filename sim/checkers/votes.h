@@ -1,4 +1,4 @@
-// Who has a vote: a non-voting node has none in any configuration that it holds, unless it has
+// Checks that a non-voting node has no vote in any configuration that it holds, unless it has
 // recovered the cluster. The finale checks that it gives that vote up again.
 #pragma once
 
