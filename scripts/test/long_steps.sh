@@ -6,7 +6,7 @@ long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long split
   hand_off_long upgrade security_0_1)
 mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
 long_steps=(plain analyzer seeds-3 seeds-5 seeds-short rare-bugs asan-seeds deb-source image
-  beam-projects beam-newest "${platforms[@]}" "${long_cluster_tests[@]}")
+  generated beam-projects beam-newest "${platforms[@]}" "${long_cluster_tests[@]}")
 
 long_usage() {
   cat <<USAGE
@@ -18,6 +18,7 @@ long_usage() {
   asan-seeds   up to 2,000 seeds under the address sanitizer
   deb-source   the Debian packages, built from source and checked by lintian
   image        the container image
+  generated    1,000 generated command sequences for each family, against redis-server
   beam-projects
                new mix and rebar3 projects that depend on ram, and their releases
   beam-newest  the Erlang and Elixir tests on the newest OTP of conda-forge
@@ -59,6 +60,7 @@ long_step() {
     asan-seeds) build_preset asan ram-sim && sanitized_seeds ;;
     deb-source) run_command tests/package/deb_source build/release ;;
     image) build_preset release ram ram_library && run_command tests/package/image build/release ;;
+    generated) build_preset release ram && run_ctest build/release -R '^resp_generated_long$' ;;
     beam-projects) run_command beam/test/new_project mix rebar3 ;;
     beam-newest) build_preset release ram && run_command beam/test/newest_otp ;;
     page-sizes | old-kernel)

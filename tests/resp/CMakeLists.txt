@@ -8,3 +8,8 @@ foreach(part IN ITEMS access transcripts differential clients deadlines events i
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py
     LABELS process TIMEOUT 300)
 endforeach()
+ram_script_test(NAME resp_generated COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py
+  LABELS process TIMEOUT 300)
+ram_script_test(NAME resp_generated_long
+  COMMAND env RAM_SEEDS=1000 ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py
+  LABELS process long TIMEOUT 3300)
