@@ -13,9 +13,10 @@
 # ---- the table of layers: who may link whom ----
 
 set(ram_may_link_base "")
-set(ram_may_link_store base)
-set(ram_may_link_value base)
-set(ram_may_link_machine value store base)
+set(ram_may_link_tree base)
+set(ram_may_link_store tree base)
+set(ram_may_link_value tree base)
+set(ram_may_link_machine value store tree base)
 set(ram_may_link_changes base)
 set(ram_may_link_channels base)
 set(ram_may_link_owners base)
@@ -24,20 +25,20 @@ set(ram_may_link_consensus base)
 set(ram_may_link_tls base)
 set(ram_may_link_net tls base)
 # `node` is what the simulator runs; `runtime` puts it on real sockets.
-set(ram_may_link_node base store value machine changes channels owners lease consensus)
+set(ram_may_link_node base tree store value machine changes channels owners lease consensus)
 set(ram_may_link_options base)
 set(ram_may_link_runtime
-  options node net tls base store value machine changes channels owners lease consensus)
-set(ram_may_link_api runtime node machine value store changes channels owners base)
+  options node net tls base tree store value machine changes channels owners lease consensus)
+set(ram_may_link_api runtime node machine value store tree changes channels owners base)
 set(ram_may_link_access api base)
 set(ram_may_link_script base)
-set(ram_may_link_resp access api script net tls value base)
+set(ram_may_link_resp access api script net tls value tree base)
 # What the tests of resp have in the place of a node.
-set(ram_may_link_resp_fake machine value store changes channels owners base)
+set(ram_may_link_resp_fake machine value store tree changes channels owners base)
 set(ram_may_link_http access resp api net base)
 set(ram_may_link_server options resp access http api tls base)
 set(ram_may_link_cli server options resp access http api tls base)
-set(ram_may_link_sim node base store value machine changes channels owners lease consensus)
+set(ram_may_link_sim node base tree store value machine changes channels owners lease consensus)
 
 # ---- what all targets share ----
 

@@ -27,9 +27,10 @@ COLUMNS = 100
 LAYERS = {
     "include": {"public"},
     "base": {"base", "status"},
-    "store": {"store", "base", "status"},
-    "value": {"value", "base", "status"},
-    "machine": {"machine", "value", "store", "base", "status"},
+    "tree": {"tree", "base", "status"},
+    "store": {"store", "tree", "base", "status"},
+    "value": {"value", "tree", "base", "status"},
+    "machine": {"machine", "value", "store", "tree", "base", "status"},
     "changes": {"changes", "base", "public"},
     "channels": {"channels", "base", "public"},
     "owners": {"owners", "base", "public"},
@@ -38,24 +39,24 @@ LAYERS = {
     "tls": {"tls", "base", "status"},
     "net": {"net", "tls", "base", "status"},
     "node": {"node", "machine", "value", "store", "changes", "channels", "owners", "lease",
-             "consensus", "base", "public"},
+             "consensus", "tree", "base", "public"},
     "options": {"options", "base", "public"},
     "runtime": {"runtime", "options", "net", "tls", "node", "machine", "value", "store", "changes",
-                "channels", "owners", "lease", "consensus", "base", "public"},
+                "channels", "owners", "lease", "consensus", "tree", "base", "public"},
     # Transactions are built, and the store is read, on the caller's own thread.
     "api": {"api", "runtime", "node", "machine", "value", "store", "changes", "channels", "owners",
-            "base", "public"},
+            "tree", "base", "public"},
     "access": {"access", "base", "public"},
     "script": {"script", "base", "status"},
-    "resp": {"resp", "access", "script", "net", "tls", "value", "base", "public"},
+    "resp": {"resp", "access", "script", "net", "tls", "value", "tree", "base", "public"},
     # What the tests of resp have in the place of a node: src/resp/testing/fake_*.
     "resp_fake": {"resp_fake", "api", "machine", "value", "store", "changes", "channels", "owners",
-                  "base", "public"},
+                  "tree", "base", "public"},
     "http": {"http", "access", "resp", "net", "base", "public"},
     "server": {"server", "options", "resp", "access", "http", "tls", "base", "public"},
     "cli": {"cli", "server", "options", "resp", "access", "http", "tls", "base", "public"},
     "sim": {"sim", "node", "machine", "value", "store", "changes", "channels", "owners", "lease",
-            "consensus", "base", "public"},
+            "consensus", "tree", "base", "public"},
     "examples": {"examples", "public"},
 }
 
@@ -81,7 +82,7 @@ FOLDERS = {
 THIRD_PARTY = [
     (r"(spdlog|fmt)/", {"base"}, False),
     (r"boost/", {"store", "machine"}, False),
-    (r"xxhash\.h", {"base", "store", "machine", "net", "script"}, True),
+    (r"xxhash\.h", {"base", "tree", "store", "machine", "net", "script"}, True),
     (r"raft(\.h|/)", {"consensus"}, True),
     (r"uv(\.h|/)", {"net"}, True),
     (r"openssl/", {"access", "script", "tls"}, True),
@@ -97,8 +98,8 @@ THIRD_PARTY = [
 # What the operating system gives is not for layers that promise to be only arithmetic or state.
 SYSTEM = re.compile(r"(sys|linux|netinet|arpa|asm)/"
                     r"|(unistd|fcntl|poll|netdb|pthread|time|ctime|signal)(\.h)?$")
-SYSTEM_FREE = {"include", "value", "machine", "changes", "channels", "owners", "lease", "consensus",
-               "node", "sim"}
+SYSTEM_FREE = {"include", "tree", "value", "machine", "changes", "channels", "owners", "lease",
+               "consensus", "node", "sim"}
 # The program around the simulated world: it starts processes and measures how long they take.
 PROGRAMS = {"sim/runner.cc", "sim/main.cc"}
 

@@ -1,0 +1,7 @@
+ram_layer(NAME tree
+  SOURCES allocator.cc draft.cc editor.cc node.cc version.cc
+  DEPENDS base
+  PRIVATE_THIRD_PARTY xxhash)
+ram_test(NAME tree
+  OPTIMISED draft_test.cc tree_model_test.cc
+  DEPENDS tree)

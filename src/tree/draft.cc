@@ -1,0 +1,373 @@
+#include "tree/draft.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+#include "base/check.h"
+#include "tree/editor.h"
+#include "tree/node.h"
+
+namespace ram::tree {
+namespace {
+
+// What a large transaction needed beyond this is given back.
+constexpr size_t kDraftsKept = 256;
+constexpr size_t kReplacedKept = 256;
+constexpr size_t kUnusedKept = 4096;
+
+// The work of a sweep, in units of its budget.
+constexpr size_t kMembersReadPerUnit = 4;
+constexpr size_t kLookupUnits = 6;
+constexpr size_t kEraseUnits = 3;
+
+// A member as the index has it: the value is the prefix of its score.
+Element indexed_as(const Bound& in_index, const Element& member) {
+  return {in_index.prefix,
+          member.key,
+          {reinterpret_cast<const char*>(&member.prefix), sizeof member.prefix},
+          member.flag};
+}
+
+bool is_found(const Node* root, const Bound& bound, Path& path) {
+  return root != nullptr && descend(*root, bound, path);
+}
+
+Path path_to(const Node* root, const Bound& bound) {
+  Path path;
+  RAM_CHECK(is_found(root, bound, path));
+  return path;
+}
+
+Path path_to(const Node* root, uint64_t position) {
+  Path path;
+  path.top = 0;
+  if (root != nullptr) descend(*root, position, path);
+  return path;
+}
+
+bool is_valid_in(Order order, const Element& element) {
+  switch (order) {
+    case Order::kPosition:
+      return element.prefix == 0 && element.key.empty();
+    case Order::kScored:
+      return element.value.empty() && !std::isnan(element.score()) &&
+             score_prefix(element.score()) == element.prefix;
+    case Order::kBytes:
+    case Order::kHashed:
+      break;
+  }
+  return element.prefix == bound_of(order, element.key).prefix;
+}
+
+}  // namespace
+
+// ---- edits ----
+
+Editor Draft::elements() {
+  return {*this, version_.order, version_.root, /*of_index=*/false};
+}
+
+Editor Draft::index() {
+  return {*this, Order::kHashed, version_.index, /*of_index=*/true};
+}
+
+bool Draft::put(std::string_view key, std::string_view value, bool flag) {
+  RAM_CHECK(version_.order == Order::kBytes || version_.order == Order::kHashed);
+  const Bound bound = bound_of(version_.order, key);
+  const Element element{bound.prefix, key, value, flag};
+  Path path;
+  const bool is_there = is_found(version_.root, bound, path);
+  begin_edit();
+  is_there ? elements().replace(path, element) : elements().insert(path, element);
+  end_edit();
+  return !is_there;
+}
+
+std::optional<double> Draft::set_score(std::string_view member, double score, bool flag) {
+  RAM_CHECK(version_.order == Order::kScored);
+  RAM_CHECK(!std::isnan(score));
+  const Element element{.prefix = score_prefix(score), .key = member, .flag = flag};
+  const Bound bound = bound_of(Order::kHashed, member);
+  Path in_index;
+  const bool is_indexed = is_found(version_.index, bound, in_index);
+  std::optional<Element> old;
+  if (is_indexed) old = version_.member_of(element_at(in_index));
+  if (old == element) return element.score();
+
+  begin_edit();
+  if (old) elements().erase(path_to(version_.root, old->bound()));
+  Path path;
+  RAM_CHECK(!is_found(version_.root, element.bound(), path));
+  elements().insert(path, element);
+  const Element indexed = indexed_as(bound, element);
+  is_indexed ? index().replace(in_index, indexed) : index().insert(in_index, indexed);
+  end_edit();
+  if (!old) return std::nullopt;
+  return old->score();
+}
+
+bool Draft::erase(std::string_view key) {
+  RAM_CHECK(version_.order != Order::kPosition);
+  Path path;
+  if (version_.order != Order::kScored) {
+    if (!is_found(version_.root, bound_of(version_.order, key), path)) return false;
+    begin_edit();
+    elements().erase(path);
+  } else {
+    if (!is_found(version_.index, bound_of(Order::kHashed, key), path)) return false;
+    const std::optional<Element> member = version_.member_of(element_at(path));
+    if (!member) return false;
+    begin_edit();
+    elements().erase(path_to(version_.root, member->bound()));
+    index().erase(path);
+  }
+  end_edit();
+  return true;
+}
+
+void Draft::insert(uint64_t position, std::string_view value, bool flag) {
+  RAM_CHECK(version_.order == Order::kPosition);
+  RAM_CHECK(position <= version_.count());
+  begin_edit();
+  elements().insert(path_to(version_.root, position), {.value = value, .flag = flag});
+  end_edit();
+}
+
+void Draft::replace(uint64_t position, std::string_view value, bool flag) {
+  RAM_CHECK(version_.order == Order::kPosition);
+  RAM_CHECK(position < version_.count());
+  begin_edit();
+  elements().replace(path_to(version_.root, position), {.value = value, .flag = flag});
+  end_edit();
+}
+
+void Draft::cut(uint64_t first, uint64_t last) {
+  RAM_CHECK(first <= last);
+  RAM_CHECK(last <= version_.count());
+  const uint64_t count = last - first;
+  if (count == 0) return;
+  begin_edit();
+  if (version_.order == Order::kScored && count > kEagerCutMax) {
+    const bool is_swept = version_.stale_members() == 0;
+    const uint64_t low = version_.at(first).prefix;
+    const uint64_t high = version_.at(last - 1).prefix;
+    version_.stale_first = is_swept ? low : std::min(low, version_.stale_first);
+    version_.stale_last = is_swept ? high : std::max(high, version_.stale_last);
+  } else if (version_.order == Order::kScored) {
+    Cursor cursor = version_.cursor_at(first);
+    for (uint64_t left = count; left > 0; --left, cursor.next()) {
+      index().erase(path_to(version_.index, bound_of(Order::kHashed, cursor.element().key)));
+      free_unused();
+    }
+  }
+  count == 1 ? elements().erase(path_to(version_.root, first)) : elements().cut(first, last);
+  end_edit();
+}
+
+bool Draft::append(std::span<const Element> more) {
+  const Order order = version_.order;
+  if (more.size() > kElementsMax - version_.count()) return false;
+  std::optional<Bound> last;
+  if (!version_.empty()) last = version_.at(version_.count() - 1).bound();
+  for (const Element& element : more) {
+    if (!is_valid_in(order, element)) return false;
+    if (order != Order::kPosition && last && element.bound() <= *last) return false;
+    last = element.bound();
+  }
+  begin_edit();
+  bool are_new = true;
+  if (order == Order::kScored) {
+    are_new = append_members(more);
+  } else {
+    elements().append(more);
+  }
+  end_edit();
+  return are_new;
+}
+
+bool Draft::append_members(std::span<const Element> members) {
+  // First, so that a member that comes twice is confirmed in the score tree.
+  elements().append(members);
+  for (const Element& member : members) {
+    const Bound bound = bound_of(Order::kHashed, member.key);
+    Path path;
+    if (!is_found(version_.index, bound, path)) {
+      index().insert(path, indexed_as(bound, member));
+    } else {
+      const Bound old{load<uint64_t>(element_at(path).value.data()), member.key};
+      Path unused;
+      if (old != member.bound() && is_found(version_.root, old, unused)) return false;
+      index().replace(path, indexed_as(bound, member));
+    }
+    free_unused();
+  }
+  return true;
+}
+
+uint64_t Draft::sweep(uint64_t position, size_t& budget) {
+  const auto spend = [&](size_t units) { budget -= std::min(budget, units); };
+  Cursor cursor = version_.member_index().cursor_at(position);
+  while (cursor.valid() && version_.stale_members() > 0) {
+    position = cursor.position();
+    if (budget == 0 && position > 0) return position;
+    const Element indexed = cursor.element();
+    const auto prefix = load<uint64_t>(indexed.value.data());
+    if (prefix >= version_.stale_first && prefix <= version_.stale_last) {
+      spend(kLookupUnits);
+    } else if (position % kMembersReadPerUnit == 0) {
+      spend(1);
+    }
+    if (version_.member_of(indexed)) {
+      cursor.next();
+      continue;
+    }
+    spend(kEraseUnits);
+    begin_edit();
+    index().erase(path_to(version_.index, position));
+    end_edit();
+    if (budget == 0) return position;
+    cursor = version_.member_index().cursor_at(position);
+  }
+  return 0;
+}
+
+// ---- who owns which block ----
+
+void Draft::open(const Version& base) {
+  base_ = base;
+  version_ = base;
+  opened_at_ = drafts_.allocator_.next_birth();
+  captured_at_ = 0;
+  edits_ = 0;
+  is_committed_ = false;
+}
+
+void Draft::begin_edit() {
+  RAM_CHECK(!is_committed_);
+  ++edits_;
+  if (std::exchange(is_edited_, true)) return;
+  saved_ = version_;
+  saved_at_ = drafts_.allocator_.next_birth();
+  birth_ = saved_at_;
+  replaced_at_save_ = replaced_.size();
+  drafts_.edited_.push_back(this);
+}
+
+void Draft::end_edit() {
+  if (version_.root == nullptr && version_.index != nullptr) index().cut(0, version_.index->count);
+  free_unused();
+}
+
+Version Draft::capture() {
+  captured_at_ = drafts_.allocator_.next_birth();
+  birth_ = captured_at_;
+  return version_;
+}
+
+// Blocks from `birth` on are unused, and older ones are listed as replaced. No block is older than
+// one below it, so the walk stops at the first old one.
+void Draft::peel(const Replaced& replaced, uint64_t birth) {
+  if (!replaced.with_children) {
+    replaced.block->birth >= birth ? drafts_.unused_.push_back(replaced.block)
+                                   : replaced_.push_back(replaced);
+    return;
+  }
+  std::vector<const Block*>& stack = drafts_.stack_;
+  stack.push_back(replaced.block);
+  while (!stack.empty()) {
+    const Block* const block = stack.back();
+    stack.pop_back();
+    if (block->birth >= birth) {
+      list_children(*block, stack);
+      drafts_.unused_.push_back(block);
+    } else {
+      replaced_.push_back({block, /*with_children=*/true, replaced.of_index});
+    }
+  }
+}
+
+void Draft::free_unused() {
+  Allocator& allocator = drafts_.allocator_;
+  for (const Block* const block : drafts_.unused_) {
+    block->birth < captured_at_ ? allocator.retire(*block) : allocator.release(*block);
+  }
+  drafts_.unused_.clear();
+}
+
+// Frees the draft's own blocks that only the saved version has. Only those of the base stay listed.
+void Draft::forget_saved() {
+  if (!std::exchange(is_edited_, false)) return;
+  const size_t end = replaced_.size();
+  for (size_t i = replaced_at_save_; i < end; ++i) peel(Replaced(replaced_[i]), opened_at_);
+  replaced_.erase(replaced_.begin() + static_cast<ptrdiff_t>(replaced_at_save_),
+                  replaced_.begin() + static_cast<ptrdiff_t>(end));
+  free_unused();
+}
+
+void Draft::free_born_since(uint64_t birth) {
+  const size_t listed = replaced_.size();
+  for (const Node* const root : {version_.root, version_.index}) {
+    if (root != nullptr) peel({root, /*with_children=*/true, /*of_index=*/false}, birth);
+  }
+  replaced_.resize(listed);
+  free_unused();
+}
+
+void Draft::undo() {
+  RAM_CHECK(!is_committed_);
+  is_edited_ = false;
+  free_born_since(saved_at_);
+  replaced_.resize(replaced_at_save_);
+  version_ = saved_;
+}
+
+void Draft::commit(FunctionRef<void(const Replaced&)> each) {
+  RAM_CHECK(!std::exchange(is_committed_, true));
+  forget_saved();
+  for (const Replaced& replaced : replaced_) each(replaced);
+}
+
+void Draft::discard() {
+  if (!is_committed_ && edits_ > 0) {
+    forget_saved();
+    free_born_since(opened_at_);
+  }
+  replaced_.clear();
+  if (replaced_.capacity() > kReplacedKept) replaced_.shrink_to_fit();
+}
+
+// ---- all drafts of a transaction ----
+
+Draft& Drafts::open(const Version& base) {
+  if (open_ == drafts_.size()) drafts_.push_back(std::make_unique<Draft>(*this));
+  Draft& draft = *drafts_[open_++];
+  draft.open(base);
+  return draft;
+}
+
+void Drafts::save_open() {
+  for (Draft* const draft : edited_) draft->forget_saved();
+  edited_.clear();
+  open_at_save_ = open_;
+}
+
+void Drafts::undo() {
+  for (Draft* const draft : edited_) draft->undo();
+  edited_.clear();
+  discard_from(open_at_save_);
+}
+
+void Drafts::clear_open() {
+  discard_from(0);
+  edited_.clear();
+  open_at_save_ = 0;
+  if (drafts_.size() > kDraftsKept) drafts_.resize(kDraftsKept);
+  if (unused_.capacity() > kUnusedKept) unused_.shrink_to_fit();
+}
+
+void Drafts::discard_from(size_t first) {
+  while (open_ > first) drafts_[--open_]->discard();
+}
+
+}  // namespace ram::tree

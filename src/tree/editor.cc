@@ -1,0 +1,422 @@
+#include "tree/editor.h"
+
+#include <algorithm>
+#include <new>
+#include <utility>
+
+#include "base/check.h"
+
+namespace ram::tree {
+namespace {
+
+// Few sizes, so that an allocator's freed blocks fit again.
+constexpr size_t kNodeStepBytes = 16;
+// Editor::fill() of a node that is full.
+constexpr size_t kFull = 1024;
+
+char* write_bytes(char* to, std::string_view bytes) {
+  return to + bytes.copy(to, bytes.size());
+}
+
+template <class T>
+char* write_word(char* to, const T& word) {
+  std::memcpy(to, &word, sizeof(T));  // NOLINT(bugprone-sizeof-expression): also of pointers
+  return to + sizeof(T);              // NOLINT(bugprone-sizeof-expression)
+}
+
+bool is_long(const Element& element) {
+  return element.key.size() + element.value.size() > Long::kInlineBytesMax;
+}
+
+}  // namespace
+
+// ---- making blocks ----
+
+template <class T>
+T* Editor::make(void* memory, size_t level) const {
+  T* const block = new (memory) T;
+  block->birth = draft_.birth_ & ((uint64_t{1} << 56) - 1);
+  block->level = level & 0xf;
+  block->order = static_cast<uint64_t>(order_) & 0xf;
+  return block;
+}
+
+template <class T>
+T* Editor::make_node(size_t bytes, size_t level, size_t slots) {
+  RAM_CHECK(level < Path::kLevelsMax);
+  bytes = (bytes + kNodeStepBytes - 1) / kNodeStepBytes * kNodeStepBytes;
+  T* const node = make<T>(draft_.drafts_.allocator_.allocate(bytes), level);
+  node->slots = static_cast<uint16_t>(slots);
+  node->block_bytes = static_cast<uint16_t>(bytes);
+  return node;
+}
+
+const Long* Editor::make_long(std::string_view key, std::string_view value) {
+  RAM_CHECK(key.size() + value.size() <= UINT32_MAX);
+  const size_t bytes = Long::size_for(key.size() + value.size());
+  Long* const block = make<Long>(draft_.drafts_.allocator_.allocate(bytes), Block::kLong);
+  block->key_bytes = static_cast<uint32_t>(key.size());
+  block->value_bytes = static_cast<uint32_t>(value.size());
+  block->hash = hash_of_strings(key, value);
+  write_bytes(write_bytes(reinterpret_cast<char*>(block + 1), key), value);
+  return block;
+}
+
+size_t Editor::bytes_in_leaf(const Element& element) const {
+  const size_t head = Leaf::prefix_bytes(order_) + sizeof(uint16_t);
+  if (is_long(element)) return head + sizeof(void*);
+  const bool has_both = order_ != Order::kPosition && !element.value.empty();
+  return head + (has_both ? 1 : 0) + element.key.size() + element.value.size();
+}
+
+const Leaf& Editor::encode(std::span<const Element> elements, Scratch& scratch) {
+  Leaf& leaf = *make<Leaf>(scratch.bytes.data(), 0);
+  leaf.slots = static_cast<uint16_t>(elements.size());
+  leaf.block_bytes = 0;
+  char* prefix = leaf.body();
+  char* slot = prefix + leaf.prefix_bytes() * elements.size();
+  char* const data = slot + sizeof(uint16_t) * elements.size();
+  char* end = data;
+  for (const Element& element : elements) {
+    if (order_ == Order::kHashed)
+      prefix = write_word(prefix, static_cast<uint32_t>(element.prefix));
+    if (order_ == Order::kScored) prefix = write_word(prefix, element.prefix);
+    uint16_t flags = element.flag ? Leaf::kFlag : 0;
+    if (is_long(element)) {
+      flags |= Leaf::kIsLong;
+      end = write_word(end, make_long(element.key, element.value));
+    } else {
+      if (order_ != Order::kPosition && !element.value.empty()) {
+        flags |= Leaf::kHasValue;
+        end = write_word(end, static_cast<uint8_t>(element.key.size()));
+      }
+      end = write_bytes(write_bytes(end, element.key), element.value);
+    }
+    slot = write_word(slot, static_cast<uint16_t>(flags | (end - data)));
+  }
+  leaf.set_content(leaf.sum_up(0, leaf.slots));
+  return leaf;
+}
+
+// The caller sets its summary.
+Leaf* Editor::make_leaf(std::initializer_list<Run> runs) {
+  size_t slots = 0;
+  size_t bytes = sizeof(Node);
+  for (const Run& run : runs) {
+    slots += run.last - run.first;
+    bytes += run.leaf->bytes_of(run.first, run.last);
+  }
+  RAM_CHECK(bytes <= Leaf::kOffsetMask);
+  Leaf* const leaf = make_node<Leaf>(bytes, 0, slots);
+  const size_t width = leaf->prefix_bytes();
+  char* prefix = leaf->body();
+  auto* slot = reinterpret_cast<uint16_t*>(prefix + width * slots);
+  char* const data = reinterpret_cast<char*>(slot + slots);
+  size_t end = 0;
+  for (const auto& [from, first, last] : runs) {
+    if (first == last) continue;
+    const size_t count = last - first;
+    const size_t begin = from->offset(first);
+    const size_t length = from->offset(last) - begin;
+    prefix = write_bytes(prefix, {from->body() + width * first, width * count});
+    // Modulo 2^16, and every offset stays within its bits, so the flags are left alone.
+    const auto shift = static_cast<uint16_t>(end - begin);
+    const uint16_t* const old = from->slot_array() + first;
+    for (size_t i = 0; i < count; ++i) slot[i] = static_cast<uint16_t>(old[i] + shift);
+    slot += count;
+    std::memcpy(data + end, from->data() + begin, length);
+    end += length;
+  }
+  return leaf;
+}
+
+const Leaf* Editor::copy_of(const Leaf& leaf, size_t first, size_t last) {
+  Leaf* const copy = make_leaf({{&leaf, first, last}});
+  copy->set_content(last - first == leaf.slots ? leaf.content() : leaf.sum_up(first, last));
+  return copy;
+}
+
+// The first child's separator stays the caller's.
+const Inner* Editor::make_inner(std::span<const Child> children) {
+  Inner* const node = make_node<Inner>(Inner::size_for(order_, children.size()),
+                                       children[0].node->level + size_t{1}, children.size());
+  for (size_t i = 0; i < children.size(); ++i) {
+    if (node->is_keyed()) node->set_separator(i, i == 0 ? Separator{} : children[i].separator);
+    node->set_child(i, *children[i].node);
+  }
+  node->set_content(node->sum_up());
+  return node;
+}
+
+// The shortest that is above all of `left`, and not above any of `right`.
+Separator Editor::between(const Leaf& left, const Leaf& right) {
+  if (order_ == Order::kPosition) return {};
+  const Bound low = left.element(left.slots - size_t{1}).bound();
+  Bound high = right.element(0).bound();
+  const auto same = std::ranges::mismatch(low.key, high.key).in1 - low.key.begin();
+  high.key = high.key.substr(0, low.prefix == high.prefix ? static_cast<size_t>(same) + 1 : 0);
+  Separator separator = Separator::of(order_, high);
+  if (high.key.size() > Separator::inline_bytes_max(order_)) {
+    separator.rest = reinterpret_cast<uintptr_t>(make_long(high.key, {})) << 8 | Separator::kIsLong;
+  }
+  return separator;
+}
+
+void Editor::Children::add(const Inner& from, size_t first, size_t last) {
+  for (size_t i = first; i < last; ++i) add({from.separator(i), from.children()[i]});
+}
+
+void Editor::unlink(const Block* block, bool with_children) {
+  if (block != nullptr) draft_.unlink({block, with_children, of_index_});
+}
+
+// ---- edits of one leaf ----
+
+void Editor::insert(const Path& path, const Element& element) {
+  if (root_ == nullptr) {
+    append({&element, 1});
+    return;
+  }
+  RAM_CHECK(root_->count < kElementsMax);
+  bool is_first = path.index[0] == 0;
+  bool is_last = path.index[0] == path.node[0]->slots;
+  for (size_t level = 1; level <= path.top; ++level) {
+    is_first = is_first && path.index[level] == 0;
+    is_last = is_last && path.index[level] + 1 == path.node[level]->slots;
+  }
+  const Change at_end = is_last ? Change::kGrewAtBack : Change::kGrewAtFront;
+  splice(path, 0, {&element, 1}, is_first || is_last ? at_end : Change::kInside);
+}
+
+void Editor::replace(const Path& path, const Element& element) {
+  splice(path, 1, {&element, 1}, Change::kInside);
+}
+
+void Editor::erase(const Path& path) {
+  splice(path, 1, {}, Change::kShrank);
+}
+
+void Editor::append(std::span<const Element> elements) {
+  RAM_CHECK(elements.size() <= kElementsMax - (root_ == nullptr ? 0 : root_->count));
+  const auto fitting = [&](size_t used) {
+    size_t count = 0;
+    while (count < elements.size() && (used += bytes_in_leaf(elements[count])) <= shape_.leaf_bytes)
+      ++count;
+    return count;
+  };
+  while (!elements.empty()) {
+    Path path{};
+    if (root_ != nullptr) descend(*root_, root_->count, path);
+    size_t count = root_ == nullptr ? 0 : fitting(path.node[0]->leaf().used_bytes());
+    if (count > 0) {
+      splice(path, 0, elements.first(count), Change::kGrewAtBack);
+    } else {
+      count = std::max<size_t>(fitting(sizeof(Node)), 1);
+      Scratch scratch;
+      const Leaf* const leaf = copy_of(encode(elements.first(count), scratch), 0, count);
+      if (root_ == nullptr) {
+        root_ = leaf;
+      } else {
+        const Leaf& last = path.node[0]->leaf();
+        replace_leaf(path, {2, {{{{}, &last}, {between(last, *leaf), leaf}}}}, Change::kGrewAtBack);
+      }
+    }
+    elements = elements.subspan(count);
+  }
+}
+
+void Editor::splice(const Path& path, size_t removed, std::span<const Element> added,
+                    Change change) {
+  const Leaf& old = path.node[0]->leaf();
+  const size_t i = path.index[0];
+  Parts parts{};
+  if (old.slots + added.size() > removed) {
+    Scratch scratch;
+    const Leaf& fresh = encode(added, scratch);
+    Leaf* const leaf =
+        make_leaf({{&old, 0, i}, {&fresh, 0, fresh.slots}, {&old, i + removed, old.slots}});
+    const std::optional<Summary> content =
+        changed(order_, old.content(), i, old.sum_up(i, i + removed), fresh.content());
+    leaf->set_content(content ? *content : leaf->sum_up(0, leaf->slots));
+    parts = split(*leaf, change);
+  }
+  if (removed > 0) unlink(old.long_block(i));
+  unlink(&old);
+  replace_leaf(path, parts, change);
+}
+
+// If it is too large.
+Editor::Parts Editor::split(const Leaf& leaf, Change change) {
+  if (leaf.used_bytes() <= shape_.leaf_bytes || leaf.slots == 1) return {1, {{{{}, &leaf}}}};
+  const size_t last = leaf.slots - size_t{1};
+  size_t at = change == Change::kGrewAtBack ? last : 1;
+  if (change != Change::kGrewAtFront) {
+    while (at < last && leaf.bytes_of(0, at) < leaf.bytes_of(at, leaf.slots)) ++at;
+  }
+  const Leaf* const left = copy_of(leaf, 0, at);
+  const Leaf* const right = copy_of(leaf, at, leaf.slots);
+  unlink(&leaf);
+  return {2, {{{{}, left}, {between(*left, *right), right}}}};
+}
+
+// ---- the path above it ----
+
+void Editor::replace_leaf(const Path& path, Parts parts, Change change) {
+  Summary before = path.node[0]->summary();
+  for (size_t level = 1; level <= path.top; ++level) {
+    const Inner& parent = path.node[level]->inner();
+    const size_t i = path.index[level];
+    const Summary of_child = std::exchange(before, parent.summary());
+    const Node*& first = parts.child[0].node;
+    if (parts.size == 1 && !(change == Change::kShrank && can_join(parent, i, *first))) {
+      first = repoint(parent, i, of_child, *first);
+    } else {
+      parts = rebuild(parent, i, parts, change);
+    }
+  }
+  set_root(parts.size == 2 ? make_inner(parts.child) : parts.child[0].node);
+}
+
+// `parent` with another child `i`.
+const Node* Editor::repoint(const Inner& parent, size_t i, const Summary& before,
+                            const Node& child) {
+  auto* node = const_cast<Inner*>(&parent);
+  if (parent.birth != draft_.birth_) {
+    node = make_node<Inner>(parent.block_bytes, parent.level, parent.slots);
+    std::memcpy(node->body(), parent.body(), parent.block_bytes - sizeof(Node));
+    unlink(&parent);
+  }
+  const uint64_t start = order_ == Order::kPosition ? parent.start_of(i) : 0;
+  const std::optional<Summary> content =
+      changed(order_, parent.content(), start, before, child.summary());
+  node->set_child(i, child);
+  node->set_content(content ? *content : node->sum_up());
+  return node;
+}
+
+// `parent` with `parts` in the place of child `i`.
+Editor::Parts Editor::rebuild(const Inner& parent, size_t i, const Parts& parts, Change change) {
+  Children children;
+  children.add(parent, 0, i);
+  if (parts.size == 0) unlink(parent.separator(i).long_block());
+  if (parts.size > 0) children.add({parent.separator(i), parts.child[0].node});
+  if (parts.size > 1) children.add(parts.child[1]);
+  children.add(parent, i + 1, parent.slots);
+  if (parts.size == 1) join_around(children, i);
+  unlink(&parent);
+  return build(children, change);
+}
+
+Editor::Parts Editor::build(Children& children, Change change) {
+  if (children.size == 0) return {};
+  unlink(children.child[0].separator.long_block());  // it was the second
+  const std::span<const Child> all(children.child.data(), children.size);
+  if (all.size() <= shape_.children) return {1, {{{{}, make_inner(all)}}}};
+  size_t at = all.size() / 2;
+  if (change == Change::kGrewAtFront) at = 1;
+  if (change == Change::kGrewAtBack) at = all.size() - 1;
+  return {2, {{{{}, make_inner(all.first(at))}, {all[at].separator, make_inner(all.subspan(at))}}}};
+}
+
+void Editor::set_root(const Node* root) {
+  while (root != nullptr && root->level > 0 && root->slots == 1) {
+    unlink(root);
+    root = root->inner().children()[0];
+  }
+  root_ = root;
+}
+
+// ---- cutting and joining ----
+
+void Editor::cut(uint64_t first, uint64_t last) {
+  set_root(cut(*root_, first, last));
+}
+
+// What is left of `node`; null: nothing.
+const Node* Editor::cut(const Node& node, uint64_t first, uint64_t last) {
+  if (last - first == node.count) {
+    unlink(&node, /*with_children=*/true);
+    return nullptr;
+  }
+  unlink(&node);
+  if (node.level == 0) {
+    const Leaf& old = node.leaf();
+    for (size_t i = first; i < last; ++i) unlink(old.long_block(i));
+    Leaf* const leaf = make_leaf({{&old, 0, first}, {&old, last, old.slots}});
+    leaf->set_content(leaf->sum_up(0, leaf->slots));
+    return leaf;
+  }
+  const Inner& old = node.inner();
+  Children children;
+  size_t seam = 0;  // children before this one have lost nothing
+  uint64_t start = 0;
+  for (size_t i = 0; i < old.slots; start += old.counts()[i++]) {
+    const uint64_t end = start + old.counts()[i];
+    const Node* child = old.children()[i];
+    if (end <= first) {
+      ++seam;
+    } else if (start < last) {
+      child = cut(*child, std::max(first, start) - start, std::min(last, end) - start);
+    }
+    if (child == nullptr) {
+      unlink(old.separator(i).long_block());
+    } else {
+      children.add({old.separator(i), child});
+    }
+  }
+  join_around(children, seam + 1);
+  join_around(children, seam);
+  return build(children, Change::kShrank).child[0].node;
+}
+
+size_t Editor::fill(const Node& node) const {
+  if (node.level > 0) return node.slots * kFull / shape_.children;
+  return (node.block_bytes - sizeof(Node)) * kFull / (shape_.leaf_bytes - sizeof(Node));
+}
+
+bool Editor::fit_together(const Node& left, const Node& right) const {
+  return fill(left) + fill(right) <= kFull * 3 / 4;
+}
+
+// Whether join_around() would do anything if `child` were child `i`.
+bool Editor::can_join(const Inner& parent, size_t i, const Node& child) const {
+  if (fill(child) > kFull / 4) return false;
+  return (i > 0 && fit_together(*parent.children()[i - 1], child)) ||
+         (i + 1 < parent.slots && fit_together(child, *parent.children()[i + 1]));
+}
+
+void Editor::join_around(Children& children, size_t i) {
+  if (i >= children.size) return;
+  const Node& node = *children.child[i].node;
+  if (fill(node) > kFull / 4) return;
+  if (i > 0 && fit_together(*children.child[i - 1].node, node)) {
+    join(children, i - 1);
+  } else if (i + 1 < children.size && fit_together(node, *children.child[i + 1].node)) {
+    join(children, i);
+  }
+}
+
+// Child `left` and the next one become one.
+void Editor::join(Children& children, size_t left) {
+  Child* const pair = &children.child[left];
+  const Node& a = *pair[0].node;
+  const Node& b = *pair[1].node;
+  if (a.level == 0) {
+    Leaf* const leaf = make_leaf({{&a.leaf(), 0, a.slots}, {&b.leaf(), 0, b.slots}});
+    leaf->set_content(joined(order_, a.content(), b.content()));
+    unlink(pair[1].separator.long_block());
+    pair[0].node = leaf;
+  } else {
+    Children both;
+    both.add(a.inner(), 0, a.slots);
+    both.add(b.inner(), 0, b.slots);
+    both.child[a.slots].separator = pair[1].separator;
+    pair[0].node = make_inner({both.child.data(), both.size});
+  }
+  unlink(&a);
+  unlink(&b);
+  std::copy(pair + 2, children.child.data() + children.size, pair + 1);
+  --children.size;
+}
+
+}  // namespace ram::tree

@@ -1,0 +1,107 @@
+// Changes the shape of one tree of a draft: splits, joins and cuts. For this layer alone.
+//
+// A leaf has exactly the size of its elements, and every edit makes a new one. An inner node is
+// changed in place if the draft may do that and its number of children stays.
+//
+// A node that overflows is split in the middle, or at the end of the tree if it grew there, so that
+// lists and ascending keys fill their leaves. A node below a quarter is joined with a neighbor if
+// both fit into three quarters.
+//
+// Replaced blocks stay readable until Draft::end_edit(). Not thread-safe.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <initializer_list>
+#include <span>
+
+#include "tree/draft.h"
+#include "tree/node.h"
+
+namespace ram::tree {
+
+class Editor {
+ public:
+  Editor(Draft& draft, Order order, const Node*& root, bool of_index)
+      : draft_(draft),
+        shape_(draft.drafts_.shape_),
+        order_(order),
+        root_(root),
+        of_index_(of_index) {}
+
+  // Each path is into this tree as it is now. That of insert() is not read if the tree is empty.
+  void insert(const Path& path, const Element& element);
+  void replace(const Path& path, const Element& element);
+  void erase(const Path& path);
+  // Requires: first < last <= count.
+  void cut(uint64_t first, uint64_t last);
+  void append(std::span<const Element> elements);
+
+ private:
+  enum class Change : uint8_t { kInside, kGrewAtFront, kGrewAtBack, kShrank };
+
+  struct Child {
+    Separator separator;  // to its left
+    const Node* node;
+  };
+  // What has become of a node: nothing, one node, or two.
+  struct Parts {
+    size_t size;
+    std::array<Child, 2> child;
+  };
+  // The children of an inner node that is being put together.
+  struct Children {
+    void add(const Child& more) { child[size++] = more; }
+    void add(const Inner& from, size_t first, size_t last);
+
+    size_t size = 0;
+    std::array<Child, Shape::kChildrenMax + 1> child;
+  };
+  struct Run {
+    const Leaf* leaf;
+    size_t first;
+    size_t last;
+  };
+  // Space for a leaf of new elements, which is only copied from.
+  struct alignas(Node) Scratch {
+    std::array<char, Shape::kLeafBytesMax> bytes;
+  };
+
+  template <class T>
+  T* make(void* memory, size_t level) const;
+  template <class T>
+  T* make_node(size_t bytes, size_t level, size_t slots);
+  const Long* make_long(std::string_view key, std::string_view value);
+  size_t bytes_in_leaf(const Element& element) const;
+  const Leaf& encode(std::span<const Element> elements, Scratch& scratch);
+  Leaf* make_leaf(std::initializer_list<Run> runs);
+  const Leaf* copy_of(const Leaf& leaf, size_t first, size_t last);
+  const Inner* make_inner(std::span<const Child> children);
+  Separator between(const Leaf& left, const Leaf& right);
+
+  void splice(const Path& path, size_t removed, std::span<const Element> added, Change change);
+  Parts split(const Leaf& leaf, Change change);
+  void replace_leaf(const Path& path, Parts parts, Change change);
+  const Node* repoint(const Inner& parent, size_t i, const Summary& before, const Node& child);
+  Parts rebuild(const Inner& parent, size_t i, const Parts& parts, Change change);
+  Parts build(Children& children, Change change);
+  void set_root(const Node* root);
+
+  const Node* cut(const Node& node, uint64_t first, uint64_t last);
+  size_t fill(const Node& node) const;
+  bool fit_together(const Node& left, const Node& right) const;
+  bool can_join(const Inner& parent, size_t i, const Node& child) const;
+  void join_around(Children& children, size_t i);
+  void join(Children& children, size_t left);
+
+  void unlink(const Block* block, bool with_children = false);
+
+  Draft& draft_;
+  const Shape& shape_;
+  const Order order_;
+  const Node*& root_;
+  const bool of_index_;
+};
+
+}  // namespace ram::tree

@@ -1,0 +1,214 @@
+// The blocks of a tree. For this layer alone.
+//
+//   leaf    Node | prefix * slots | slot:u16 * slots | elements, in order and without gaps
+//   inner   Node | head:u64 * slots | rest:u64 * slots | child:pointer * slots | count:u32 * slots
+//   long    Long | key | value
+//
+// A prefix has 0, 4 or 8 bytes, by the order. A slot holds the offset at which its element ends,
+// and flags. An element is its key, or its value in a list, or `key length:u8, key, value`, or a
+// pointer to a long block. The inner nodes of lists have no separators (head and rest).
+//
+// Every node carries the summary of its subtree, so a root pointer is a whole tree, and a subtree
+// is cut off without reading it. All blocks are immutable once a reader can see them.
+//
+// Source: Bayer and Unterauer, "Prefix B-trees" (1977), for the separators.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <optional>
+#include <string_view>
+
+#include "tree/allocator.h"
+#include "tree/element.h"
+#include "tree/version.h"
+
+namespace ram::tree {
+
+// Of a run of elements. The digest of a keyed tree is the sum of its elements' hashes. That of a
+// list is the sum of hash * B^position, so that order counts and runs can still be joined.
+struct Summary {
+  uint64_t count = 0;
+  uint64_t digest = 0;
+  uint64_t bytes = 0;
+  uint64_t memory = 0;
+
+  friend bool operator==(const Summary&, const Summary&) = default;
+};
+
+Summary joined(Order order, const Summary& left, const Summary& right);
+// `whole`, after its `part` at position `start` has become `now`. Nothing: it has to be summed up
+// again, which happens only in the middle of a list.
+std::optional<Summary> changed(Order order, const Summary& whole, uint64_t start,
+                               const Summary& part, const Summary& now);
+// Part of the state's format, like the digests that are made of it.
+uint64_t hash_of_strings(std::string_view key, std::string_view value);
+
+template <class T>
+T load(const char* at) {
+  T value;
+  std::memcpy(&value, at, sizeof value);
+  return value;
+}
+
+// A key and value that together exceed kInlineBytesMax, or the key of a long separator.
+struct Long : Block {
+  static constexpr size_t kInlineBytesMax = 254;
+
+  static size_t size_for(size_t bytes) { return (sizeof(Long) + bytes + 7) & ~size_t{7}; }
+  std::string_view key() const { return {reinterpret_cast<const char*>(this + 1), key_bytes}; }
+  std::string_view value() const { return {key().data() + key_bytes, value_bytes}; }
+
+  uint32_t key_bytes;
+  uint32_t value_bytes;
+  uint64_t hash;  // hash_of_strings()
+};
+
+struct Leaf;
+struct Inner;
+
+struct Node : Block {
+  Order ordered_by() const { return static_cast<Order>(order); }
+  Summary summary() const { return {count, digest, bytes, memory}; }
+  // The same without this block.
+  Summary content() const { return {count, digest, bytes, memory - block_bytes}; }
+  void set_content(const Summary& content) {
+    count = static_cast<uint32_t>(content.count);
+    digest = content.digest;
+    bytes = content.bytes;
+    memory = content.memory + block_bytes;
+  }
+  const Leaf& leaf() const;
+  const Inner& inner() const;
+  const char* body() const { return reinterpret_cast<const char*>(this + 1); }
+  char* body() { return reinterpret_cast<char*>(this + 1); }
+
+  uint16_t slots;  // elements or children; never 0
+  uint16_t block_bytes;
+  uint32_t count;
+  uint64_t digest;
+  uint64_t bytes;
+  uint64_t memory;
+};
+static_assert(sizeof(Node) == 40);
+
+struct Leaf : Node {
+  static constexpr uint16_t kOffsetMask = 0x0fff;
+  static constexpr uint16_t kHasValue = 0x1000;  // beside a key
+  static constexpr uint16_t kIsLong = 0x2000;
+  static constexpr uint16_t kFlag = 0x4000;
+
+  static size_t prefix_bytes(Order order) {
+    return order == Order::kScored ? 8 : order == Order::kHashed ? 4 : 0;
+  }
+  size_t prefix_bytes() const { return prefix_bytes(ordered_by()); }
+  const uint16_t* slot_array() const {
+    return reinterpret_cast<const uint16_t*>(body() + prefix_bytes() * slots);
+  }
+  const char* data() const { return reinterpret_cast<const char*>(slot_array() + slots); }
+  // Where element `i` begins in data(); i may be `slots`.
+  size_t offset(size_t i) const { return i == 0 ? 0 : slot_array()[i - 1] & kOffsetMask; }
+  // What the elements [first, last) take here.
+  size_t bytes_of(size_t first, size_t last) const {
+    return (last - first) * (prefix_bytes() + sizeof(uint16_t)) + offset(last) - offset(first);
+  }
+  size_t used_bytes() const { return sizeof(Node) + bytes_of(0, slots); }
+
+  uint64_t prefix(size_t i) const {
+    if (ordered_by() == Order::kHashed) return load<uint32_t>(body() + 4 * i);
+    return ordered_by() == Order::kScored ? load<uint64_t>(body() + 8 * i) : 0;
+  }
+  // Null: the element is in here.
+  const Long* long_block(size_t i) const {
+    return (slot_array()[i] & kIsLong) == 0 ? nullptr : load<const Long*>(data() + offset(i));
+  }
+  Element element(size_t i) const;
+  // The first element that is not before `bound`.
+  size_t lower_bound(const Bound& bound) const;
+  // Reads the elements, but not the bytes of long ones.
+  Summary sum_up(size_t first, size_t last) const;
+};
+
+// A bound as two numbers that compare as bounds do. `head` is the prefix, or the key's first eight
+// bytes in a tree without prefixes. `rest` has the next seven bytes and the length, or a pointer to
+// a key that is longer than that.
+struct Separator {
+  static constexpr uint64_t kIsLong = 0xff;
+
+  static size_t inline_bytes_max(Order order) { return order == Order::kBytes ? 15 : 7; }
+  // Of a longer key, only the beginning: it is above every short separator with that beginning.
+  static Separator of(Order order, const Bound& bound);
+
+  const Long* long_block() const {
+    // NOLINTNEXTLINE(performance-no-int-to-ptr)
+    return (rest & 0xff) == kIsLong ? reinterpret_cast<const Long*>(rest >> 8) : nullptr;
+  }
+  // Whether `bound`, of which `probe` was made, belongs to the left of this.
+  bool is_above(const Separator& probe, const Bound& bound) const {
+    if (head != probe.head) return probe.head < head;
+    const Long* const whole = long_block();
+    return whole == nullptr ? probe.rest < rest : bound.key < whole->key();
+  }
+
+  uint64_t head;
+  uint64_t rest;
+};
+
+// Separator i is above all of child i - 1, and not above any of child i. Separator 0 is zero.
+struct Inner : Node {
+  static size_t size_for(Order order, size_t children) {
+    return sizeof(Node) + children * (order == Order::kPosition ? 12 : 28);
+  }
+  bool is_keyed() const { return ordered_by() != Order::kPosition; }
+  const uint64_t* heads() const { return reinterpret_cast<const uint64_t*>(body()); }
+  const uint64_t* rests() const { return heads() + slots; }
+  const Node* const* children() const {
+    return reinterpret_cast<const Node* const*>(heads() + (is_keyed() ? 2 * slots : 0));
+  }
+  const uint32_t* counts() const { return reinterpret_cast<const uint32_t*>(children() + slots); }
+
+  Separator separator(size_t i) const {
+    return is_keyed() ? Separator{heads()[i], rests()[i]} : Separator{};
+  }
+  void set_separator(size_t i, const Separator& separator) {
+    const_cast<uint64_t*>(heads())[i] = separator.head;
+    const_cast<uint64_t*>(rests())[i] = separator.rest;
+  }
+  void set_child(size_t i, const Node& child) {
+    const_cast<const Node**>(children())[i] = &child;
+    const_cast<uint32_t*>(counts())[i] = child.count;
+  }
+  // How many elements the children before child `i` have.
+  uint64_t start_of(size_t i) const {
+    uint32_t start = 0;
+    const uint32_t* const all = counts();
+    for (size_t child = 0; child < i; ++child) start += all[child];
+    return start;
+  }
+  // Reads the head of every child.
+  Summary sum_up() const;
+};
+
+inline const Leaf& Node::leaf() const {
+  return static_cast<const Leaf&>(*this);
+}
+inline const Inner& Node::inner() const {
+  return static_cast<const Inner&>(*this);
+}
+
+// To the leaf where `bound` belongs. The index in it may be one past its end. True: the element
+// there is at exactly that bound.
+bool descend(const Node& root, const Bound& bound, Path& path);
+// Requires: position <= root.count.
+void descend(const Node& root, uint64_t position, Path& path);
+uint64_t position_of(const Path& path);
+inline Element element_at(const Path& path) {
+  return path.node[0]->leaf().element(path.index[0]);
+}
+// Where `key` belongs in a tree that is kBytes or kHashed.
+inline Bound bound_of(Order order, std::string_view key) {
+  return {order == Order::kHashed ? hash_prefix(key) : 0, key};
+}
+
+}  // namespace ram::tree

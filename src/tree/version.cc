@@ -1,0 +1,166 @@
+#include "tree/version.h"
+
+#include "base/check.h"
+#include "tree/node.h"
+
+namespace ram::tree {
+namespace {
+
+// Sets the levels of `path` below `level` to the first or the last element under its child there.
+void descend_to_edge(Path& path, size_t level, bool to_last) {
+  for (; level > 0; --level) {
+    const Node* const child = path.node[level]->inner().children()[path.index[level]];
+    path.node[level - 1] = child;
+    path.index[level - 1] = to_last ? child->slots - 1U : 0;
+  }
+}
+
+// Requires: there is an element after the path's leaf.
+void to_next_leaf(Path& path) {
+  size_t level = 1;
+  while (path.index[level] + 1 == path.node[level]->slots) ++level;
+  ++path.index[level];
+  descend_to_edge(path, level, /*to_last=*/false);
+  const Inner& parent = path.node[1]->inner();
+  if (path.index[1] + 1 < parent.slots) __builtin_prefetch(parent.children()[path.index[1] + 1]);
+}
+
+void check_node(const Node& node, Order order) {
+  RAM_CHECK(node.ordered_by() == order);
+  RAM_CHECK(node.slots > 0);
+  if (node.level == 0) {
+    RAM_CHECK(node.leaf().used_bytes() <= node.block_bytes);
+    RAM_CHECK(node.content() == node.leaf().sum_up(0, node.slots));
+    return;
+  }
+  const Inner& inner = node.inner();
+  RAM_CHECK(inner.content() == inner.sum_up());
+  RAM_CHECK(inner.separator(0).long_block() == nullptr);
+  for (size_t i = 0; i < inner.slots; ++i) {
+    const Node& child = *inner.children()[i];
+    RAM_CHECK(child.level + 1 == inner.level);
+    RAM_CHECK(child.birth <= inner.birth);
+    RAM_CHECK(child.count == inner.counts()[i]);
+    check_node(child, order);
+  }
+}
+
+}  // namespace
+
+Element Cursor::element() const {
+  RAM_CHECK(valid());
+  return element_at(path_);
+}
+
+void Cursor::next() {
+  RAM_CHECK(valid());
+  if (++position_ < count_ && ++path_.index[0] == path_.node[0]->slots) to_next_leaf(path_);
+}
+
+void Cursor::previous() {
+  RAM_CHECK(valid());
+  if (position_-- == 0) return;  // it has wrapped around, and is not valid
+  size_t level = 0;
+  while (path_.index[level] == 0) ++level;
+  --path_.index[level];
+  descend_to_edge(path_, level, /*to_last=*/true);
+}
+
+uint64_t Version::count() const {
+  return root == nullptr ? 0 : root->count;
+}
+
+uint64_t Version::digest() const {
+  return root == nullptr ? 0 : root->digest;
+}
+
+uint64_t Version::bytes() const {
+  return root == nullptr ? 0 : root->bytes;
+}
+
+uint64_t Version::memory_bytes() const {
+  return (root == nullptr ? 0 : root->memory) + (index == nullptr ? 0 : index->memory);
+}
+
+std::optional<Element> Version::find(std::string_view key) const {
+  RAM_CHECK(order != Order::kPosition);
+  if (order == Order::kScored) {
+    const std::optional<Element> indexed = member_index().find(key);
+    return indexed ? member_of(*indexed) : std::nullopt;
+  }
+  Path path;
+  if (root == nullptr || !descend(*root, bound_of(order, key), path)) return std::nullopt;
+  return element_at(path);
+}
+
+std::optional<Element> Version::member_of(const Element& indexed) const {
+  const Element member{
+      .prefix = load<uint64_t>(indexed.value.data()), .key = indexed.key, .flag = indexed.flag};
+  const bool is_certain =
+      member.prefix < stale_first || member.prefix > stale_last || stale_members() == 0;
+  Path path;
+  if (is_certain || descend(*root, member.bound(), path)) return member;
+  return std::nullopt;
+}
+
+uint64_t Version::stale_members() const {
+  // The index has every member, and each once.
+  return index == nullptr ? 0 : index->count - count();
+}
+
+uint64_t Version::rank(const Bound& bound) const {
+  RAM_CHECK(order != Order::kPosition);
+  if (root == nullptr) return 0;
+  Path path;
+  descend(*root, bound, path);
+  return position_of(path);
+}
+
+Element Version::at(uint64_t position) const {
+  RAM_CHECK(position < count());
+  Path path;
+  descend(*root, position, path);
+  return element_at(path);
+}
+
+Cursor Version::cursor_at(uint64_t position) const {
+  Cursor cursor;
+  cursor.position_ = position;
+  cursor.count_ = count();
+  if (cursor.valid()) descend(*root, position, cursor.path_);
+  return cursor;
+}
+
+Cursor Version::cursor_from(const Bound& bound) const {
+  RAM_CHECK(order != Order::kPosition);
+  Cursor cursor;
+  if (root == nullptr) return cursor;
+  Path& path = cursor.path_;
+  descend(*root, bound, path);
+  cursor.position_ = position_of(path);
+  cursor.count_ = count();
+  if (cursor.valid() && path.index[0] == path.node[0]->slots) to_next_leaf(path);
+  return cursor;
+}
+
+void Version::check_invariants() const {
+  RAM_CHECK((index != nullptr) == (order == Order::kScored && root != nullptr));
+  if (root == nullptr) return;
+  RAM_CHECK(root->level == 0 || root->slots > 1);
+  check_node(*root, order);
+  if (order == Order::kPosition) return;
+  for (Cursor cursor = cursor_at(0); cursor.valid(); cursor.next()) {
+    const Element element = cursor.element();
+    RAM_CHECK(rank(element.bound()) == cursor.position());
+    RAM_CHECK(find(element.key) == element);
+  }
+  if (index == nullptr) return;
+  member_index().check_invariants();
+  uint64_t stale = 0;
+  for (Cursor cursor = member_index().cursor_at(0); cursor.valid(); cursor.next()) {
+    stale += member_of(cursor.element()) ? 0U : 1U;
+  }
+  RAM_CHECK(stale == stale_members());
+}
+
+}  // namespace ram::tree
