@@ -5,6 +5,7 @@
 #include <memory>
 
 #include "base/large_pages.h"
+#include "store/trees.h"
 
 namespace ram::store {
 namespace {
@@ -30,19 +31,22 @@ size_t LargeValue::cost(size_t bytes) {
 Entry* Entry::make(Blocks& blocks, const Parts& parts, const Entry* older) {
   const size_t value_bytes = parts.value.size();
   const bool is_large = value_bytes >= kLargeValueBytes;
-  const size_t place = is_large ? sizeof(Apart) : value_bytes;
+  const size_t stored = parts.tree != nullptr ? kTreeMark : std::min(value_bytes, kLargeValueBytes);
+  const size_t place = value_place(parts.key.size(), stored);
   void* const block =
       blocks.allocate(sizeof(Entry) + parts.key.size() + place + (parts.end ? kEndBytes : 0));
   auto* const entry = new (block) Entry;
   std::memcpy(entry->revision_.data(), &parts.revision.value, entry->revision_.size());
   std::memcpy(entry->older_.data(), &older, entry->older_.size());
-  entry->value_bytes_ = static_cast<uint16_t>(std::min(value_bytes, kLargeValueBytes));
+  entry->value_bytes_ = static_cast<uint16_t>(stored);
   entry->key_bytes_ = static_cast<uint16_t>(parts.key.size());
   entry->tag_ = parts.end ? parts.tag | kEnds : parts.tag;
   entry->pins_ = 0;
   auto* at = reinterpret_cast<char*>(entry + 1);
   at += parts.key.copy(at, parts.key.size());
-  if (is_large) {
+  if (parts.tree != nullptr) {
+    entry->set_tree(*parts.tree);
+  } else if (is_large) {
     LargeValue* large = older == nullptr ? nullptr : older->large();
     if (large != nullptr && large->bytes.view().data() == parts.value.data()) {
       ++large->holders;
@@ -59,11 +63,47 @@ Entry* Entry::make(Blocks& blocks, const Parts& parts, const Entry* older) {
   return entry;
 }
 
+void Entry::set_tree(const tree::Version& version) {
+  new (&tree_value()) TreeValue{.root = version.root,
+                                .stale_first = version.stale_first,
+                                .stale_last = version.stale_last,
+                                .owner = version.owner,
+                                .order = version.order};
+  set_index(version);
+  ++Tree::of(version).holders;
+}
+
+void Entry::set_index(const tree::Version& swept) {
+  size_t cost = sizeof(Tree) + swept.memory_bytes();
+  if (const uint64_t stale = swept.stale_members(); stale > 0) {
+    const tree::Version index = swept.member_index();
+    cost -= index.memory_bytes() / index.count() * stale;
+  }
+  tree_value().cost.store(cost, std::memory_order_relaxed);          // a statistic
+  tree_value().index.store(swept.index, std::memory_order_release);  // publishes its blocks
+}
+
+tree::Version Entry::tree() const {
+  RAM_CHECK(is_tree());
+  const TreeValue& value = tree_value();
+  return {.order = value.order,
+          .root = value.root,
+          .index = value.index.load(std::memory_order_acquire),  // pairs with set_index()
+          .stale_first = value.stale_first,
+          .stale_last = value.stale_last,
+          .owner = value.owner};
+}
+
 void Entry::free(Blocks& blocks, Entry* entry) {
   const size_t block_bytes = entry->block_bytes();
   if (LargeValue* const large = entry->large(); large != nullptr && --large->holders == 0) {
     blocks.uncount(LargeValue::cost(large->bytes.size()));
     delete large;
+  }
+  if (entry->is_tree()) {
+    Tree& tree = Tree::of(entry->tree());
+    if (tree.newest == entry) tree.newest = nullptr;  // its table was cleared
+    Trees::let_go(tree);
   }
   // volatile: the compiler drops stores before a free.
   *static_cast<volatile uint8_t*>(&entry->tag_) = kFreed;

@@ -1,15 +1,17 @@
 // One version of a key: an immutable block {header, key, value}, and {end, place} if it ends. A
-// large value is apart from it (large_value.h).
+// large value is apart from it (large_value.h), and so is a tree (trees.h).
 //
 // A write never changes an entry, it publishes another one that links the version it replaces
 // (`older`). A reader at revision R takes the newest version not above R. The link may be followed
 // only by a reader whose R is below this entry's revision: for all others the older version may
 // have been freed. An erased key leaves a tombstone, until no reader has an older R.
 //
-// Immutable, but for `pins` and `place`, which are the loop's alone.
+// Immutable, but for `pins` and `place`, which are the loop's alone, and for a sorted set's member
+// index (store_sweep.cc).
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <cstring>
 #include <optional>
@@ -21,6 +23,7 @@
 #include "base/limits.h"
 #include "store/blocks.h"
 #include "store/large_value.h"
+#include "tree/version.h"
 
 namespace ram::store {
 
@@ -33,12 +36,21 @@ struct Key {
 class Entry {
  public:
   static constexpr uint8_t kTypeMax = 0x1f;
+  static constexpr uint8_t kKindMask = 0x0f;  // of the type; 0: a string
 
   std::string_view key() const { return {body(), key_bytes_}; }
+  // Requires: it is no tree.
   std::string_view value() const {
     const char* const at = body() + key_bytes_;
-    return is_large() ? read<Apart>(at).value : std::string_view(at, value_bytes_);
+    if (value_bytes_ < kLargeValueBytes) return {at, value_bytes_};
+    RAM_CHECK(!is_tree());
+    return read<Apart>(at).value;
   }
+  // Whether it was put as a draft, whatever its type.
+  bool is_tree() const { return value_bytes_ == kTreeMark; }
+  // Valid as long as this entry. Requires: is_tree().
+  tree::Version tree() const;
+  bool is_collection() const { return (tag_ & kKindMask) != 0; }
   // That last changed the key.
   Revision revision() const { return Revision(read<uint64_t>(revision_.data())); }
   // What put() was given.
@@ -64,16 +76,26 @@ class Entry {
     Revision revision;
     uint8_t tag;
     const std::optional<End>& end;
+    const tree::Version* tree = nullptr;  // in the place of the value; the entry becomes a holder
   };
   static Entry* make(Blocks& blocks, const Parts& parts, const Entry* older);
   static void free(Blocks& blocks, Entry* entry);
 
   // Of all its parts.
-  size_t bytes() const { return bytes_with(value().size()); }
+  size_t bytes() const {
+    return is_tree() ? block_bytes() + tree_cost() : bytes_with(value().size());
+  }
   // The same, as Blocks counts it.
   size_t cost() const {
-    return Blocks::block_cost(block_bytes()) + (is_large() ? LargeValue::cost(value().size()) : 0);
+    return Blocks::block_cost(block_bytes()) + tree_cost() +
+           (is_large() ? LargeValue::cost(value().size()) : 0);
   }
+  // What of that is the tree's, which other versions share; without stale members.
+  size_t tree_cost() const {
+    return is_tree() ? tree_value().cost.load(std::memory_order_relaxed) : 0;  // a statistic
+  }
+  // `swept` is tree() with another member index. Loop thread only.
+  void set_index(const tree::Version& swept);
   // Null: the value is in here.
   LargeValue* large() const {
     return is_large() ? read<Apart>(body() + key_bytes_).large : nullptr;
@@ -121,6 +143,24 @@ class Entry {
     std::string_view value;
     LargeValue* large;
   };
+  // Where a tree is. Aligned, unlike the rest.
+  struct TreeValue {
+    const tree::Node* root;
+    std::atomic<const tree::Node*> index;
+    uint64_t stale_first;
+    uint64_t stale_last;
+    tree::Owner* owner;
+    std::atomic<size_t> cost;
+    tree::Order order;
+  };
+  static constexpr uint16_t kTreeMark = 0xffff;
+
+  static size_t tree_padding(size_t key_bytes) { return -(sizeof(Entry) + key_bytes) % 8; }
+  TreeValue& tree_value() const {
+    return *reinterpret_cast<TreeValue*>(const_cast<char*>(body()) + key_bytes_ +
+                                         tree_padding(key_bytes_));
+  }
+  void set_tree(const tree::Version& version);
   const Entry* older() const {
     const Entry* entry = nullptr;
     std::memcpy(&entry, older_.data(), older_.size());
@@ -130,8 +170,12 @@ class Entry {
     return sizeof(Entry) + key_bytes_ + value_bytes + (ends() ? kEndBytes : 0);
   }
   size_t block_bytes() const { return bytes_with(value_place()); }
-  bool is_large() const { return value_bytes_ >= kLargeValueBytes; }
-  size_t value_place() const { return is_large() ? sizeof(Apart) : value_bytes_; }
+  bool is_large() const { return value_bytes_ == kLargeValueBytes; }
+  static size_t value_place(size_t key_bytes, size_t value_bytes) {
+    if (value_bytes < kLargeValueBytes) return value_bytes;
+    return value_bytes == kTreeMark ? tree_padding(key_bytes) + sizeof(TreeValue) : sizeof(Apart);
+  }
+  size_t value_place() const { return value_place(key_bytes_, value_bytes_); }
   const char* tail() const { return body() + key_bytes_ + value_place(); }
   template <class T>
   static T read(const char* at) {
@@ -143,7 +187,7 @@ class Entry {
   // As bytes, so that nothing is padded.
   std::array<char, 8> revision_;
   std::array<char, 6> older_;  // addresses have 48 bits (blocks.h)
-  uint16_t value_bytes_;       // kLargeValueBytes: or more, apart
+  uint16_t value_bytes_;       // kLargeValueBytes: or more, apart; or kTreeMark
   uint16_t key_bytes_;
   uint8_t tag_;  // type and flags
   uint8_t pins_;

@@ -1,6 +1,7 @@
 #include "store/epoch.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "store/upkeep.h"
 
@@ -26,7 +27,8 @@ void EpochDomain::take() {
   prepare();
   // acquire: a slot that another thread made is seen whole.
   for (Slot* slot = head_.load(std::memory_order_acquire); slot != nullptr; slot = slot->next) {
-    bool taken = false;
+    bool taken = slot->taken.load(std::memory_order_relaxed);  // relaxed: a hint
+    if (taken) continue;
     // acquire: pairs with the release of its last owner, whose depth was 0.
     if (!slot->taken.compare_exchange_strong(taken, true, std::memory_order_acquire)) continue;
     slot_ = slot;
@@ -42,12 +44,24 @@ void EpochDomain::take() {
     }
     slot_ = slot;
   }
-  static thread_local Return at_thread_end{slot_};
+  static thread_local Return at_thread_end;
 }
 
 EpochDomain::Return::~Return() {
-  slot_ = nullptr;
-  slot->taken.store(false, std::memory_order_release);  // the next owner sees depth and epoch at 0
+  if (slot_ != nullptr) give_back(*std::exchange(slot_, nullptr));
+}
+
+void EpochDomain::give_back(Slot& slot) {
+  slot.is_apart = false;
+  slot.taken.store(false, std::memory_order_release);  // the next owner sees depth and epoch at 0
+}
+
+EpochDomain::Slot& EpochDomain::enter_apart() {
+  Slot* const of_thread = std::exchange(slot_, nullptr);
+  Slot& slot = enter();
+  set_apart(slot);
+  slot_ = of_thread;
+  return slot;
 }
 
 void EpochDomain::announce_fenced(Slot& slot, uint64_t epoch) {

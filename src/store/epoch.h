@@ -41,6 +41,7 @@ class EpochDomain {
   struct alignas(kNoSharing) Slot {
     std::atomic<uint64_t> epoch{0};  // announced; 0: not reading
     uint32_t depth = 0;              // readings of the owner, nested or overlapping; its alone
+    bool is_apart = false;           // no thread's: it is free again when its readings end
     std::atomic<bool> taken{false};
     Slot* next = nullptr;  // slots are reused, never freed
   };
@@ -65,9 +66,21 @@ class EpochDomain {
     return slot;
   }
   void exit(Slot& slot) {
+    if (--slot.depth != 0) return;
     // release: our reads of shared memory end before the announcement does.
-    if (--slot.depth == 0) slot.epoch.store(0, std::memory_order_release);
+    slot.epoch.store(0, std::memory_order_release);
+    if (slot.is_apart) [[unlikely]]
+      give_back(slot);
   }
+  // Leaves `slot`, which this thread has entered, to the readings that are in it now. Later ones
+  // get another slot, so that overlapping readings do not keep the oldest epoch for ever.
+  static void set_apart(Slot& slot) {
+    if (slot_ != &slot) return;
+    slot.is_apart = true;
+    slot_ = nullptr;
+  }
+  // As enter(), in a slot of its own. Any thread may exit() it.
+  Slot& enter_apart();
 
   // Begins an epoch and asks for its barrier. What was unlinked before may be freed, by whoever
   // unlinked it, once passed() has come that far.
@@ -80,7 +93,6 @@ class EpochDomain {
  private:
   // Gives the slot back when its thread ends.
   struct Return {
-    Slot* slot;
     ~Return();
   };
 
@@ -90,6 +102,7 @@ class EpochDomain {
     return *slot_;
   }
   void take();
+  static void give_back(Slot& slot);
   void announce_fenced(Slot& slot, uint64_t epoch);
   void prepare();  // learns how readers are to announce; before the first of them does
   void confirm(uint64_t epoch);
@@ -103,5 +116,18 @@ class EpochDomain {
 };
 
 inline constinit EpochDomain epochs;
+
+// While it lives, nothing is freed that a store retires after it was made. May be destroyed in
+// another thread. Writers look at every one that ever lived at the same time, so share them.
+class EpochHold {
+ public:
+  EpochHold() : slot_(epochs.enter_apart()) {}
+  EpochHold(const EpochHold&) = delete;
+  EpochHold& operator=(const EpochHold&) = delete;
+  ~EpochHold() { epochs.exit(slot_); }
+
+ private:
+  EpochDomain::Slot& slot_;
+};
 
 }  // namespace ram::store

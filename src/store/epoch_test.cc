@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <optional>
 #include <thread>
 
 #include "store/testing/test_support.h"
@@ -41,6 +42,31 @@ TEST(Epochs, TheFirstOfOverlappingReadingsCounts) {
   epochs.exit(inner);
   EXPECT_GE(epochs.passed(), before);
   EXPECT_GE(epochs.passed(), within);
+}
+
+TEST(Epochs, LongReadingsThatOverlapHoldOnlyTheirOwnEpochs) {
+  EpochDomain::Slot& first = epochs.enter();
+  EpochDomain::set_apart(first);
+  const uint64_t between = epochs.advance();
+  EpochDomain::Slot& second = epochs.enter();
+  EpochDomain::set_apart(first);  // again, which leaves the second alone
+  EXPECT_FALSE(second.is_apart);
+  const uint64_t after = epochs.advance();
+  EXPECT_LT(epochs.passed(), between);
+  epochs.exit(first);
+  EXPECT_FALSE(first.taken);
+  EXPECT_EQ(epochs.passed(), between);
+  epochs.exit(second);
+  EXPECT_GE(epochs.passed(), after);
+}
+
+TEST(Epochs, AHoldOutlivesItsThreadAndEndsInAnother) {
+  std::optional<EpochHold> hold;
+  std::thread([&] { hold.emplace(); }).join();
+  const uint64_t epoch = epochs.advance();
+  EXPECT_LT(epochs.passed(), epoch);
+  hold.reset();
+  EXPECT_GE(epochs.passed(), epoch);
 }
 
 TEST(Epochs, AThreadThatEndsLeavesItsSlotToTheNext) {

@@ -1,12 +1,14 @@
 #include "store/frozen_view.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "store/store.h"
 
 namespace ram::store {
 
-FrozenView::FrozenView(Store& store) : store_(store), revision_(store.revision()) {
+FrozenView::FrozenView(Store& store)
+    : store_(store), revision_(store.revision()), birth_(store.trees_.next_birth()) {
   kept_.tables = store.numbers_;
   kept_.drops = store.drops_;
 }
@@ -33,8 +35,9 @@ bool FrozenView::next(size_t count, FunctionRef<void(const Table&, const Entry&)
   for (; quarters > 0 && !kept_.saved.empty(); spend(4)) {
     const Saved saved = kept_.saved.back();
     kept_.saved.pop_back();
-    kept_.bytes -= saved.entry->cost();
+    kept_.bytes -= saved.entry->cost() - saved.entry->tree_cost();
     each(*saved.table, *saved.entry);
+    if (saved.entry->is_tree()) release(saved.entry->tree());
     store_.let_go(saved.entry);
   }
   while (quarters > 0 && kept_.past < kept_.tables) {
@@ -69,7 +72,8 @@ void FrozenView::keep(const Table& table, Entry* entry, uint64_t hash) {
   if (table.number_ == kept_.past && reversed(hash) < position_) return;
   entry->pin();
   kept_.saved.push_back({entry, &table});
-  kept_.bytes += entry->cost();
+  kept_.bytes += entry->cost() - entry->tree_cost();
+  if (entry->is_tree()) hold(*entry);
   store_.blocks_.count(Store::kSavedBytes);
 }
 
@@ -79,6 +83,39 @@ void FrozenView::keep(const Table& table, Root& root) {
   if (!kept_.roots.emplace(table.number_, &root).second) return;
   ++root.pins;
   kept_.bytes += root.cleared_bytes;
+}
+
+// ---- trees ----
+
+void FrozenView::keep(const DeadBlock& dead) {
+  kept_.blocks.push_back(dead);
+  kept_.bytes += dead.block->size();
+  store_.blocks_.count(sizeof(DeadBlock));
+}
+
+tree::Version FrozenView::hold(const Entry& entry) {
+  tree::Version version = entry.tree();
+  version.index = nullptr;
+  Tree& tree = Tree::of(version);
+  if (kept_.trees[&tree].uses++ == 0) ++tree.holders;
+  return version;
+}
+
+void FrozenView::release(const tree::Version& held) {
+  Tree& tree = Tree::of(held);
+  const auto found = kept_.trees.find(&tree);
+  RAM_CHECK(found != kept_.trees.end());
+  if (--found->second.uses > 0) return;
+  kept_.bytes -= found->second.bytes;
+  kept_.trees.erase(found);
+  Trees::let_go(tree);
+}
+
+void FrozenView::charge(Tree& tree, size_t bytes) {
+  const auto found = kept_.trees.find(&tree);
+  if (found == kept_.trees.end()) return;
+  kept_.bytes -= std::exchange(found->second.bytes, bytes);
+  kept_.bytes += bytes;
 }
 
 }  // namespace ram::store

@@ -4,7 +4,8 @@
 // and a list. When the writer replaces or erases a version that the view still needs,
 // beyond its place, the version goes to the view's list; versions born after the view cost nothing.
 // A table that is cleared leaves its root to the view, until that is past it; one that is dropped
-// stays until the view has gone.
+// stays until the view has gone. Blocks of trees that are replaced stay until then, too, also those
+// of keys that it has passed: the tree may have been renamed from a key that it has not (trees.h).
 //
 // Loop thread only. Must be destroyed before its store; that takes O(1): what was kept is let go by
 // later writes and ticks.
@@ -21,6 +22,7 @@
 #include "base/ids.h"
 #include "store/entry.h"
 #include "store/table.h"
+#include "store/trees.h"
 
 namespace ram::store {
 
@@ -40,19 +42,33 @@ class FrozenView {
   // entry of the state is handed out exactly once. `each` must not touch the store.
   bool next(size_t count, FunctionRef<void(const Table&, const Entry&)> each);
 
-  // What the store keeps only because of this view (and others): replaced versions, cleared tables.
+  // Keeps the tree of an entry that next() is handing out, until release() or the end of the view.
+  // For `each` to call. What it returns has no member index, so find() is not for a sorted set.
+  tree::Version hold(const Entry& entry);
+  void release(const tree::Version& held);
+
+  // What the store keeps only because of this view (and others): replaced versions and blocks,
+  // erased trees, cleared tables.
   size_t kept_bytes() const { return kept_.bytes; }
 
  private:
   friend class Store;
+  friend class Trees;
 
   struct Saved {
     Entry* entry;
     const Table* table;
   };
+  // The view is one holder of a tree, for however many reasons.
+  struct Held {
+    size_t uses = 0;
+    size_t bytes = 0;  // that are counted for it: none while the newest state has it
+  };
   // What keeps memory, and how much. Outlives the view, until it is let go of.
   struct Kept {
     std::deque<Saved> saved;
+    std::deque<DeadBlock> blocks;
+    std::map<Tree*, Held> trees;
     std::map<size_t, Root*> roots;  // of tables that were cleared, by number
     std::vector<Table*> dropped;
     size_t tables = 0;   // above all numbers of the state's tables
@@ -68,9 +84,13 @@ class FrozenView {
   void keep(const Table& table, Entry* entry, uint64_t hash);
   // The writer cleared `root`.
   void keep(const Table& table, Root& root);
+  void keep(const DeadBlock& dead);
+  // If the view holds `tree`, it counts `bytes` for it from now on.
+  void charge(Tree& tree, size_t bytes);
 
   Store& store_;
   const Revision revision_;
+  const uint64_t birth_;  // it sees the blocks that were born before, and died after
   Kept kept_;
   const Table* current_ = nullptr;  // that it is at, number kept_.past; null: not yet looked for
   uint64_t position_ = 0;           // in there; all below was handed out

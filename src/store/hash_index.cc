@@ -4,6 +4,7 @@
 #include "store/hash.h"
 #include "store/same_bytes.h"
 #include "store/step.h"
+#include "store/trees.h"
 
 namespace ram::store {
 
@@ -18,11 +19,11 @@ HashIndex::~HashIndex() {
 
 // ---- the writer ----
 
-HashIndex::Written HashIndex::put(Key key, std::string_view value, Revision revision, uint8_t type,
-                                  const std::optional<End>& end) {
+HashIndex::Written HashIndex::put(uint64_t hash, const Entry::Parts& parts) {
+  const Key key{parts.key, hash};
   std::atomic<Word>* slot = find_slot(key);
   Entry* old = slot == nullptr ? nullptr : entry_of(own(*slot));
-  Entry* entry = Entry::make(blocks_, {key.bytes, value, revision, type, end}, old);
+  Entry* entry = Entry::make(blocks_, parts, old);
   grew(entry->cost());
   const Word word = word_of(key.hash, entry);
   if (old == nullptr) {
@@ -309,6 +310,7 @@ void HashIndex::check_invariants() const {
         if (entry.is_tombstone()) continue;
         ++size;
         bytes += entry.cost();
+        RAM_CHECK(!entry.is_tree() || Tree::of(entry.tree()).newest == &entry);
       }
     }
   }

@@ -71,8 +71,12 @@ class HashIndex {
     Entry* old;
   };
   // Adds a version.
-  Written put(Key key, std::string_view value, Revision revision, uint8_t type,
-              const std::optional<End>& end = std::nullopt);
+  Written put(uint64_t hash, const Entry::Parts& parts);
+  // The cost of a newest version has changed.
+  void resized(size_t before, size_t now) {
+    grew(now);
+    shrank(before);
+  }
   // Adds a tombstone and sees to its end. Returns the version it displaced, which is the caller's
   // to retire; null: there is no such key, and nothing was done.
   Entry* erase(Key key, Revision revision);

@@ -27,18 +27,20 @@ struct Retired {
     kOverflow,
     kArray,
     kRoot,
+    kTreeBlock,
     kDropped,   // a table that was dropped, still to be found by its name
     kForgotten  // and one that is not
   };
 
   Retired() = default;
   Retired(Kind kind, void* what, uint64_t more = 0)
-      : tagged_(reinterpret_cast<uintptr_t>(what) | static_cast<uintptr_t>(kind)), more_(more) {}
+      : tagged_(reinterpret_cast<uintptr_t>(what) << 8 | static_cast<uintptr_t>(kind)),
+        more_(more) {}
 
-  Kind kind() const { return static_cast<Kind>(tagged_ & 7); }
+  Kind kind() const { return static_cast<Kind>(tagged_ & 0xff); }
   template <class T>
   T* as() const {
-    return reinterpret_cast<T*>(tagged_ & ~uintptr_t{7});
+    return reinterpret_cast<T*>(tagged_ >> 8);
   }
   // Size of an array, index of a tombstone, number of a drop.
   uint64_t more() const { return more_; }

@@ -36,6 +36,10 @@ class Reading {
   Reading(const Reading&) = delete;
   ~Reading() { epochs.exit(epoch_); }
 
+  // For a reading that stays while its thread begins others: they no longer share its epoch, and so
+  // do not prolong it. O(1).
+  void keep_long() const { EpochDomain::set_apart(epoch_); }
+
   const Store& store() const { return store_; }
   // Whether readers that begin now read the same store.
   bool is_current(const StoreSlot& slot) const {

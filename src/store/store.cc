@@ -31,17 +31,51 @@ const Entry* Store::find(const Table& table, Key key) const {
 
 const Entry& Store::put(Table& table, Key key, std::string_view value, Revision revision,
                         uint8_t type, const std::optional<End>& end) {
-  RAM_CHECK(key.bytes.size() <= kKeyBytesMax);
   RAM_CHECK(value.size() <= std::numeric_limits<uint32_t>::max());
-  RAM_CHECK(type <= Entry::kTypeMax);
-  check_write(revision);
+  const Entry& entry = add(table, key.hash, {key.bytes, value, revision, type, end});
+  wrote(table, revision);
+  return entry;
+}
+
+const Entry& Store::put(Table& table, Key key, tree::Draft& draft, Revision revision, uint8_t type,
+                        const std::optional<End>& end) {
+  const tree::Version version = trees_.commit(draft);
+  const Entry& entry = add(table, key.hash, {key.bytes, {}, revision, type, end, &version});
+  Tree& tree = Tree::of(version);
+  for (FrozenView* view : views_) view->charge(tree, 0);  // if it was erased, it is back
+  if (version.stale_members() > 0) queue_sweep(tree, draft.edits());
+
+  const size_t credit = trees_.take_credit();
+  wrote(table, revision);
+  size_t budget = credit;
+  let_go_of_views(budget);
+  budget = credit;
+  trees_.take_apart(budget);
+  budget = credit;
+  reclaim_some(budget, /*poll=*/credit > kPollEach * kWriteBudget);
+  return entry;
+}
+
+const Entry& Store::add(Table& table, uint64_t hash, const Entry::Parts& parts) {
+  RAM_CHECK(parts.key.size() <= kKeyBytesMax);
+  RAM_CHECK(parts.tag <= Entry::kTypeMax);
+  check_write(parts.revision);
   HashIndex& index = table.root().index;
   entries_ -= index.size();
-  const auto [entry, old] = index.put(key, value, revision, type, end);
+  const auto [entry, old] = index.put(hash, parts);
   entries_ += index.size();
-  if (end || (old != nullptr && old->ends())) order(table, entry, old);
-  if (old != nullptr) displaced(table, old, key.hash);
-  wrote(table, revision);
+  if (entry->is_collection()) {
+    ++table.root().collections;
+    ++collections_;
+  }
+  if (parts.tree != nullptr) {
+    Tree& tree = Tree::of(*parts.tree);
+    tree.newest = entry;
+    tree.table = &table;
+    tree.root = &table.root();
+  }
+  if (parts.end || (old != nullptr && old->ends())) order(table, entry, old);
+  if (old != nullptr) displaced(table, old, hash);
   return *entry;
 }
 
@@ -61,6 +95,7 @@ void Store::clear(Table& table, Revision revision) {
   Root& old = table.root();
   if (old.index.size() == 0) return;
   entries_ -= old.index.size();
+  collections_ -= old.collections;
   old.cleared_bytes = old.index.bytes() + old.ends.bytes() + kRootBytes;
   old.index.abandon();
   if (old.ends.size() > 0) ends_.remove(table.end_place());
@@ -106,17 +141,31 @@ void Store::publish(Revision revision, LogIndex applied) {
 
 // ---- what is not needed any more ----
 
-void Store::displaced(const Table& table, Entry* old, uint64_t hash) {
+void Store::displaced(Table& table, Entry* old, uint64_t hash) {
+  if (old->is_collection()) {
+    --table.root().collections;
+    --collections_;
+  }
   for (FrozenView* view : views_) view->keep(table, old, hash);
+  if (old->is_tree()) displaced_tree(*old);
   if (old->pins() == 0) retire(old);
+}
+
+// If it was the newest version, the tree has left the newest state, unless it is being renamed.
+void Store::displaced_tree(const Entry& old) {
+  Tree& tree = Tree::of(old.tree());
+  if (tree.newest != &old) return;
+  tree.newest = nullptr;
+  for (FrozenView* view : views_) view->charge(tree, old.tree_cost());
 }
 
 void Store::retire(Entry* entry) {
   // What others hold does not wait for this one.
   const LargeValue* const large = entry->large();
   const bool shares = large != nullptr && large->holders > 1;
-  limbo_.retire(Retired(Retired::Kind::kEntry, entry),
-                entry->cost() - (shares ? LargeValue::cost(large->bytes.size()) : 0));
+  size_t shared = shares ? LargeValue::cost(large->bytes.size()) : 0;
+  if (entry->is_tree() && Tree::of(entry->tree()).newest != nullptr) shared = entry->tree_cost();
+  limbo_.retire(Retired(Retired::Kind::kEntry, entry), entry->cost() - shared);
 }
 
 void Store::retire(Root* root) {
@@ -136,39 +185,42 @@ void Store::let_go(Root* root) {
 
 bool Store::reclaim_some(size_t& budget, bool poll) {
   bool ready = limbo_.ready(poll);
-  for (; budget > 0 && ready; --budget, ready = limbo_.ready(/*poll=*/false)) {
-    reclaim(limbo_.next());
+  for (; budget > 0 && ready; ready = limbo_.ready(/*poll=*/false)) {
+    budget -= std::min(budget, reclaim(limbo_.next()));
   }
   return ready;
 }
 
-void Store::reclaim(Retired retired) {
+size_t Store::reclaim(Retired retired) {
   switch (retired.kind()) {
     case Retired::Kind::kEntry:
       Entry::free(blocks_, retired.as<Entry>());
-      return;
+      return 1;
     case Retired::Kind::kTombstone:
       reinterpret_cast<HashIndex*>(retired.more())->forget(retired.as<Entry>());
-      return;
+      return 1;
     case Retired::Kind::kOverflow:
       blocks_.release_line(retired.as<void>());
-      return;
+      return 1;
     case Retired::Kind::kArray:
       blocks_.release_array(retired.as<void>(), retired.more());
-      return;
+      return 1;
     case Retired::Kind::kRoot:
       finished_.push_back(retired.as<Root>());
-      return;
+      return 1;
+    case Retired::Kind::kTreeBlock:
+      return trees_.free(*retired.as<tree::Block>());
     case Retired::Kind::kDropped:
       forget(*retired.as<Table>(), retired.more());
-      return;
+      return 1;
     case Retired::Kind::kForgotten:
       free(retired.as<Table>());
-      return;
+      return 1;
     case Retired::Kind::kNone:
       break;
   }
   RAM_CHECK(false);
+  return 0;
 }
 
 bool Store::let_go_of_views(size_t& budget) {
@@ -177,6 +229,13 @@ bool Store::let_go_of_views(size_t& budget) {
     if (!kept.saved.empty()) {
       let_go(kept.saved.back().entry);
       kept.saved.pop_back();
+    } else if (!kept.blocks.empty()) {
+      blocks_.uncount(sizeof(DeadBlock));
+      trees_.route(kept.blocks.back());
+      kept.blocks.pop_back();
+    } else if (!kept.trees.empty()) {
+      Trees::let_go(*kept.trees.begin()->first);
+      kept.trees.erase(kept.trees.begin());
     } else if (!kept.roots.empty()) {
       let_go(kept.roots.begin()->second);
       kept.roots.erase(kept.roots.begin());
@@ -209,20 +268,27 @@ void Store::seal_if_idle() {
 bool Store::tick(size_t budget, Seals seals) {
   if (seals == Seals::kIfIdle) seal_if_idle();
   idle_ = true;
+  const bool unswept = !unswept_.empty() && sweep(budget);
   const bool views = let_go_of_views(budget);
   const bool ready = reclaim_some(budget, /*poll=*/true);
   const bool roots = finish_roots(budget);
+  const bool subtrees = trees_.take_apart(budget);
   const bool arrays = blocks_.give_back(budget);
   const bool sealable = limbo_.anything_unsealed() && !limbo_.anything_sealed() && !writing_;
-  return views || ready || roots || arrays || sealable;
+  return views || ready || roots || subtrees || arrays || unswept || sealable;
 }
 
 bool Store::dismantle(size_t& budget) {
   RAM_CHECK(views_.empty());
   if (let_go_of_views(budget)) return true;
-  for (; limbo_.size() > 0; --budget) {
+  for (; !unswept_.empty(); --budget) {
     if (budget == 0) return true;
-    reclaim(limbo_.next_at_last());
+    end_sweep();
+  }
+  if (trees_.take_apart(budget)) return true;  // some of that goes to limbo
+  while (limbo_.size() > 0) {
+    if (budget == 0) return true;
+    budget -= std::min(budget, reclaim(limbo_.next_at_last()));
   }
   if (finish_roots(budget)) return true;
   for (; !tables_.empty(); tables_.erase(tables_.begin())) {
@@ -231,6 +297,7 @@ bool Store::dismantle(size_t& budget) {
     delete &root;
     blocks_.uncount(kTableBytes + kRootBytes);
   }
+  if (trees_.take_apart(budget)) return true;
   directory_.reset();
   return blocks_.give_back(budget);
 }
@@ -252,6 +319,7 @@ void Store::close(FrozenView& view) {
 
 void Store::check_invariants() const {
   size_t entries = 0;
+  size_t collections = 0;
   size_t ending = 0;
   size_t ending_bytes = 0;
   size_t ending_tables = 0;
@@ -265,6 +333,7 @@ void Store::check_invariants() const {
     RAM_CHECK(table.root().cleared_bytes == 0);
     table.root().index.check_invariants();
     entries += table.root().index.size();
+    collections += table.root().collections;
     const ExpiryHeap<Entry>& ends = table.root().ends;
     ends.check_invariants();
     ending += ends.size();
@@ -283,6 +352,7 @@ void Store::check_invariants() const {
   }
   RAM_CHECK(dropped == dropped_);
   RAM_CHECK(entries == entries_);
+  RAM_CHECK(collections == collections_);
   RAM_CHECK(ending == ending_);
   RAM_CHECK(ending_bytes == ending_bytes_);
   RAM_CHECK(ending_tables == ends_.size());
@@ -290,8 +360,8 @@ void Store::check_invariants() const {
   RAM_CHECK(blocks_.live() <= blocks_.bytes());
   RAM_CHECK(newest_ >= revision());
   for (const FrozenView* view : views_) RAM_CHECK(view->revision() <= revision());
-  const bool nothing_waits =
-      limbo_.size() == 0 && views_.empty() && leaving_.empty() && finished_.empty();
+  const bool nothing_waits = limbo_.size() == 0 && views_.empty() && leaving_.empty() &&
+                             finished_.empty() && !trees_.has_subtrees() && unswept_.empty();
   RAM_CHECK(!nothing_waits || limbo_bytes() == blocks_.leaving_bytes());
 }
 

@@ -25,6 +25,7 @@
 #include "base/cluster_time.h"
 #include "base/function_ref.h"
 #include "base/ids.h"
+#include "base/level.h"
 #include "store/blocks.h"
 #include "store/change_stamps.h"
 #include "store/entry.h"
@@ -34,6 +35,7 @@
 #include "store/limbo.h"
 #include "store/table.h"
 #include "store/table_directory.h"
+#include "store/trees.h"
 
 namespace ram::store {
 
@@ -77,6 +79,12 @@ class Store {
   // newest version, as find() would.
   const Entry& put(Table& table, Key key, std::string_view value, Revision revision,
                    uint8_t type = 0, const std::optional<End>& end = std::nullopt);
+  // The same with a tree for a value; commits `draft`. Requires: the draft is not empty, and its
+  // blocks are from tree_allocator(). If it was opened from another key's entry, the same record
+  // erases, overwrites or clears that key, before or after this. No tick() since it was opened.
+  const Entry& put(Table& table, Key key, tree::Draft& draft, Revision revision, uint8_t type,
+                   const std::optional<End>& end = std::nullopt);
+  tree::Allocator& tree_allocator() { return trees_; }
   bool erase(Table& table, Key key, Revision revision);  // false: no such key
   // O(1): readers at older revisions still see all, and tick() frees it. Nothing, if it is empty.
   void clear(Table& table, Revision revision);
@@ -89,6 +97,11 @@ class Store {
   // to read.
   Revision revision() const { return Revision(published_.load(std::memory_order_acquire)); }
   LogIndex applied() const { return LogIndex(applied_.load(std::memory_order_acquire)); }
+
+  // The cluster's, as the store's owner last set it. Any thread. relaxed: it only ever rises, and a
+  // reader that sees an older one does what is safe at both.
+  Level level() const { return level_.load(std::memory_order_relaxed); }
+  void set_level(Level level) { level_.store(level, std::memory_order_relaxed); }
 
   // What the tables cannot tell; its owner's to keep.
   ChangeStamps& marks() { return marks_; }
@@ -103,6 +116,9 @@ class Store {
     return table.root().index.bytes() + table.root().ends.bytes();
   }
   size_t entries() const { return entries_; }
+  // Those of them that are collections.
+  size_t collections() const { return collections_; }
+  size_t collections(const Table& table) const { return table.root().collections; }
   // Those of them that have an end.
   size_t ending() const { return ending_; }
   // The earliest deadline of those. Requires: ending() > 0.
@@ -163,10 +179,12 @@ class Store {
   void order(Table& table, Entry* entry, const Entry* old);
   // The nearest end of the table may be another than before. `is_placed`: it had one.
   void order(Table& table, bool is_placed);
+  const Entry& add(Table& table, uint64_t hash, const Entry::Parts& parts);
   void check_write(Revision revision) const;
   void wrote(Table& table, Revision revision);
   Root* make_root(Revision since, const Root* older);
-  void displaced(const Table& table, Entry* old, uint64_t hash);
+  void displaced(Table& table, Entry* old, uint64_t hash);
+  void displaced_tree(const Entry& old);
   void retire(Entry* entry);
   void retire(Root* root);
   void retire(Table& table);
@@ -175,11 +193,17 @@ class Store {
   void let_go(Entry* entry);
   void let_go(Root* root);
   void close(FrozenView& view);
-  void reclaim(Retired retired);
+  // Returns the work that it was.
+  size_t reclaim(Retired retired);
   // Frees what no reader holds; true: there is more.
   bool reclaim_some(size_t& budget, bool poll);
   bool let_go_of_views(size_t& budget);
   bool finish_roots(size_t& budget);
+  void queue_sweep(Tree& tree, uint64_t edits);
+  void end_sweep();  // of the first in the queue
+  // True: more to do at once.
+  bool sweep(size_t budget);
+  void commit_sweep(Tree& tree, tree::Draft& draft);
   // Frees everything in pieces; true: more to do. Requires: no reader is left. Afterwards only
   // dismantle() and the destructor are to be called.
   bool dismantle(size_t& budget);
@@ -188,6 +212,7 @@ class Store {
   // Written once per record, read by everyone.
   alignas(kNoSharing) std::atomic<uint64_t> published_{0};
   std::atomic<uint64_t> applied_{0};
+  std::atomic<Level> level_{kLevelZero};
   alignas(kNoSharing) ChangeStamps marks_;
 
   // The loop's own.
@@ -196,20 +221,24 @@ class Store {
   bool idle_ = false;                    // nothing was published since the last tick
   uint64_t writes_ = 0;
   size_t entries_ = 0;
+  size_t collections_ = 0;
   size_t ending_ = 0;
   size_t ending_bytes_ = 0;
   Blocks blocks_;
   Limbo limbo_{blocks_};
   Tables tables_;
-  size_t numbers_ = 0;              // of tables, that were given
-  size_t dropped_ = 0;              // of tables_
-  uint64_t drops_ = 0;              // ever
-  std::vector<Table*> new_tables_;  // that were not published
+  size_t numbers_ = 0;               // of tables, that were given
+  size_t dropped_ = 0;               // of tables_
+  uint64_t drops_ = 0;               // ever
+  std::vector<Table*> new_tables_;   // that were not published
   ExpiryHeap<Table> ends_{blocks_};  // of tables with keys that end, by the nearest
   std::unique_ptr<TableDirectory> directory_;
   std::vector<FrozenView*> views_;
   std::deque<FrozenView::Kept> leaving_;  // of views that were closed
   std::deque<Root*> finished_;            // cleared, and no reader is left
+  Trees trees_{blocks_, limbo_, views_};
+  std::deque<Tree*> unswept_;
+  size_t sweep_credit_ = 0;
 };
 
 }  // namespace ram::store

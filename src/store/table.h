@@ -32,6 +32,7 @@ struct Root {
   HashIndex index;
   ExpiryHeap<Entry> ends;   // of the newest versions; the loop's alone
   size_t ending_bytes = 0;  // that those in it take
+  size_t collections = 0;   // among the newest versions
 };
 
 class Table {

@@ -19,6 +19,9 @@ struct Block {
   uint64_t order : 4;
 };
 
+struct Node;
+const Block& block_of(const Node& node);
+
 // Appends the blocks that `block` points to. Each block has one parent in a version of a tree, so a
 // stack of them frees a tree in steps of any size.
 void list_children(const Block& block, std::vector<const Block*>& children);

@@ -127,6 +127,10 @@ size_t Block::size() const {
   return Long::size_for(size_t{block.key_bytes} + block.value_bytes);
 }
 
+const Block& block_of(const Node& node) {
+  return node;
+}
+
 void list_children(const Block& block, std::vector<const Block*>& children) {
   if (block.level == Block::kLong) return;
   const auto& node = static_cast<const Node&>(block);

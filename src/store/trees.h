@@ -1,0 +1,96 @@
+// The trees of one store: where their blocks come from, and when they are freed.
+//
+// A block leaves in one of three ways.
+//   - An edit replaced it. It goes to the newest frozen view that can see it, from there to the
+//     next older one when that closes, and then through limbo. So it waits in one list at a time,
+//     and a block that was born after a view never waits for that view.
+//   - An edit cut off a subtree. That falls apart in steps, and each block goes on as above.
+//   - The last holder of its tree was freed. Nobody can see it then, and it is freed in steps.
+//
+// Views never read the member index of a sorted set, and keep none of its blocks.
+//
+// Loop thread only.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <vector>
+
+#include "store/blocks.h"
+#include "store/limbo.h"
+#include "tree/allocator.h"
+#include "tree/draft.h"
+
+namespace ram::store {
+
+class Entry;
+class FrozenView;
+class Table;
+class Trees;
+struct Root;
+
+// What all versions of one collection share, under whatever keys. It owns the blocks of the newest.
+struct Tree : tree::Owner {
+  static Tree& of(const tree::Version& version) { return static_cast<Tree&>(*version.owner); }
+
+  Trees* trees = nullptr;
+  const tree::Node* elements = nullptr;
+  const tree::Node* index = nullptr;
+  // The entry with the newest version, and where it is; null: the key is gone.
+  Entry* newest = nullptr;
+  const Table* table = nullptr;
+  Root* root = nullptr;
+  uint32_t holders = 0;  // entries, views, and the queue of sweeps
+  bool is_queued = false;
+  uint64_t sweep_position = 0;
+};
+
+// A block that the newest state lost at `death`, which is counted like births.
+struct DeadBlock {
+  const tree::Block* block;
+  uint64_t death;
+};
+
+class Trees final : public tree::Allocator {
+ public:
+  // `views` are the open ones, the oldest first.
+  Trees(Blocks& blocks, Limbo& limbo, const std::vector<FrozenView*>& views)
+      : Allocator(0), blocks_(blocks), limbo_(limbo), views_(views) {}
+  ~Trees() = default;
+
+  void* allocate(size_t bytes) override;
+  void release(const tree::Block& block) override;
+  void retire(const tree::Block& block) override;
+
+  // Takes over the blocks of `draft`, and returns its version with its owner. Somebody must hold
+  // that next.
+  tree::Version commit(tree::Draft& draft);
+  static void let_go(Tree& tree);
+
+  // To the newest view that needs it, or to limbo.
+  void route(const DeadBlock& dead);
+  // Frees a block that has come out of limbo, and returns the work that this was.
+  size_t free(const tree::Block& block);
+  // Takes subtrees apart, about a block for each of `budget`. True: more to do.
+  bool take_apart(size_t& budget);
+  bool has_subtrees() const { return !subtrees_.empty(); }
+
+  // The work that freeing the blocks made since the last call will be. A writer that does as much
+  // keeps up with itself.
+  size_t take_credit();
+
+ private:
+  // Deaths of subtrees that no view needs.
+  static constexpr uint64_t kUnseen = 0;
+  static constexpr uint64_t kReadersOnly = 1;
+
+  Blocks& blocks_;
+  Limbo& limbo_;
+  const std::vector<FrozenView*>& views_;
+  std::deque<DeadBlock> subtrees_;  // a stack
+  std::vector<const tree::Block*> children_;
+  size_t made_ = 0;
+};
+
+}  // namespace ram::store
