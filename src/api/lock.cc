@@ -5,6 +5,9 @@
 
 #include "ram/lock.h"
 
+#include <algorithm>
+#include <chrono>
+
 #include "api/stoppable_waiter.h"
 #include "api/table_access.h"
 #include "api/table_inside.h"
@@ -13,6 +16,13 @@ namespace ram {
 namespace {
 
 using LockAnswer = Result<std::optional<uint64_t>>;
+
+constexpr std::string_view kCannotHoldLocks = "this node cannot hold locks at present";
+
+// A node that cannot hold locks may stay so until it is restarted, and each try can cost the
+// cluster a write and an erase.
+constexpr Duration kLossPauseMin = std::chrono::milliseconds(50);
+constexpr Duration kLossPauseMax = std::chrono::seconds(2);
 
 // Sets `released` when `key` is removed, or when the watch ends and may have missed that.
 Result<Watch> watch_for_release(const Table& table, std::string_view key,
@@ -51,7 +61,7 @@ Result<std::optional<Lock>> Lock::try_acquire(const Table& table, std::string_vi
     if (answer.status().code() != Code::kInvalid || !lock.lost_.stop_requested()) {
       return answer.status();
     }
-    return Status::unavailable("this node cannot hold locks at present; not applied; try again");
+    return Status::unavailable(std::string(kCannotHoldLocks) + "; not applied; try again");
   }
   const std::optional<uint64_t> token = *answer;
   if (!token) return std::optional<Lock>();
@@ -72,6 +82,7 @@ Result<Lock> Lock::acquire(const Table& table, std::string_view key, std::string
   const auto time_left = [&] { return deadline - node.runtime->now(); };
 
   std::string obstacle;
+  Duration loss_pause = kLossPauseMin;
   do {
     if (options.stop.stop_requested()) break;
     // The watch comes first, so that it sees every release after the write below.
@@ -98,14 +109,20 @@ Result<Lock> Lock::acquire(const Table& table, std::string_view key, std::string
     if (lock.token_ != 0 && !is_lost) return lock;
     lock.owner_.reset();
 
+    if (is_lost) {
+      obstacle = kCannotHoldLocks;
+      StoppableWaiter<bool>().wait(options.stop, std::min(loss_pause, time_left()));
+      loss_pause = std::min(2 * loss_pause, kLossPauseMax);
+      continue;
+    }
+    loss_pause = kLossPauseMin;
     if (answer->ok()) {
       obstacle = "somebody else holds it";
       released.wait(options.stop, time_left());
       continue;
     }
-    // A write is also invalid if its owner is lost already, which passes.
     const Code code = answer->status().code();
-    if (code == Code::kOutOfMemory || (code == Code::kInvalid && !is_lost)) return answer->status();
+    if (code == Code::kOutOfMemory || code == Code::kInvalid) return answer->status();
     obstacle = answer->status().message();
     pause_before_retry(options.stop, time_left());
   } while (time_left() > Duration::zero());

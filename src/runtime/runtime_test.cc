@@ -129,6 +129,21 @@ TEST(Runtime, HoldsItsClocksAgainstEachOther) {
               }).ok());
 }
 
+TEST(Runtime, LogsOnceThatItsClockCostsOwnersTheirKeys) {
+  House house;
+  house.clocks.wait_for_readings(2);
+  house.clocks.raw_ns = -1'000'000'000;
+  ASSERT_TRUE(house.log.wait_for("this node's clock misbehaves"));
+  for (int i = 0; i < 5; ++i) {
+    const Owner owner = house.runtime->owners().begin(nullptr);
+    while (owner.holds()) ASSERT_FALSE(house.clock_trusted());  // each look is a pass
+  }
+  const std::string log = house.log.all();
+  const size_t first = log.find("of ephemeral keys is notified");
+  ASSERT_NE(first, std::string::npos) << log;
+  EXPECT_EQ(first, log.rfind("of ephemeral keys is notified")) << log;
+}
+
 TEST(Runtime, TakesOnlySoManyListenersAndTellsThemAll) {
   House house;
   std::atomic<size_t> told{0};

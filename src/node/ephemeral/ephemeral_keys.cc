@@ -36,7 +36,12 @@ void EphemeralKeys::watch(Instant now, const char* why_lost, FenceAsker& asker) 
   if (!lease_.is_held()) lease_.begin(now);
   const Instant until = next_deadline();
   if (why_lost != nullptr) {
-    lose_all(why_lost);
+    // The reason lasts until this node stops, and clients that retry make new owners all the time.
+    if (std::exchange(has_logged_why_lost_, true)) {
+      end_all_owners();
+    } else {
+      lose_all(why_lost);
+    }
   } else if (now >= until) {
     lose_all(
         "no leader has answered this node for so long that its ephemeral keys may have new owners");
@@ -65,15 +70,21 @@ void EphemeralKeys::clear_mark(OwnRecords& own) {
           [this](const Status&, const value::Reply*) { clears_mark_ = false; });
 }
 
-void EphemeralKeys::lose_all(const std::string& why) {
+// Returns how many there were.
+size_t EphemeralKeys::end_all_owners() {
   lease_.end();
   losses_.clear();
   const size_t lost = owners_->lose_all();
+  if (lost != 0) end_owners();
+  return lost;
+}
+
+void EphemeralKeys::lose_all(const std::string& why) {
+  const size_t lost = end_all_owners();
   if (lost == 0) return;
   log_.warning(why + ": " + std::to_string(lost) +
                (lost == 1 ? " owner of ephemeral keys is" : " owners of ephemeral keys are") +
                " notified, and the keys are removed");
-  end_owners();
 }
 
 Instant EphemeralKeys::next_deadline() const {

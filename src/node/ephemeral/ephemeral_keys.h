@@ -90,6 +90,7 @@ class EphemeralKeys {
 
  private:
   void lose(uint64_t owner);
+  size_t end_all_owners();
   bool is_marked() const { return marks_.is_marked(self_) && !rules_.ignores_mark; }
   void clear_mark(OwnRecords& own);
   bool is_given_up(Instant now, NodeId origin, const Surroundings& node) const;
@@ -108,6 +109,7 @@ class EphemeralKeys {
   OwnerLease lease_;
   LossWatch losses_;
   bool clears_mark_ = false;  // a write for that is under way
+  bool has_logged_why_lost_ = false;
 
   bool have_ended_ = false;   // some of ours, perhaps with writes on their way
   bool own_are_due_ = false;  // ours are looked through until nothing is found
