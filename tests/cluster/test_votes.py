@@ -1,5 +1,6 @@
 """Who has a vote: a newcomer replaces a dead voter, and a non-voting node never gets one."""
 
+import signal
 import unittest
 
 import nodes
@@ -54,6 +55,18 @@ class Votes(unittest.TestCase):
             for node in [*guests, next(node for node in cluster if node is not leader)]:
                 node.kill()
             self.assertEqual(leader.ask("INCR", "count"), 2)
+
+    def test_the_last_voter_warns_when_it_leaves_non_voting_nodes_behind(self):
+        with nodes.Nodes() as all_nodes:
+            (voter,) = all_nodes.cluster(1, FLAGS)
+            guest = join(all_nodes, [voter], "guest", "--non-voting")
+            self.assertEqual(guest.ask("INCR", "count"), 1)
+            self.assertEqual(voter.kill(signal.SIGTERM), 0)
+            self.assertIn("only non-voting nodes remain", voter.log())
+            nodes.wait_until(lambda: nodes.run("recover", "--others-are-dead",
+                                               f"127.0.0.1:{guest.client_port}")[0] == 0,
+                             "the advice works")
+            self.assertEqual(guest.wait_ok().ask("INCR", "count"), 2)
 
     def test_a_joining_node_warns_only_of_cluster_options_that_it_has_set(self):
         with nodes.Nodes() as all_nodes:

@@ -11,6 +11,22 @@ namespace ram::node {
 
 using consensus::Server;
 
+namespace {
+
+// Non-voting members keep the data when the last voter has left, but cannot serve it.
+void warn_of_stranded_members(LocalNode& node, const Admission& admission, Instant now) {
+  const auto is_stranded = [&](const Server& server) {
+    return server.id != node.id() && !admission.silent(now, server.id);
+  };
+  if (std::ranges::none_of(node.replica().latest().servers, is_stranded)) return;
+  node.log().warning(
+      "the last voter is leaving, and only non-voting nodes remain: they keep the data, but have "
+      "no quorum. To continue with that data, run `ram recover` at one of them before starting "
+      "other nodes");
+}
+
+}  // namespace
+
 // ---- leaving ----
 
 void Membership::leave() {
@@ -38,6 +54,7 @@ void Membership::turn_leaving(Instant now) {
     if (someone_stays(now)) {
       begin_hand_over(now, NodeId());
     } else if (nobody_else_is_there(now)) {
+      warn_of_stranded_members(node_, admission_, now);
       departure_.end();
     }
   } else {
