@@ -149,12 +149,10 @@ void PeerLinks::lives_at(NodeId peer, const std::string& address) {
     Outbound& to = found->second;
     if (!to.peer || to.peer == peer) continue;
     to.peer = NodeId();
-    if (!to.carrier.empty()) {
-      to.carrier.clear();
-      to.link = dial(address, lane);
-    } else if (to.link != nullptr && to.link->up()) {
-      to.link->redial("another node now advertises that address");
-    }
+    if (to.carrier.empty() && (to.link == nullptr || !to.link->up())) continue;
+    // No failure: a node also takes a new id when its join list changes, and when it joins again.
+    to.carrier.clear();
+    to.link = dial(address, lane);
   }
 }
 
