@@ -135,6 +135,11 @@ void History::forget(const Status& why) {
   }
 }
 
+void History::forget_cluster() {
+  const std::lock_guard lock(mutex_);
+  cluster_ = mark_of(ClusterId());
+}
+
 void History::restart(ClusterId cluster, Revision revision, const Status& why) {
   const std::lock_guard lock(mutex_);
   forget(why);

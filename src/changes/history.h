@@ -61,6 +61,8 @@ class History {
   // All of it is visible; `revision` is that of the state.
   void add(Revision revision);
 
+  // Until the next restart(), now() is a position of no cluster. Requires: it is closed.
+  void forget_cluster();
   // From now on there is another state, as of `revision`, of `cluster`: who reads what was before
   // is told `why`.
   void restart(ClusterId cluster, Revision revision, const Status& why);

@@ -42,6 +42,7 @@ void NodeCore::Inside::start_founded(Instant now) {
   node_.replace_machine(
       std::make_unique<machine::Machine>(*store, parameters, node_.options().mistakes.machine));
   node_.machine().take_order();
+  listeners_.prepare_to_enter();
   node_.slot().replace(std::move(store));
   become_member(parameters);
   node_.leader_watch().restart(now);
@@ -60,6 +61,7 @@ void NodeCore::Inside::install_snapshot(Instant now) {
   remains_.add(node_.replace_machine(std::move(snapshot->machine)));
   node_.slot().set_time(time_known());  // its ends count from there
   node_.slot().set_wall(node_.machine().time(), node_.machine().elapsed());
+  if (!node_.has_replica()) listeners_.prepare_to_enter();
   node_.slot().replace(std::move(snapshot->store));
   if (node_.has_replica()) {
     ephemeral_.losses().on_snapshot(node_.slot(), revision_before);

@@ -31,6 +31,9 @@ class Listeners final : public machine::ChangeSink {
 
   // This node is a member of `cluster` from now on, with a state as of `revision`.
   void enter(ClusterId cluster, Revision revision);
+  // Call this before the store of the cluster to enter becomes visible. Then a reader that sees
+  // that store, and afterwards asks for the node's position, is not told the former cluster.
+  void prepare_to_enter() { watches_.history().forget_cluster(); }
   // A newer one, as of `revision`, took the place of entries.
   void on_state(ClusterId cluster, Revision revision);
   // This node goes on without the others.
