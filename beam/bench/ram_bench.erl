@@ -30,12 +30,14 @@ reads(Milliseconds) ->
              {"tuple key, integer", {user, 123456}, 123456},
              {"tuple key, map of 5", {profile, 123456},
               #{id => 123456, name => <<"Ada">>, role => admin, active => true, score => 1.5}}],
-    io:format("| read, us (p10 of rounds) | ram:get | ets:lookup | mnesia dirty_read "
-              "| mnesia transaction |~n|---|---|---|---|---|~n"),
+    io:format("| read, us (p10 of rounds) | ram:get | ets:lookup | ratio | mnesia dirty_read "
+              "| mnesia transaction |~n|---|---|---|---|---|---|~n"),
     with_cluster(fun([_, Follower, _]) ->
-        [io:format("| ~s | ~.2f | ~.2f | ~.2f | ~.2f |~n",
-                   [Title | call(Follower, fun() -> read_times(Key, Value, Milliseconds) end)])
-         || {Title, Key, Value} <- Cases]
+        [io:format("| ~s | ~.3f | ~.3f | ~.2f | ~.3f | ~.2f |~n",
+                   [Title, Ram, Ets, Ram / Ets | Mnesia])
+         || {Title, Key, Value} <- Cases,
+            [Ram, Ets | Mnesia] <- [call(Follower,
+                                         fun() -> read_times(Key, Value, Milliseconds) end)]]
     end).
 
 read_times(Key, Value, Milliseconds) ->
@@ -49,10 +51,10 @@ read_times(Key, Value, Milliseconds) ->
                fun() ->
                    {atomic, [{_, _, Value}]} = mnesia:transaction(fun mnesia:read/2, [bench, Key])
                end],
-    [begin
-         Rounds = until(ram_deadline:in(Milliseconds), fun() -> round_time(Read) end),
-         percentile(10, Rounds) / ?CALLS_PER_ROUND
-     end || Read <- Readers].
+    %% The readers take turns, so a change in the machine's speed affects all alike.
+    Turns = until(ram_deadline:in(Milliseconds), fun() -> lists:map(fun round_time/1, Readers) end),
+    [percentile(10, [lists:nth(N, Turn) || Turn <- Turns]) / ?CALLS_PER_ROUND
+     || N <- lists:seq(1, length(Readers))].
 
 round_time(Fun) ->
     element(1, timer:tc(fun() -> repeat(?CALLS_PER_ROUND, Fun) end)).
@@ -115,58 +117,15 @@ cpu_microseconds() ->
 %% Schedulers
 
 schedulers(Milliseconds) ->
-    io:format("| longest step on a normal scheduler, us | p50 of runs | max |~n|---|---|---|~n"),
+    io:format("| longest step on a normal scheduler, us | CPU, p50 of runs | CPU, max "
+              "| with garbage collection, max | wall, max |~n|---|---|---|---|---|~n"),
     with_cluster(fun([_, Follower, _]) ->
-        Rows = call(Follower, fun() -> longest_steps(Milliseconds) end),
-        [io:format("| ~s | ~b | ~b |~n", [Title, percentile(50, Steps), lists:max(Steps)])
-         || {Title, Steps} <- Rows]
+        Count = call(Follower, fun ram_bench_steps:prepare/0),
+        [begin
+             Run = fun() -> call(Follower, ram_bench_steps, measure, [Case]) end,
+             [{Title, _, _, _} | _] = Runs = until(ram_deadline:in(Milliseconds), Run),
+             Column = fun(N) -> [element(N, Each) || Each <- Runs] end,
+             Maxima = [lists:max(Column(N)) || N <- [2, 3, 4]],
+             io:format("| ~s | ~b | ~b | ~b | ~b |~n", [Title, percentile(50, Column(2)) | Maxima])
+         end || Case <- lists:seq(1, Count)]
     end).
-
-longest_steps(Milliseconds) ->
-    %% As literals, so that no garbage collection copies them.
-    persistent_term:put(?MODULE, hard_cases()),
-    [{Title, until(ram_deadline:in(Milliseconds), fun() -> longest_step(Fun) end)}
-     || {Title, Fun} <- persistent_term:get(?MODULE)].
-
-%% The largest inputs that stay on a normal scheduler, and the largest of all.
-hard_cases() ->
-    Atoms = [list_to_atom("a" ++ integer_to_list(N)) || N <- lists:seq(1, 550)],
-    Bytes = fun(Size) -> binary:copy(<<"x">>, Size) end,
-    Objects = [{N, N} || N <- lists:seq(1, 10000)],
-    table = ram_ets:new(table, []),
-    [put_and_get("small values", key, #{a => 1, b => [x, y]}, 10000),
-     put_and_get("4 KiB of atoms", key, Atoms, 100),
-     put_and_get("63 KiB", key, Bytes(63 bsl 10), 100),
-     put_and_get("16 MiB", key, Bytes(16 bsl 20), 2),
-     put_and_get("a list of 100,000", key, lists:seq(1, 100000), 2),
-     put_and_get("a key of 30 references", [make_ref() || _ <- lists:seq(1, 30)], 1, 100),
-     put_and_get("a key that is a map of 200", maps:from_keys(lists:seq(1, 200), []), 1, 100),
-     put_and_get("a key of 60 KiB", lists:seq(1, 15000), 1, 10),
-     {"insert of 10,000 objects", fun() -> ram_ets:insert(table, Objects) end},
-     {"select over 10,000 objects", fun() -> ram_ets:match(table, {'$1', 1}) end}].
-
-put_and_get(Title, Key, Value, Reads) ->
-    Patient = #{timeout => infinity},
-    {"put and get: " ++ Title,
-     fun() ->
-         ok = ram:put(Key, Value, Patient),
-         repeat(Reads, fun() -> {ok, _} = ram:fetch(Key, Patient) end)
-     end}.
-
-longest_step(Fun) ->
-    {Pid, Monitor} = spawn_monitor(fun() -> receive go -> Fun() end end),
-    1 = erlang:trace(Pid, true, [running, exiting, scheduler_id, monotonic_timestamp]),
-    Pid ! go,
-    receive {'DOWN', Monitor, _, _, Reason} -> normal = Reason end,
-    Delivered = erlang:trace_delivered(Pid),
-    receive {trace_delivered, _, Delivered} -> ok end,
-    erlang:convert_time_unit(lists:max(steps(Pid, none)), nanosecond, microsecond).
-
-%% Dirty schedulers have the id 0.
-steps(Pid, Since) ->
-    receive
-        {trace_ts, Pid, in, _, Scheduler, Time} when Scheduler > 0 -> steps(Pid, Time);
-        {trace_ts, Pid, _, _, _, Time} when Since =/= none -> [Time - Since | steps(Pid, none)];
-        {trace_ts, Pid, _, _, _, _} -> steps(Pid, none)
-    after 0 -> []
-    end.

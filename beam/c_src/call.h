@@ -24,18 +24,23 @@ inline constexpr size_t kCopyBytesPerPercent = 2048;
 // run inside the call that passed it, and enif_send() must then be given that call's environment.
 inline thread_local ErlNifEnv* calling_env = nullptr;
 
-// Runs a NIF. No exception crosses into the VM.
+// Runs a NIF that starts nothing with a callback. No exception crosses into the VM.
 template <Nif kNif>
-Term enter(ErlNifEnv* env, int /*count*/, const Term* arguments) {
-  calling_env = env;
-  Term result = 0;
+Term enter_without_callbacks(ErlNifEnv* env, int /*count*/, const Term* arguments) {
   try {
-    result = kNif(env, arguments);
+    return kNif(env, arguments);
   } catch (const std::bad_alloc&) {
-    result = enif_raise_exception(env, make_atom(env, "system_limit"));
+    return enif_raise_exception(env, make_atom(env, "system_limit"));
   } catch (...) {
-    result = enif_make_badarg(env);
+    return enif_make_badarg(env);
   }
+}
+
+// Runs any NIF.
+template <Nif kNif>
+Term enter(ErlNifEnv* env, int count, const Term* arguments) {
+  calling_env = env;
+  const Term result = enter_without_callbacks<kNif>(env, count, arguments);
   calling_env = nullptr;
   return result;
 }
@@ -54,6 +59,12 @@ Term restart_dirty(ErlNifEnv* env, const char* name, int count, const Term* argu
 inline void charge(ErlNifEnv* env, size_t percent) {
   if (percent == 0 || !on_normal_scheduler()) return;
   enif_consume_timeslice(env, static_cast<int>(std::min<size_t>(percent, 100)));
+}
+
+// Charges for encoding or decoding that many bytes.
+inline void charge_codec(ErlNifEnv* env, size_t bytes) {
+  constexpr size_t kBytesPerPercent = 64;
+  charge(env, (bytes + kBytesPerPercent / 2) / kBytesPerPercent);
 }
 
 // {error, Code, Text}

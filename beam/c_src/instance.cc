@@ -1,6 +1,6 @@
 #include "beam/c_src/instance.h"
 
-#include <array>
+#include <forward_list>
 #include <mutex>
 #include <thread>
 #include <utility>
@@ -12,18 +12,35 @@ struct alignas(64) PinCounter {
   std::atomic<uint32_t> pins{0};
 };
 
-// Threads beyond this many share counters, which is only slower.
-std::array<PinCounter, 256> pin_counters;
-std::atomic<size_t> threads_seen{0};
+// One counter for each of the VM's threads that has made a call. Never destroyed, like the node.
+struct PinCounters {
+  std::mutex mutex;
+  std::forward_list<PinCounter> all;
+};
+
+PinCounters& pin_counters() {
+  static auto* const counters = new PinCounters;
+  return *counters;
+}
 
 // Never destroyed at exit: the VM may halt while other schedulers still use it.
 std::atomic<Node*> current_node{nullptr};
+std::atomic<uint32_t> starts{0};
 std::mutex life_mutex;  // serializes start and stop
 
 std::atomic<uint32_t>& pins_of_this_thread() {
   thread_local PinCounter* counter = nullptr;
-  if (counter == nullptr) counter = &pin_counters[threads_seen++ % pin_counters.size()];
+  if (PinCounter* const known = counter) return known->pins;
+  const std::lock_guard lock(pin_counters().mutex);
+  counter = &pin_counters().all.emplace_front();
   return counter->pins;
+}
+
+void wait_until_unpinned() {
+  const std::lock_guard lock(pin_counters().mutex);
+  for (const PinCounter& counter : pin_counters().all) {
+    while (counter.pins.load() != 0) std::this_thread::yield();
+  }
 }
 
 }  // namespace
@@ -35,7 +52,12 @@ PinnedNode::PinnedNode() : pins_(pins_of_this_thread()) {
 }
 
 PinnedNode::~PinnedNode() {
-  pins_.fetch_sub(1, std::memory_order_release);
+  // relaxed: only this thread writes the counter.
+  pins_.store(pins_.load(std::memory_order_relaxed) - 1, std::memory_order_release);
+}
+
+uint64_t epoch_of(const Node& node) {
+  return uint64_t{starts.load()} << 32 | node.place().cluster;
 }
 
 Status start_node(NodeOptions options) {
@@ -43,6 +65,7 @@ Status start_node(NodeOptions options) {
   if (current_node.load() != nullptr) return Status::invalid("the node is already running");
   Result<std::unique_ptr<Node>> started = Node::start(std::move(options));
   if (!started.ok()) return started.status();
+  ++starts;
   current_node.store(started->release());
   return {};
 }
@@ -54,9 +77,7 @@ Status stop_node() {
   // First, because the node answers reads while it leaves.
   Status left = node->stop();
   current_node.store(nullptr);
-  for (const PinCounter& counter : pin_counters) {
-    while (counter.pins.load() != 0) std::this_thread::yield();
-  }
+  wait_until_unpinned();
   return left;
 }
 

@@ -31,6 +31,10 @@ class PinnedNode {
   Node* node_ = nullptr;
 };
 
+// Revisions can be compared only within one epoch. It changes when the node is started, and when it
+// enters another cluster, as after a recovery. Never 0. Requires that the node is pinned.
+uint64_t epoch_of(const Node& node);
+
 // Both block: dirty schedulers only.
 Status start_node(NodeOptions options);
 Status stop_node();

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/limits.h"
-#include "beam/c_src/call.h"
+#include "beam/c_src/external_format.h"
 
 namespace ram::beam {
 namespace {
@@ -20,8 +20,6 @@ constexpr uint8_t kEscapedBinary = 255;
 
 constexpr int kDepthMax = 100;
 constexpr size_t kBignumBytesMax = 4000;  // its exponent must fit into 15 bits
-// A key of this size takes at most about 0.1 ms, whatever it is made of.
-constexpr size_t kInlineKeyBytesMax = 1024;
 
 enum Tag : uint8_t {
   kNegative = 0x02,
@@ -41,34 +39,6 @@ enum Tag : uint8_t {
   kBits = 0x59,
 };
 
-// Tags of Erlang's external term format.
-enum ExternalTag : uint8_t {
-  kBitBinaryExt = 77,
-  kNewPidExt = 88,
-  kNewPortExt = 89,
-  kNewerReferenceExt = 90,
-  kAtomExt = 100,
-  kSmallBigExt = 110,
-  kLargeBigExt = 111,
-  kExportExt = 113,
-  kSmallAtomExt = 115,
-  kAtomUtf8Ext = 118,
-  kSmallAtomUtf8Ext = 119,
-  kV4PortExt = 120,
-};
-
-std::string_view take_bytes(std::string_view& in, size_t count) {
-  const std::string_view taken = in.substr(0, count);
-  in.remove_prefix(taken.size());
-  return taken;
-}
-
-uint64_t take_word(std::string_view& in, size_t bytes) {
-  uint64_t word = 0;
-  for (const char byte : take_bytes(in, bytes)) word = word << 8 | static_cast<uint8_t>(byte);
-  return word;
-}
-
 // A closure must not be serialized, because it can be of any size. The NIF interface tells the two
 // kinds apart only in print: `fun m:f/1`, and `#Fun<...>` without the captured terms.
 bool is_external_fun(Term fun) {
@@ -79,46 +49,34 @@ bool is_external_fun(Term fun) {
 
 }  // namespace
 
-KeyEncoder::Outcome KeyEncoder::encode(Term term) {
+bool KeyEncoder::encode(Term term) {
   if (ErlNifBinary binary; enif_inspect_binary(env_, term, &binary) != 0) {
     key_ = view_of(binary);
-    if (key_.size() > kKeyBytesMax) return Outcome::kInvalid;
-    if (key_.empty() || key_.front() == kEscape) {
-      add_byte(kEscape);
-      add_byte(kEscapedBinary);
-      key_ = out_.append(key_);
-    }
+    if (key_.size() > kKeyBytesMax) return false;
+    if (!key_.empty() && key_.front() != kEscape) return true;
+    add_byte(kEscape);
+    add_byte(kEscapedBinary);
+    out_.append(key_);
   } else {
     add_byte(kEscape);
     add_byte(kKeyVersion);
-    if (!add_term(term, Place::kValue, 0)) return slow_ ? Outcome::kSlow : Outcome::kInvalid;
-    key_ = out_.append(trailer_);
+    if (!add_term(term, Place::kValue, 0)) return false;
+    if (!trailer_.empty()) out_.append(trailer_);
   }
-  return key_.size() <= kKeyBytesMax ? Outcome::kEncoded : Outcome::kInvalid;
+  key_ = out_.view();
+  return key_.size() <= kKeyBytesMax;
 }
 
-bool KeyEncoder::may_take_long() {
-  slow_ = on_normal_scheduler();
-  return !slow_;
-}
-
-bool KeyEncoder::has_room(size_t bytes) {
-  const size_t size = out_.size() + bytes;
-  return size <= kInlineKeyBytesMax || (size <= kKeyBytesMax && may_take_long());
+bool KeyEncoder::has_room(size_t bytes) const {
+  return out_.size() + bytes <= kKeyBytesMax;
 }
 
 // NOLINTBEGIN(misc-no-recursion): bounded by kDepthMax
 bool KeyEncoder::add_term(Term term, Place place, int depth) {
-  if (depth > kDepthMax) return false;
-  for (Term head = 0; enif_get_list_cell(env_, term, &head, &term) != 0;) {
-    add_byte(kCons);
-    if (!add_term(head, place, depth + 1)) return false;
-  }
-  if (!has_room(1)) return false;
+  if (depth > kDepthMax || !has_room(1)) return false;
   switch (enif_term_type(env_, term)) {
     case ERL_NIF_TERM_TYPE_LIST:
-      add_byte(kNil);
-      return true;
+      return add_list(term, place, depth);
     case ERL_NIF_TERM_TYPE_FLOAT:
       add_float(term, place);
       return true;
@@ -143,11 +101,25 @@ bool KeyEncoder::add_term(Term term, Place place, int depth) {
   }
 }
 
+bool KeyEncoder::add_list(Term term, Place place, int depth) {
+  for (Term head = 0; enif_get_list_cell(env_, term, &head, &term) != 0;) {
+    add_byte(kCons);
+    if (!add_term(head, place, depth + 1)) return false;
+  }
+  if (enif_is_empty_list(env_, term) == 0) return add_term(term, place, depth);
+  add_byte(kNil);
+  return true;
+}
+
 bool KeyEncoder::add_tuple(Term term, Place place, int depth) {
   const std::span<const Term> elements = get_tuple(env_, term);
   add_byte(kTuple);
   add_count(elements.size());
-  return std::ranges::all_of(elements, [&](Term each) { return add_term(each, place, depth + 1); });
+  // NOLINTNEXTLINE(readability-use-anyofallof): that is unrolled, and slower for short tuples
+  for (const Term each : elements) {
+    if (!add_term(each, place, depth + 1)) return false;
+  }
+  return true;
 }
 
 // The order of iteration differs between releases and between runs, so the keys are sorted.
@@ -169,7 +141,7 @@ bool KeyEncoder::add_map(Term term, Place place, int depth) {
   while (enif_map_iterator_get_pair(env_, &iterator, &key, &value) != 0) {
     const size_t key_start = out_.size();
     if (!add_term(key, Place::kMapKey, depth + 1)) break;
-    pairs.emplace_back(out_.substr(key_start), value);
+    pairs.emplace_back(out_.view().substr(key_start), value);
     enif_map_iterator_next(env_, &iterator);
   }
   enif_map_iterator_destroy(env_, &iterator);
@@ -178,27 +150,23 @@ bool KeyEncoder::add_map(Term term, Place place, int depth) {
   std::ranges::sort(pairs, {}, &Pair::first);
   // Since OTP 27 a map can have both 0.0 and -0.0, which are one key here.
   if (std::ranges::adjacent_find(pairs, {}, &Pair::first) != pairs.end()) return false;
-  out_.resize(start);
-  for (const Pair& pair : pairs) out_ += pair.first;
+  out_.truncate(start);
+  for (const Pair& pair : pairs) out_.append(pair.first);
   return std::ranges::all_of(
       pairs, [&](const Pair& pair) { return add_term(pair.second, place, depth + 1); });
 }
 // NOLINTEND(misc-no-recursion)
 
-bool KeyEncoder::add_integer(Term term) {
+inline bool KeyEncoder::add_integer(Term term) {
   if (ErlNifSInt64 number = 0; enif_get_int64(env_, term, &number) != 0) {
     const auto bits = static_cast<uint64_t>(number);
     add_number(number < 0, number < 0 ? 0 - bits : bits, 0);
     return true;
   }
-  // The NIF interface does not tell the size of a bignum, but it compares one in constant time.
-  constexpr double kShort = 1e100;
-  const bool is_short = enif_compare(term, enif_make_double(env_, kShort)) < 0 &&
-                        enif_compare(term, enif_make_double(env_, -kShort)) > 0;
-  return (is_short || may_take_long()) && add_external(term);
+  return add_external(term);
 }
 
-bool KeyEncoder::add_atom(Term term) {
+inline bool KeyEncoder::add_atom(Term term) {
   std::array<char, 256> name;  // NOLINT(*-member-init): filled by the next call
   const int size = enif_get_atom(env_, term, name.data(), name.size(), ERL_NIF_LATIN1);
   if (size == 0) return add_external(term);  // OTP 25 hands out Latin-1 names only
@@ -209,7 +177,7 @@ bool KeyEncoder::add_atom(Term term) {
 
 bool KeyEncoder::add_bitstring(Term term) {
   ErlNifBinary binary;
-  if (enif_inspect_binary(env_, term, &binary) == 0) return may_take_long() && add_external(term);
+  if (enif_inspect_binary(env_, term, &binary) == 0) return add_external(term);
   if (!has_room(binary.size)) return false;
   add_byte(kBits);
   add_text(view_of(binary));
@@ -326,7 +294,7 @@ void KeyEncoder::add_float(Term term, Place place) {
 }
 
 // The number is magnitude * 2^scale.
-void KeyEncoder::add_number(bool negative, uint64_t magnitude, int scale) {
+inline void KeyEncoder::add_number(bool negative, uint64_t magnitude, int scale) {
   if (magnitude == 0) {
     add_byte(kZero);
     return;
@@ -334,15 +302,17 @@ void KeyEncoder::add_number(bool negative, uint64_t magnitude, int scale) {
   const int leading_zeros = std::countl_zero(magnitude);
   const size_t start = begin_number(negative, 64 - leading_zeros + scale);
   uint64_t digits = magnitude << leading_zeros << 1;  // without the leading one
+  char* at = out_.reserve(10);                        // 63 digits, 7 in a byte
   for (bool more = true; more; digits <<= 7) {
     more = (digits << 7) != 0;
-    add_byte(digits >> 57 << 1 | (more ? 1U : 0U));
+    *at++ = static_cast<char>(digits >> 57 << 1 | (more ? 1U : 0U));
   }
+  out_.set_end(at);
   end_number(negative, start);
 }
 
 // Returns where the magnitude starts.
-size_t KeyEncoder::begin_number(bool negative, int exponent) {
+inline size_t KeyEncoder::begin_number(bool negative, int exponent) {
   if (negative) add_byte(kNegative);
   const size_t start = out_.size();
   if (exponent >= 1 && exponent <= 64) {
@@ -354,7 +324,7 @@ size_t KeyEncoder::begin_number(bool negative, int exponent) {
   return start;
 }
 
-void KeyEncoder::end_number(bool negative, size_t start) {
+inline void KeyEncoder::end_number(bool negative, size_t start) {
   if (!negative) return;
   for (size_t i = start; i < out_.size(); ++i) out_[i] = static_cast<char>(~out_[i]);
 }
@@ -365,23 +335,25 @@ void KeyEncoder::add_external_atom(std::string_view& in) {
   add_text(take_bytes(in, size), /*is_latin1=*/tag == kAtomExt || tag == kSmallAtomExt);
 }
 
-void KeyEncoder::add_text(std::string_view bytes, bool is_latin1) {
+inline void KeyEncoder::add_text(std::string_view bytes, bool is_latin1) {
+  char* at = out_.reserve(2 * bytes.size() + 1);
   for (const char each : bytes) {
     const auto byte = static_cast<uint8_t>(each);
     if (byte < 2) {
-      add_byte(1);
-      add_byte(byte + 1U);
+      *at++ = 1;
+      *at++ = static_cast<char>(byte + 1);
     } else if (is_latin1 && byte >= 0x80) {
-      add_byte(0xC0U | byte >> 6U);
-      add_byte(0x80U | (byte & 0x3FU));
+      *at++ = static_cast<char>(0xC0U | byte >> 6U);
+      *at++ = static_cast<char>(0x80U | (byte & 0x3FU));
     } else {
-      add_byte(byte);
+      *at++ = each;
     }
   }
-  add_byte(0);
+  *at++ = 0;
+  out_.set_end(at);
 }
 
-void KeyEncoder::add_count(size_t count) {
+inline void KeyEncoder::add_count(size_t count) {
   constexpr size_t kLong = 255;
   add_byte(std::min(count, kLong));
   if (count >= kLong) add_word(count, 4);

@@ -3,7 +3,8 @@
 // The bytes are the same on every OTP release, which those of term_to_binary are not, and their
 // order is the order of the terms.
 //
-// An encoder belongs to one NIF call, and encodes one key.
+// An encoder belongs to one NIF call, and encodes one key. Its time grows with the term, even with
+// one that it refuses: ram_cost says which keys a normal scheduler may encode.
 #pragma once
 
 #include <cstddef>
@@ -11,21 +12,17 @@
 #include <string>
 #include <string_view>
 
+#include "beam/c_src/key_buffer.h"
 #include "beam/c_src/terms.h"
 
 namespace ram::beam {
 
 class KeyEncoder {
  public:
-  enum class Outcome : uint8_t {
-    kEncoded,
-    kInvalid,  // a local fun, nested too deeply, or too long
-    kSlow,     // too much work for a normal scheduler; encode it on a dirty one
-  };
-
   explicit KeyEncoder(ErlNifEnv* env) : env_(env) {}
 
-  Outcome encode(Term term);
+  // Returns false if the term has a local fun, is nested too deeply, or is too long.
+  [[nodiscard]] bool encode(Term term);
   // Valid while the encoder and the term live.
   std::string_view key() const { return key_; }
 
@@ -33,8 +30,9 @@ class KeyEncoder {
   // Among the keys of a map, all integers sort before all floats.
   enum class Place : uint8_t { kValue, kMapKey };
 
-  // These return false to give up, and set slow_ if a dirty scheduler could go on.
+  // These return false to give up.
   bool add_term(Term term, Place place, int depth);
+  bool add_list(Term term, Place place, int depth);
   bool add_tuple(Term term, Place place, int depth);
   bool add_map(Term term, Place place, int depth);
   bool add_integer(Term term);
@@ -42,8 +40,7 @@ class KeyEncoder {
   bool add_bitstring(Term term);
   bool add_external(Term term);
   bool add_bignum(std::string_view magnitude, bool negative);
-  bool has_room(size_t bytes);
-  bool may_take_long();
+  bool has_room(size_t bytes) const;
 
   void add_float(Term term, Place place);
   void add_number(bool negative, uint64_t magnitude, int scale);
@@ -56,10 +53,9 @@ class KeyEncoder {
   void add_byte(uint64_t byte) { out_.push_back(static_cast<char>(byte)); }
 
   ErlNifEnv* env_;
-  std::string out_;
+  KeyBuffer out_;
   std::string trailer_;
   std::string_view key_;
-  bool slow_ = false;
 };
 
 }  // namespace ram::beam

@@ -14,7 +14,9 @@ int load(ErlNifEnv* env, void** /*data*/, Term /*info*/) {
            .stored = make_atom(env, "stored"),
            .stopped = make_atom(env, "stopped"),
            .lease = make_atom(env, "lease"),
-           .bad_key = make_atom(env, "bad_key")};
+           .bad_key = make_atom(env, "bad_key"),
+           .if_epoch = make_atom(env, "if_epoch"),
+           .default_table = make_atom(env, "default_table")};
   return nif::open_watch_type(env) ? 0 : 1;
 }
 
@@ -30,13 +32,19 @@ constexpr unsigned kDirtyIo = ERL_NIF_DIRTY_JOB_IO_BOUND;
 // NOLINTNEXTLINE(*-avoid-c-arrays): ERL_NIF_INIT takes its size
 ErlNifFunc functions[] = {
     {"encode_key", 1, enter<nif::encode_key>, 0},
-    {"fetch", 3, enter<nif::fetch>, 0},
+    {"encode_key_dirty", 1, enter<nif::encode_key>, kDirtyCpu},
+    {"encode_term_dirty", 1, enter<nif::encode_term>, kDirtyCpu},
+    {"decode_term", 1, enter<nif::decode_term>, 0},
+    {"send_dirty", 2, enter<nif::send_term>, kDirtyCpu},
+    {"epoch", 0, enter<nif::epoch>, 0},
+    {"fetch", 3, enter_without_callbacks<nif::fetch>, 0},
     {"read", 3, enter<nif::read>, 0},
     {"scan", 2, enter<nif::scan>, kDirtyCpu},
     {"await_key", 4, enter<nif::await_key>, 0},
     {"fence", 2, enter<nif::fence>, 0},
     {"table_size", 3, enter<nif::table_size>, 0},
     {"commit", 3, enter<nif::commit>, 0},
+    {"commit_dirty", 3, enter<nif::commit>, kDirtyCpu},
     {"new_owner", 1, enter<nif::new_owner>, kDirtyIo},
     {"drop_owner", 0, enter<nif::drop_owner>, kDirtyIo},
     {"watch", 2, enter<nif::watch>, kDirtyIo},

@@ -5,8 +5,14 @@
 
 namespace ram::beam::nif {
 
-// reads.cc
+// codec.cc
 Term encode_key(ErlNifEnv* env, const Term* arguments);
+Term encode_term(ErlNifEnv* env, const Term* arguments);
+Term decode_term(ErlNifEnv* env, const Term* arguments);
+Term send_term(ErlNifEnv* env, const Term* arguments);
+
+// reads.cc
+Term epoch(ErlNifEnv* env, const Term* arguments);
 Term fetch(ErlNifEnv* env, const Term* arguments);
 Term read(ErlNifEnv* env, const Term* arguments);
 Term scan(ErlNifEnv* env, const Term* arguments);

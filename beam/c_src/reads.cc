@@ -5,6 +5,7 @@
 #include <optional>
 #include <unordered_set>
 
+#include "beam/c_src/external.h"
 #include "beam/c_src/instance.h"
 #include "beam/c_src/key.h"
 #include "beam/c_src/nifs.h"
@@ -12,14 +13,7 @@
 namespace ram::beam::nif {
 namespace {
 
-constexpr uint8_t kObjectMark = 130;
-constexpr uint8_t kExternalMark = 131;
-constexpr uint8_t kCompressedTag = 80;
-
-// Larger values are decoded by binary_to_term/1, which yields.
-constexpr size_t kInlineDecodeBytesMax = 4096;
-// What one percent of a time slice encodes or decodes.
-constexpr size_t kCodecBytesPerPercent = 64;
+constexpr char kObjectMark = static_cast<char>(130);
 
 // A chunk of a scan ends after about this much.
 constexpr size_t kScanRows = 512;
@@ -38,19 +32,13 @@ std::optional<int64_t> parse_integer(std::string_view text) {
 
 // The quick cases of ram_value:decode/1. The others are returned as {stored, Bytes}.
 Term decode_value(ErlNifEnv* env, std::string_view value) {
-  const auto* const bytes = reinterpret_cast<const uint8_t*>(value.data());
-  if (value.empty() || (bytes[0] != kExternalMark && bytes[0] != kObjectMark)) {
+  if (!value.starts_with(kExternalMark) && !value.starts_with(kObjectMark)) {
     const std::optional<int64_t> number = parse_integer(value);
     return make_tuple(env, atoms.ok,
                       number ? enif_make_int64(env, *number) : make_binary(env, value));
   }
-  if (bytes[0] == kExternalMark && value.size() > 1 && value.size() <= kInlineDecodeBytesMax &&
-      bytes[1] != kCompressedTag) {
-    charge(env, value.size() / kCodecBytesPerPercent);
-    Term term = 0;
-    if (enif_binary_to_term(env, bytes, value.size(), &term, 0) == value.size()) {
-      return make_tuple(env, atoms.ok, term);
-    }
+  if (is_quick_to_decode(value)) {
+    if (const auto term = decode_external(env, value)) return make_tuple(env, atoms.ok, *term);
   }
   return make_tuple(env, atoms.stored, make_binary(env, value));
 }
@@ -61,22 +49,17 @@ bool is_too_large_here(const std::optional<Found>& found) {
 
 }  // namespace
 
-Term encode_key(ErlNifEnv* env, const Term* arguments) {
-  KeyEncoder encoder(env);
-  const KeyEncoder::Outcome outcome = encoder.encode(arguments[0]);
-  if (outcome == KeyEncoder::Outcome::kInvalid) return atoms.bad_key;
-  if (outcome == KeyEncoder::Outcome::kSlow) {
-    return restart_dirty<encode_key>(env, "encode_key", 1, arguments);
-  }
-  charge(env, encoder.key().size() / kCodecBytesPerPercent);
-  return make_binary(env, encoder.key());
+Term epoch(ErlNifEnv* env, const Term* /*arguments*/) {
+  const PinnedNode node;
+  return enif_make_uint64(env, node ? epoch_of(*node) : 0);
 }
 
 Term fetch(ErlNifEnv* env, const Term* arguments) {
-  const std::string_view table = get_bytes(env, arguments[0]);
+  const std::string_view table =
+      arguments[0] == atoms.default_table ? "0" : get_bytes(env, arguments[0]);
   KeyEncoder encoder(env);
-  if (encoder.encode(arguments[1]) != KeyEncoder::Outcome::kEncoded) return atoms.wait;
-  charge(env, encoder.key().size() / kCodecBytesPerPercent);
+  if (!encoder.encode(arguments[1])) return atoms.wait;
+  charge_codec(env, encoder.key().size());
   const PinnedNode node;
   if (!node) return atoms.wait;
   if (arguments[2] == atoms.lease && !node->may_read(table, encoder.key())) return atoms.wait;

@@ -5,6 +5,7 @@
 #include <erl_nif.h>
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstdint>
 #include <exception>
@@ -65,13 +66,15 @@ inline Term make_boolean(ErlNifEnv* env, bool value) {
 
 inline Term make_binary(ErlNifEnv* env, std::string_view bytes) {
   Term term = 0;
-  std::ranges::copy(bytes, reinterpret_cast<char*>(enif_make_new_binary(env, bytes.size(), &term)));
+  // Not std::ranges::copy, which GCC 12 compiles to a loop over single bytes here.
+  bytes.copy(reinterpret_cast<char*>(enif_make_new_binary(env, bytes.size(), &term)), bytes.size());
   return term;
 }
 
 template <class... Terms>
 Term make_tuple(ErlNifEnv* env, Terms... elements) {
-  return enif_make_tuple(env, sizeof...(elements), Term{elements}...);
+  const std::array<Term, sizeof...(elements)> array{Term{elements}...};
+  return enif_make_tuple_from_array(env, array.data(), array.size());
 }
 
 inline Term make_list(ErlNifEnv* env, const std::vector<Term>& elements) {
@@ -80,7 +83,7 @@ inline Term make_list(ErlNifEnv* env, const std::vector<Term>& elements) {
 
 // The atoms of the hot paths, made once when the library is loaded.
 struct Atoms {
-  Term ok, error, none, wait, stored, stopped, lease, bad_key;
+  Term ok, error, none, wait, stored, stopped, lease, bad_key, if_epoch, default_table;
 };
 inline Atoms atoms;
 

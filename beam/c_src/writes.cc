@@ -4,6 +4,7 @@
 #include <array>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <utility>
 
 #include "base/limits.h"
@@ -13,8 +14,6 @@
 namespace ram::beam::nif {
 namespace {
 
-// A longer batch is built on a dirty scheduler.
-constexpr size_t kInlineOperationsMax = 256;
 constexpr size_t kOperationsPerPercent = 8;
 
 struct OwnerSlot {
@@ -84,16 +83,26 @@ bool add_operation(ErlNifEnv* env, std::span<const Term> operation, Batch& batch
   return true;
 }
 
+// The epoch of an operation {if_epoch, Epoch}; nothing for any other.
+std::optional<uint64_t> required_epoch(ErlNifEnv* env, std::span<const Term> operation) {
+  if (operation.size() != 2 || operation[0] != atoms.if_epoch) return std::nullopt;
+  return get_unsigned(env, operation[1]);
+}
+
 struct BatchSize {
   size_t operations = 0;
   size_t bytes = 0;
+
+  bool is_too_large() const {
+    return operations > kTransactionParts || bytes > kTransactionBytesMax;
+  }
 };
 
-// Stops counting after `operations_max`, and returns more than that.
-BatchSize size_of(ErlNifEnv* env, Term operations, size_t operations_max) {
+// Stops counting when the batch is too large.
+BatchSize size_of(ErlNifEnv* env, Term operations) {
   BatchSize size;
   Term operation = 0;
-  while (size.operations <= operations_max &&
+  while (!size.is_too_large() &&
          enif_get_list_cell(env, operations, &operation, &operations) != 0) {
     ++size.operations;
     for (const Term field : get_tuple(env, operation)) {
@@ -118,14 +127,9 @@ Term make_outcome(ErlNifEnv* env, const BatchResult& result) {
 }  // namespace
 
 Term commit(ErlNifEnv* env, const Term* arguments) {
-  const bool is_inline = on_normal_scheduler();
-  const BatchSize size =
-      size_of(env, arguments[2], is_inline ? kInlineOperationsMax : kTransactionParts);
-  if (is_inline && (size.operations > kInlineOperationsMax || size.bytes > kInlineCopyBytesMax)) {
-    return restart_dirty<commit>(env, "commit", 3, arguments);
-  }
+  const BatchSize size = size_of(env, arguments[2]);
   // Before anything is copied: a list can name one large binary many times.
-  if (size.operations > kTransactionParts || size.bytes > kTransactionBytesMax) {
+  if (size.is_too_large()) {
     Reply(env, arguments[0])
         .send(Status::invalid("a transaction has at most 32 MiB and 1,048,576 reads and writes"));
     return atoms.ok;
@@ -134,12 +138,19 @@ Term commit(ErlNifEnv* env, const Term* arguments) {
   const WriteOptions options{.timeout = get_timeout(env, arguments[1])};
   Batch batch;
   bool owner_holds = true;
+  std::optional<uint64_t> epoch;
   Term rest = arguments[2];
   for (Term operation = 0; enif_get_list_cell(env, rest, &operation, &rest) != 0;) {
-    owner_holds &= add_operation(env, get_tuple(env, operation), batch);
+    const std::span<const Term> fields = get_tuple(env, operation);
+    if (const auto required = required_epoch(env, fields)) {
+      epoch = required;
+    } else {
+      owner_holds &= add_operation(env, fields, batch);
+    }
   }
   if (enif_is_empty_list(env, rest) == 0) throw BadArgument();
   return ask_node(env, arguments[0], [&](Node& node, const Reply& reply) {
+    if (epoch && *epoch != epoch_of(node)) return reply.send(make_atom(env, "conflict"));
     owner_holds ? node.commit(std::move(batch), options, reply.with(make_outcome))
                 : reply.send(Status::invalid("the owner has lost its keys"));
   });

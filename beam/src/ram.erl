@@ -175,15 +175,19 @@ get(Key) ->
 %% @equiv get(Key, Default, #{})
 -spec get(key(), Default) -> value() | Default.
 get(Key, Default) ->
-    or_default(lookup(Key, #options{}), Default).
+    case ram_data:fetch(Key) of
+        {ok, Value} -> Value;
+        {stored, Bytes} -> ram_value:decode(Bytes);
+        error -> Default
+    end.
 
 %% @doc Returns the value of `Key', or `Default' if there is none.
 -spec get(key(), Default, options()) -> value() | Default.
 get(Key, Default, Options) ->
-    or_default(fetch(Key, Options), Default).
-
-or_default({ok, Value}, _) -> Value;
-or_default(error, Default) -> Default.
+    case fetch(Key, Options) of
+        {ok, Value} -> Value;
+        error -> Default
+    end.
 
 %% @equiv fetch(Key, #{})
 -spec fetch(key()) -> {ok, value()} | error.

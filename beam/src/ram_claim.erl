@@ -120,9 +120,9 @@ local_claims(Fun) ->
     end.
 
 erase_if(Matches, Table, Key, Deadline) ->
-    {Stored, Change} = ram_node:read(Table, Key, Deadline),
+    {Stored, Conditions} = ram_node:read_for_update(Table, Key, Deadline),
     Claim = decode(Stored),
-    Operations = [{if_unchanged, Table, Key, Change}, {erase, Table, Key}],
+    Operations = Conditions ++ [{erase, Table, Key}],
     case Claim =/= none andalso Matches(Claim) andalso ram_node:commit(Operations, Deadline) of
         false when Claim =:= none -> none;
         false -> {kept, Claim};
@@ -164,8 +164,8 @@ take(#claim{waits = Waits, deadline = Deadline} = Claim) ->
     end.
 
 try_take(#claim{table = Table, key = Key, deadline = Deadline} = Claim) ->
-    {Stored, Change} = ram_node:read(Table, Key, Deadline),
-    case holder(Stored) =:= undefined andalso write(Claim, Change) of
+    {Stored, Conditions} = ram_node:read_for_update(Table, Key, Deadline),
+    case holder(Stored) =:= undefined andalso write(Claim, Conditions) of
         false ->
             taken;
         conflict ->
@@ -175,11 +175,9 @@ try_take(#claim{table = Table, key = Key, deadline = Deadline} = Claim) ->
             Taken
     end.
 
-write(#claim{table = Table, key = Key, value = Value, deadline = Deadline}, Change) ->
+write(#claim{table = Table, key = Key, value = Value, deadline = Deadline}, Conditions) ->
     {Number, Owner} = ram_owner:current(),
-    Operations = [{if_unchanged, Table, Key, Change},
-                  {put, Table, Key, Value},
-                  {own, Table, Key, Number}],
+    Operations = Conditions ++ [{put, Table, Key, Value}, {own, Table, Key, Number}],
     try ram_node:commit(Operations, Deadline) of
         {ok, _, Token} -> {ok, Token, Owner};
         conflict -> conflict

@@ -7,11 +7,8 @@
 -behaviour(gen_server).
 
 -export([create_table/0, start_link/0]).
--export([await/1, enter/0, direct/2, leave/0, is_out/0, incarnation/0, other_clusters/0]).
+-export([await/1, enter/0, direct/2, leave/0, is_out/0, other_clusters/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
--export_type([incarnation/0]).
-
--type incarnation() :: reference() | none.
 
 -record(state, {
     %% What the running node's options were derived from.
@@ -28,7 +25,7 @@
     timer = none :: none | reference()
 }).
 
-%% Has `{out}' while the node is to stay out, `{incarnation, Ref}' and `{other_clusters, Nodes}'.
+%% Has `{out}' while the node is to stay out, and `{other_clusters, Nodes}'.
 -define(TABLE, ?MODULE).
 
 -define(WAITERS_TICK_MS, 10).
@@ -82,20 +79,12 @@ leave() ->
 is_out() ->
     ets:whereis(?TABLE) =:= undefined orelse ets:member(?TABLE, out).
 
-%% @doc Changes before each start of the node.
--spec incarnation() -> incarnation().
-incarnation() ->
-    lookup(incarnation, none).
-
 -spec other_clusters() -> [node()].
 other_clusters() ->
-    lookup(other_clusters, []).
-
-lookup(Key, Default) ->
     try
-        ets:lookup_element(?TABLE, Key, 2)
+        ets:lookup_element(?TABLE, other_clusters, 2)
     catch
-        error:badarg -> Default
+        error:badarg -> []
     end.
 
 %% Callbacks
@@ -175,7 +164,6 @@ start_node(State) ->
         false ->
             {ok, State};
         {ok, Options} ->
-            true = ets:insert(?TABLE, {incarnation, make_ref()}),
             started(ram_nif:start(Options), State);
         {error, Text} ->
             {error, {cannot_start, Text}}

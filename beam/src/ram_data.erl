@@ -3,27 +3,41 @@
 %% one, and to the node otherwise.
 -module(ram_data).
 
--export([fetch/2, read/2, commit/2, modify/3, scan/2, size/1]).
+-export([fetch/1, fetch/2, read/2, commit/2, modify/3, scan/2, size/1]).
 -export_type([cursor/0]).
 
 -compile({no_auto_import, [size/1]}).
+-compile({inline, [fetch/4]}).
 
 -include("ram.hrl").
 
 %% A transaction's own writes come with the first chunk, and the later chunks skip those keys.
 -type cursor() :: start | {Position :: non_neg_integer(), Skipped :: #{binary() => term()}}.
 
+%% @equiv fetch(Key, #options{})
+-spec fetch(term()) -> {ok, term()} | {stored, binary()} | error.
+fetch(Key) ->
+    fetch(default_table, Key, lease, #options{}).
+
 %% @doc Looks up a term. The value may still be encoded.
 -spec fetch(term(), ram_options:t()) -> {ok, term()} | {stored, binary()} | error.
-fetch(Key, #options{table = Table, raw = Raw, reads = Mode} = Options) ->
-    case Raw orelse get(?TRANSACTION) =/= undefined orelse ram_nif:fetch(Table, Key, Mode) of
-        Slow when Slow =:= true; Slow =:= wait ->
-            case read(ram_options:encode_key(Key, Options), Options) of
-                none -> error;
-                Bytes -> {stored, Bytes}
-            end;
-        Found ->
-            Found
+fetch(Key, #options{raw = true} = Options) ->
+    fetch_slowly(Key, Options);
+fetch(Key, #options{table = Table, reads = Mode} = Options) ->
+    fetch(Table, Key, Mode, Options).
+
+fetch(Table, Key, Mode, Options) ->
+    case get(?TRANSACTION) =:= undefined andalso ram_cost:is_small_key(Key) andalso
+        ram_nif:fetch(Table, Key, Mode)
+    of
+        Slow when Slow =:= false; Slow =:= wait -> fetch_slowly(Key, Options);
+        Found -> Found
+    end.
+
+fetch_slowly(Key, Options) ->
+    case read(ram_options:encode_key(Key, Options), Options) of
+        none -> error;
+        Bytes -> {stored, Bytes}
     end.
 
 -spec read(binary(), ram_options:t()) -> ram_node:stored().
@@ -63,7 +77,8 @@ scan(start, #options{table = Table} = Options) ->
             false -> #{}
         end,
     {Rows, Next} = scan({0, Own}, Options),
-    {[Row || {_, Stored} = Row <- maps:to_list(Own), Stored =/= none] ++ Rows, Next};
+    Add = fun(_, none, In) -> In; (Key, Stored, In) -> [{Key, Stored} | In] end,
+    {maps:fold(Add, Rows, Own), Next};
 scan({Position, Skipped}, #options{table = Table} = Options) ->
     {Rows, Next} =
         case ram_transaction:is_running() of

@@ -24,7 +24,8 @@ badarg(Text, Culprit) ->
     raise(badarg, [Text, ": ", Printed]).
 
 %% `io_lib' converts an integer in full before it cuts the text, which can take hours.
-abridge(Integer, _) when is_integer(Integer), abs(Integer) > ?INTEGER_MAX ->
+abridge(Integer, _) when is_integer(Integer),
+                         (Integer > ?INTEGER_MAX orelse Integer < -?INTEGER_MAX) ->
     huge_integer;
 abridge(Term, 0) when is_list(Term); is_tuple(Term); is_map(Term) ->
     '...';

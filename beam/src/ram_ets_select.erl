@@ -7,8 +7,12 @@
 
 -include("ram.hrl").
 
+%% The VM may copy an object of this size, as the result of a match, in one step.
+-define(COPY_BYTES_MAX, 8192).
+
 -record(query, {
-    spec :: ets:comp_match_spec(),
+    spec :: ets:match_spec(),
+    compiled :: ets:comp_match_spec() | undefined,
     options :: ram_options:t(),
     %% What is left to read: the keys that the specification binds, or the table from a cursor on.
     source :: {keys, [binary()]} | ram_data:cursor() | done
@@ -19,10 +23,12 @@
 
 -spec new(ets:match_spec(), pos_integer(), ram_options:t()) -> query().
 new([], _, Options) ->
-    #query{spec = ets:match_spec_compile([{'_', [], [false]}]), options = Options, source = done};
+    #query{spec = [], options = Options, source = done};
 new(Spec, KeyPosition, Options) ->
     try ets:match_spec_compile(Spec) of
-        Compiled -> #query{spec = Compiled, options = Options, source = source(Spec, KeyPosition)}
+        Compiled ->
+            #query{spec = Spec, compiled = Compiled, options = Options,
+                   source = source(Spec, KeyPosition)}
     catch
         error:badarg -> ram_error:badarg("not a match specification", Spec)
     end.
@@ -31,7 +37,7 @@ source(Spec, KeyPosition) ->
     Keys = [element(KeyPosition, Head) || {Head, _, _} <- Spec, is_tuple(Head),
                                           tuple_size(Head) >= KeyPosition],
     case length(Keys) =:= length(Spec) andalso lists:all(fun is_bound/1, Keys) of
-        true -> {keys, lists:usort([ram_nif:encode_key(Key) || Key <- Keys]) -- [bad_key]};
+        true -> {keys, lists:usort([ram_key:try_encode(Key) || Key <- Keys]) -- [bad_key]};
         false -> start
     end.
 
@@ -83,7 +89,7 @@ delete_if_selected(Candidates, #query{options = #options{table = Table} = Option
     length(Keys).
 
 selected_keys(Rows, Query) ->
-    [Key || {Key, _} = Row <- Rows, matches([Row], Query) =:= [true]].
+    [Key || {Key, _} = Row <- Rows, match(Row, Query) =:= [true]].
 
 next_rows(#query{source = {keys, Keys}, options = Options} = Query) ->
     {read_rows(Keys, Options), Query#query{source = done}};
@@ -94,6 +100,13 @@ next_rows(#query{source = Cursor, options = Options} = Query) ->
 read_rows(Keys, Options) ->
     [{Key, Value} || Key <- Keys, Value <- [ram_data:read(Key, Options)], Value =/= none].
 
-matches(Rows, #query{spec = Spec}) ->
-    Objects = [ram_value:decode_object(ram_key:decode(Key), Value) || {Key, Value} <- Rows],
-    ets:match_spec_run(Objects, Spec).
+%% Row by row, so that the process yields: decoding counts as work, and matching hardly does.
+matches(Rows, Query) ->
+    [Match || Row <- Rows, Match <- match(Row, Query)].
+
+match({Key, Value}, #query{spec = Spec, compiled = Compiled}) ->
+    Object = ram_value:decode_object(ram_key:decode(Key), Value),
+    case byte_size(Key) + byte_size(Value) =< ?COPY_BYTES_MAX of
+        true -> ets:match_spec_run([Object], Compiled);
+        false -> ram_ets_match:run(Object, Spec)
+    end.

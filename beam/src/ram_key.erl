@@ -2,9 +2,12 @@
 %% @doc Terms as keys: docs/formats/beam-key.md. The encoder is beam/c_src/key.cc.
 -module(ram_key).
 
--export([encode/1, raw/1, decode/1]).
+-export([encode/1, try_encode/1, raw/1, decode/1]).
 
 -define(KEY_BYTES_MAX, 65535).
+-define(BYTES_PER_REDUCTION, 16).
+%% The VM counts one for arithmetic on an integer of any size.
+-define(BIGNUM_REDUCTIONS, 100).
 
 -define(ESCAPE, 0).
 -define(VERSION, 1).
@@ -36,7 +39,7 @@
 
 -spec encode(term()) -> binary().
 encode(Key) ->
-    case ram_nif:encode_key(Key) of
+    case try_encode(Key) of
         bad_key ->
             ram_error:badarg("a key has at most 65,535 bytes when encoded, is nested at most 100 "
                              "deep, and contains no local fun", Key);
@@ -44,9 +47,20 @@ encode(Key) ->
             Bytes
     end.
 
+-spec try_encode(term()) -> binary() | bad_key.
+try_encode(Key) ->
+    case ram_cost:is_small_key(Key) of
+        true -> ram_nif:encode_key(Key);
+        false -> ram_nif:encode_key_dirty(Key)
+    end.
+
 -spec raw(binary()) -> binary().
-raw(Key) when is_binary(Key), byte_size(Key) =< ?KEY_BYTES_MAX -> Key;
-raw(Key) -> ram_error:badarg("a key of a raw table is a binary of at most 65,535 bytes", Key).
+raw(Key) when is_binary(Key), byte_size(Key) =< ?KEY_BYTES_MAX ->
+    %% A transaction hashes the key, which the VM does not count as work.
+    erlang:bump_reductions(1 + byte_size(Key) div ?BYTES_PER_REDUCTION),
+    Key;
+raw(Key) ->
+    ram_error:badarg("a key of a raw table is a binary of at most 65,535 bytes", Key).
 
 %% @doc Never fails. Redis clients can write any bytes; what is no encoding stays a binary.
 -spec decode(binary()) -> term().
@@ -101,7 +115,9 @@ term(<<?MAP, In/binary>>, Floats) ->
     {Size, AfterSize} = count(In),
     {Keys, AfterKeys} = terms(Size, AfterSize, Floats, []),
     {Values, Rest} = terms(Size, AfterKeys, Floats, []),
-    {maps:from_list(lists:zip(Keys, Values)), Rest};
+    %% Unlike maps:from_list/1, this yields.
+    Add = fun({Key, Value}, Map) -> Map#{Key => Value} end,
+    {lists:foldl(Add, #{}, lists:zip(Keys, Values)), Rest};
 term(<<?NIL, Rest/binary>>, _) ->
     {[], Rest};
 term(<<?CONS, In/binary>>, Floats) ->
@@ -166,6 +182,7 @@ exponent(<<Tag, Rest/binary>>, Mask) when Tag bxor Mask > ?FRACTION, Tag bxor Ma
     {(Tag bxor Mask) - ?FRACTION, Rest}.
 
 digits(<<Stored, Rest/binary>>, Mask, Mantissa, Scale) ->
+    _ = Mantissa > 1 bsl 64 andalso erlang:bump_reductions(?BIGNUM_REDUCTIONS),
     Byte = Stored bxor Mask,
     Longer = (Mantissa bsl 7) bor (Byte bsr 1),
     case Byte band 1 of

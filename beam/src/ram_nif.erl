@@ -4,16 +4,20 @@
 %% A function that takes a reference is asynchronous. The caller gets exactly one message
 %% `{Ref, Result | stopped | failure()}', by the timeout if the function has one. So callers wait
 %% without `after', and no reply can come late.
+%%
+%% Functions named `_dirty' run on a dirty scheduler. {@link ram_cost} says when to use them.
 -module(ram_nif).
 
--export([encode_key/1, fetch/3, read/3, scan/2, await_key/4, fence/2, table_size/3]).
--export([commit/3, new_owner/1, drop_owner/0, watch/2]).
+-export([encode_key/1, encode_key_dirty/1, encode_term_dirty/1, decode_term/1, send_dirty/2]).
+-export([epoch/0, fetch/3, read/3, scan/2, await_key/4, fence/2, table_size/3]).
+-export([commit/3, commit_dirty/3, new_owner/1, drop_owner/0, watch/2]).
 -export([start/1, stop/0, available_memory/0, set_join/1, status/1, members/1, evict/3, recover/2]).
--export_type([read_mode/0, revision/0, operation/0, outcome/0, failure/0]).
+-export_type([read_mode/0, epoch/0, revision/0, operation/0, outcome/0, failure/0]).
 
 -on_load(load/0).
 
 -type read_mode() :: lease | now.
+-type epoch() :: non_neg_integer().
 -type revision() :: non_neg_integer().
 -type milliseconds() :: non_neg_integer().
 
@@ -27,6 +31,7 @@
     | {clear, binary()}
     | {if_unchanged, binary(), binary(), revision()}
     | {if_unchanged, binary(), revision()}
+    | {if_epoch, epoch()}
     | {own, binary(), binary(), Owner :: pos_integer()}.
 
 %% The answer is that of the first edit: a value, or else a number.
@@ -47,9 +52,30 @@ load() ->
 -spec encode_key(term()) -> binary() | bad_key.
 encode_key(_Key) -> ?NIF.
 
-%% @doc The fast path of a read: encodes the key, and decodes a small value. It answers `wait' to
-%% everything that it cannot finish at once; then use {@link read/3}.
--spec fetch(binary(), term(), read_mode()) -> {ok, term()} | {stored, binary()} | error | wait.
+-spec encode_key_dirty(term()) -> binary() | bad_key.
+encode_key_dirty(_Key) -> ?NIF.
+
+%% @doc As `term_to_binary/1', which does not yield within a large tuple, map or integer.
+-spec encode_term_dirty(term()) -> binary().
+encode_term_dirty(_Term) -> ?NIF.
+
+%% @doc As `binary_to_term/1', for bytes that are exactly one term. It moves to a dirty scheduler by
+%% itself, so the bytes must start at a byte boundary, as stored ones do.
+-spec decode_term(binary()) -> {ok, term()} | error.
+decode_term(_Bytes) -> ?NIF.
+
+-spec send_dirty(pid(), term()) -> ok.
+send_dirty(_Pid, _Message) -> ?NIF.
+
+%% @doc Revisions can be compared only within one epoch. It changes when the node starts, stops, or
+%% enters another cluster, as after a recovery.
+-spec epoch() -> epoch().
+epoch() -> ?NIF.
+
+%% @doc The fast path of a read: encodes a small key, and decodes a small value. It answers `wait'
+%% to everything that it cannot finish at once; then use {@link read/3}.
+-spec fetch(binary() | default_table, term(), read_mode()) ->
+    {ok, term()} | {stored, binary()} | error | wait.
 fetch(_Table, _Key, _Mode) -> ?NIF.
 
 %% @doc Returns the value, and the revision that last changed the key. After `wait', call
@@ -76,6 +102,9 @@ table_size(_Ref, _Timeout, _Table) -> ?NIF.
 %% @doc Answers with an {@link outcome()}.
 -spec commit(reference(), milliseconds(), [operation()]) -> ok.
 commit(_Ref, _Timeout, _Operations) -> ?NIF.
+
+-spec commit_dirty(reference(), milliseconds(), [operation()]) -> ok.
+commit_dirty(_Ref, _Timeout, _Operations) -> ?NIF.
 
 %% @doc Replaces this VM's owner. `Pid' is sent `owner_lost' when the new one loses its keys.
 -spec new_owner(pid()) -> {ok, pos_integer()} | stopped | failure().

@@ -3,7 +3,7 @@
 %% still joining, and raise its failures as errors. They know nothing of transactions.
 -module(ram_node).
 
--export([read/3, read_now/2, scan/2, fence/1, table_size/2, commit/2, watch/3]).
+-export([read/3, read_for_update/3, read_now/2, scan/2, fence/1, table_size/2, commit/2, watch/3]).
 -export([status/0, members/0, ask/1, no_cluster/0]).
 -export_type([stored/0]).
 
@@ -19,6 +19,16 @@ read(Table, Key, Deadline) ->
             Await = fun(Ref, Timeout) -> ram_nif:await_key(Ref, Timeout, Table, Key) end,
             ok = call(read, Await, Deadline),
             read_now(Table, Key)
+    end.
+
+%% @doc A linearizable read. Also returns the conditions for a commit that depends on it.
+-spec read_for_update(binary(), binary(), ram_deadline:t()) -> {stored(), [ram_nif:operation()]}.
+read_for_update(Table, Key, Deadline) ->
+    Epoch = ram_nif:epoch(),
+    {Stored, Change} = read(Table, Key, Deadline),
+    case ram_nif:epoch() of
+        Epoch -> {Stored, [{if_epoch, Epoch}, {if_unchanged, Table, Key, Change}]};
+        _ -> read_for_update(Table, Key, Deadline)
     end.
 
 %% @doc Reads what this node has applied.
@@ -42,7 +52,12 @@ table_size(Table, Deadline) ->
 
 -spec commit([ram_nif:operation()], ram_deadline:t()) -> ram_nif:outcome().
 commit(Operations, Deadline) ->
-    call(write, fun(Ref, Timeout) -> ram_nif:commit(Ref, Timeout, Operations) end, Deadline).
+    Commit =
+        case ram_cost:is_small_commit(Operations) of
+            true -> fun(Ref, Timeout) -> ram_nif:commit(Ref, Timeout, Operations) end;
+            false -> fun(Ref, Timeout) -> ram_nif:commit_dirty(Ref, Timeout, Operations) end
+        end,
+    call(write, Commit, Deadline).
 
 %% @doc See {@link ram_nif:watch/2}. Changes that were acknowledged earlier are not sent.
 -spec watch(binary(), binary() | all, ram_deadline:t()) -> reference().

@@ -11,8 +11,7 @@
 -include("ram.hrl").
 
 -record(run, {
-    %% Revisions count anew when the node is restarted.
-    incarnation :: ram_cluster:incarnation(),
+    epoch :: ram_nif:epoch(),
     revision :: ram_nif:revision(),
     %% The last change of each key and each whole table that was read.
     guards = #{} :: #{{binary(), binary()} | binary() => ram_nif:revision()},
@@ -63,10 +62,10 @@ attempt(Fun, Deadline, Failures) ->
     end.
 
 new_run(Deadline) ->
-    Incarnation = ram_cluster:incarnation(),
+    Epoch = ram_nif:epoch(),
     Revision = ram_node:fence(Deadline),
-    case ram_cluster:incarnation() of
-        Incarnation -> #run{incarnation = Incarnation, revision = Revision};
+    case ram_nif:epoch() of
+        Epoch -> #run{epoch = Epoch, revision = Revision};
         _ -> new_run(Deadline)
     end.
 
@@ -76,11 +75,12 @@ finish({raised, Class, Reason, Stack}, _, _) ->
     erlang:raise(Class, Reason, Stack);
 finish({returned, Result}, #run{edits = []}, _) ->
     {done, Result};
-finish({returned, Result}, #run{guards = Guards, edits = Edits}, Deadline) ->
+finish({returned, Result}, #run{epoch = Epoch, guards = Guards, edits = Edits}, Deadline) ->
     ram_deadline:passed(Deadline) andalso
         ram_error:raise({not_applied, unavailable}, "the transaction ran past its timeout"),
-    Conditions = [condition(Read, Change) || {Read, Change} <- maps:to_list(Guards)],
-    case ram_node:commit(Conditions ++ lists:reverse(Edits), Deadline) of
+    Add = fun(Read, Change, Operations) -> [condition(Read, Change) | Operations] end,
+    case ram_node:commit([{if_epoch, Epoch} | maps:fold(Add, lists:reverse(Edits), Guards)],
+                         Deadline) of
         {ok, _, _} -> {done, Result};
         conflict -> conflict
     end.
@@ -124,7 +124,7 @@ own_writes(Table) ->
 
 guard(Read, Change) ->
     #run{guards = Guards, revision = Revision} = Run = get(?TRANSACTION),
-    case ram_cluster:incarnation() =:= Run#run.incarnation of
+    case ram_nif:epoch() =:= Run#run.epoch of
         true when map_size(Guards) =:= 0 ->
             %% Nothing was read yet, so the run may as well have started later.
             Later = max(Revision, Change),

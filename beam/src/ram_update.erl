@@ -53,13 +53,12 @@ finish({raised, Class, Reason, Stack}) -> erlang:raise(Class, Reason, Stack).
 %% The read is linearizable, so endings that write nothing need no commit.
 attempt({Table, Key}, Requests) ->
     Deadline = lists:max([Request#request.deadline || Request <- Requests]),
-    {Stored, Change} = ram_node:read(Table, Key, Deadline),
+    {Stored, Conditions} = ram_node:read_for_update(Table, Key, Deadline),
     case lists:mapfoldl(fun run_step/2, {Stored, unchanged}, Requests) of
         {Endings, {_, unchanged}} ->
             Endings;
         {Endings, {Value, Ttl}} ->
-            Operations = [{if_unchanged, Table, Key, Change}, edit(Table, Key, Value, Ttl)],
-            case ram_node:commit(Operations, Deadline) of
+            case ram_node:commit(Conditions ++ [edit(Table, Key, Value, Ttl)], Deadline) of
                 {ok, _, _} -> Endings;
                 conflict -> conflict
             end
@@ -93,7 +92,7 @@ queue(Id, #request{deadline = Deadline} = Request) ->
             Running -> Running
         end,
     Ref = monitor(process, Pid, [{alias, reply_demonitor}]),
-    Pid ! Request#request{reply_to = Ref},
+    ok = ram_cost:send(Pid, Request#request{reply_to = Ref}),
     receive
         {Ref, Ending} ->
             finish(Ending);

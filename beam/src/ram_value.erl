@@ -11,6 +11,7 @@
 -define(SERIALIZED_BYTES_MAX, (64 bsl 20)).
 -define(OBJECT, 130).
 -define(EXTERNAL, 131).
+-define(COMPRESSED, 80).
 
 -spec encode(term()) -> binary().
 encode(Integer) when ?IS_INT64(Integer) ->
@@ -26,8 +27,13 @@ encode(Term) ->
     raw(serialize(Term)).
 
 serialize(Term) ->
-    check_size(Term),
-    term_to_binary(Term).
+    case ram_cost:is_small(Term) of
+        true ->
+            term_to_binary(Term);
+        false ->
+            check_size(Term),
+            ram_nif:encode_term_dirty(Term)
+    end.
 
 %% @doc Refuses a term that is far too large, before it is copied. A small term can refer to one
 %% large part many times. `erlang:external_size/1' neither yields nor stops at a limit, so it is
@@ -85,12 +91,18 @@ decode_object(Key, <<?OBJECT, _/binary>> = Bytes) ->
 decode_object(Key, Bytes) ->
     {Key, decode(Bytes)}.
 
-external(External, Otherwise) ->
+%% Only another client writes compressed terms, which the NIF interface does not decode.
+external(<<?EXTERNAL, ?COMPRESSED, _/binary>> = External, Otherwise) ->
     try binary_to_term(External, [used]) of
         {Term, Used} when Used =:= byte_size(External) -> Term;
         _ -> Otherwise
     catch
         error:badarg -> Otherwise
+    end;
+external(External, Otherwise) ->
+    case ram_nif:decode_term(External) of
+        {ok, Term} -> Term;
+        error -> Otherwise
     end.
 
 %% Only the canonical decimal text of a 64-bit integer is one, as for Redis' INCR.

@@ -1,9 +1,14 @@
 %% @private
 %% @doc Watches. Each has a relay process, which holds the node's watch, decodes its changes, and
 %% ends it when the subscriber exits or falls too far behind.
+%%
+%% A purge of a module kills the processes that are running it. So an idle relay hibernates, and
+%% each relay has a guard, also hibernating, which tells the subscriber if the relay is killed.
 -module(ram_watch).
 
 -export([create_table/0, start/2, stop/1]).
+%% Where the two processes wake up.
+-export([relay/1, guard/2]).
 
 -include("ram.hrl").
 
@@ -38,17 +43,17 @@ start(Key, Options) ->
             exit(Reason)
     end.
 
-%% @doc The relay is killed, because it may have a long queue.
+%% @doc The relay is killed, because it may have a long queue. Its guard goes first.
 -spec stop(reference()) -> ok.
 stop(Ref) when is_reference(Ref) ->
-    lists:foreach(fun({_, Relay}) -> kill(Relay) end, forget(Ref)),
+    lists:foreach(fun({_, Guard, Relay}) -> kill(Guard), kill(Relay) end, forget(Ref)),
     flush(Ref);
 stop(Other) ->
     ram_error:badarg("not the reference of a watch", Other).
 
-kill(Relay) ->
-    Monitor = monitor(process, Relay),
-    exit(Relay, kill),
+kill(Pid) ->
+    Monitor = monitor(process, Pid),
+    exit(Pid, kill),
     receive
         {'DOWN', Monitor, _, _, _} -> ok
     end.
@@ -71,15 +76,37 @@ init(Subscriber, Ref, Key, #options{table = Table, timeout = Timeout} = Options)
     _ = monitor(process, Subscriber),
     try ram_node:watch(Table, Key, ram_deadline:in(Timeout)) of
         Watch ->
-            true = ets:insert(?RELAYS, {Ref, self()}),
+            true = ets:insert(?RELAYS, {Ref, start_guard(Subscriber, Ref), self()}),
             Subscriber ! {Ref, started},
             relay(#relay{subscriber = Subscriber, ref = Ref, key = Key, options = Options,
-                         watch = Watch}),
-            forget(Ref)
+                         watch = Watch})
     catch
         error:Reason:Stack -> exit({failed, Reason, Stack})
     end.
 
+start_guard(Subscriber, Ref) ->
+    Relay = self(),
+    Guard =
+        spawn(fun() ->
+            _ = monitor(process, Relay),
+            Relay ! {Ref, guarded},
+            erlang:hibernate(?MODULE, guard, [Subscriber, Ref])
+        end),
+    receive
+        {Ref, guarded} -> Guard
+    end.
+
+%% The row goes last, so that stop/1 finds this process for as long as it may send.
+-spec guard(pid(), reference()) -> ok.
+guard(Subscriber, Ref) ->
+    receive
+        {'DOWN', _, _, _, normal} -> ok;
+        {'DOWN', _, _, _, _} -> Subscriber ! {ram, Ref, {ended, unavailable}}, ok
+    end,
+    _ = forget(Ref),
+    ok.
+
+-spec relay(#relay{}) -> ok.
 relay(Relay) ->
     receive
         {change, Cause, Key, Value} ->
@@ -88,7 +115,7 @@ relay(Relay) ->
                     send({ended, overloaded}, Relay);
                 false ->
                     send(event(Cause, Key, Value, Relay), Relay),
-                    relay(Relay)
+                    ?MODULE:relay(Relay)
             end;
         {error, overloaded, _} ->
             send({ended, overloaded}, Relay);
@@ -96,6 +123,8 @@ relay(Relay) ->
             send({ended, unavailable}, Relay);
         {'DOWN', _, _, _, _} ->
             ok
+    after 0 ->
+        erlang:hibernate(?MODULE, relay, [Relay])
     end.
 
 is_overloaded(#relay{subscriber = Subscriber, options = #options{max_queue = Max}}) ->
@@ -117,5 +146,4 @@ event(Cause, Key, _, #relay{options = Options}) ->
     {delete, ram_options:decode_key(Key, Options), Cause}.
 
 send(Event, #relay{subscriber = Subscriber, ref = Ref}) ->
-    Subscriber ! {ram, Ref, Event},
-    ok.
+    ram_cost:send(Subscriber, {ram, Ref, Event}).

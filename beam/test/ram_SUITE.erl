@@ -22,7 +22,8 @@ all() ->
      stopping_tells_holders_and_watchers, bad_arguments_are_badarg, the_nif_survives_any_term,
      huge_terms_are_refused_without_being_expanded,
      errors_are_explained, a_full_node_refuses_writes, the_data_survives_crashes_and_reloads,
-     a_name_is_freed_after_a_reload,
+     a_name_is_freed_after_a_reload, a_watch_survives_a_reload, a_killed_watch_says_so,
+     large_work_goes_to_dirty_schedulers,
      stopping_under_load_is_safe, the_log_goes_to_logger, bad_settings_stop_the_start,
      a_weak_cookie_is_no_secret_beyond_loopback, the_manuals_examples_run,
      the_node_still_says_what_is_translated].
@@ -377,7 +378,7 @@ the_nif_survives_any_term(_) ->
         list_to_tuple([Kind, <<"fuzz">> | [argument() || _ <- lists:seq(1, rand:uniform(4) - 1)]])
     end,
     Nifs = [{fetch, 3}, {read, 3}, {scan, 2}, {await_key, 4}, {fence, 2}, {table_size, 3},
-            {commit, 3}, {watch, 2}, {new_owner, 1}, {evict, 3}, {start, 1}],
+            {commit, 3}, {watch, 2}, {new_owner, 1}, {evict, 3}, {start, 1}, {decode_term, 1}],
     lists:foreach(
       fun(_) ->
           {Nif, Arity} = ram_test:pick(Nifs),
@@ -435,6 +436,52 @@ a_name_is_freed_after_a_reload(_) ->
     code:purge(ram_claim),
     Holder ! stop,
     eventually(fun() -> claims(<<"ram.names">>) =:= 0 end).
+
+a_watch_survives_a_reload(_) ->
+    {ok, Ref} = ram:watch(key),
+    [{Ref, Guard, Relay}] = ets:tab2list(ram_watches),
+    [eventually(fun() -> process_info(Pid, status) =:= {status, waiting} end)
+     || Pid <- [Guard, Relay]],
+    {module, _} = code:load_file(ram_watch),
+    code:purge(ram_watch),
+    ok = ram:put(key, value),
+    ?assertEqual({ram, Ref, {put, key, value}}, next_message()),
+    ok = ram:unwatch(Ref).
+
+%% As a purge does to a relay that is busy.
+a_killed_watch_says_so(_) ->
+    {ok, Ref} = ram:watch(key),
+    [{Ref, _, Relay}] = ets:tab2list(ram_watches),
+    exit(Relay, kill),
+    ?assertEqual({ram, Ref, {ended, unavailable}}, next_message()),
+    eventually(fun() -> ets:info(ram_watches, size) =:= 0 end).
+
+large_work_goes_to_dirty_schedulers(_) ->
+    <<_:1, Misaligned:(1 bsl 20)/binary, _/bits>> = binary:copy(<<"x">>, 2 bsl 20),
+    Tuple = erlang:make_tuple(10000, 1),
+    Put = fun(Value) -> fun() -> ram:put(key, Value) end end,
+    Get = fun(Key) -> fun() -> catch ram:get(Key) end end,
+    ok = ram:put(large, Tuple),
+    Cases = [{[], Put({small, <<"value">>})},
+             {[], Get({small, "key"})},
+             {[commit_dirty], Put(Misaligned)},
+             {[commit_dirty, encode_term_dirty], Put({Misaligned})},
+             {[encode_term_dirty], Put(1 bsl 100000)},
+             {[encode_key_dirty], Get(Misaligned)},
+             {[encode_key_dirty], Get({[#{key => Misaligned}]})},
+             {[decode_term], Get(large)},
+             {[send_dirty], fun() -> ram_cost:send(self(), Tuple) end}],
+    ?assertEqual([Expected || {Expected, _} <- Cases], [dirty_nifs(Fun) || {_, Fun} <- Cases]).
+
+%% The NIFs that `Fun' runs on dirty schedulers, whose id in a trace is 0.
+dirty_nifs(Fun) ->
+    {Pid, Monitor} = spawn_monitor(fun() -> receive go -> Fun() end end),
+    1 = erlang:trace(Pid, true, [running, scheduler_id]),
+    Pid ! go,
+    receive {'DOWN', Monitor, _, _, normal} -> ok end,
+    Delivered = erlang:trace_delivered(Pid),
+    receive {trace_delivered, _, Delivered} -> ok end,
+    lists:usort([Nif || {trace, Traced, in, {ram_nif, Nif, _}, 0} <- messages(), Traced =:= Pid]).
 
 stopping_under_load_is_safe(_) ->
     Loop = fun Loop(Call) -> _ = (catch Call()), Loop(Call) end,

@@ -13,7 +13,8 @@ all() ->
     [the_calls_of_ram_0_5_manage_a_cluster, nodes_that_connect_late_form_one_cluster,
      a_rolling_deploy_under_new_names_keeps_the_data, two_clusters_are_reported_and_never_merged,
      no_cluster_is_started_beside_a_paused_member,
-     a_survivor_recovers, distribution_may_start_after_the_application,
+     a_survivor_recovers, nothing_read_before_a_recovery_is_used_after_it,
+     a_bootstrap_logs_no_warning, distribution_may_start_after_the_application,
      names_survive_the_start_of_distribution,
      a_non_voting_node_is_no_founder_and_adopts_the_limit,
      redis_clients_share_the_data, a_vm_halts_under_load, join_lists_are_chosen_safely].
@@ -141,6 +142,55 @@ a_survivor_recovers(_) ->
     connect([A, Again]),
     ok = call(Again, fun ram:start/0),
     ?assertEqual(value, call(Again, ram, get, [key, none, #{timeout => 30000}])).
+
+%% A recovers without the write that C has seen, and C joins it without a restart.
+nothing_read_before_a_recovery_is_used_after_it(_) ->
+    Proxy = ram_test_proxy:start(),
+    [A, B, C] = Vms = start_all([a, b, c], #{failover_after => 300}),
+    [ok = call(Vm, application, set_env,
+               [[{ram, ram_test_proxy:settings(Proxy, ram_test_vm:os_pid(Vm))}]]) || Vm <- Vms],
+    ok = call(A, ram, start_cluster, [name(Vms)]),
+    await_members(Vms),
+    SetBoth = fun(Vm, Value) ->
+        Both = fun() -> ram:put(a, Value), ram:put(b, Value) end,
+        eventually(fun() -> call(Vm, ram, transaction, [Both]) end)
+    end,
+    SetBoth(A, first),
+    ram_test_proxy:isolate(Proxy, ram_test_vm:os_pid(A)),
+    SetBoth(C, lost),
+    Patient = #{timeout => 60000},
+    Pause = fun(lost) -> register(paused, self()), receive go -> unregister(paused) end, lost;
+               (Value) -> Value
+            end,
+    Reader = erpc:send_request(node(), ram_test_vm, call,
+                               [C, ram, transaction,
+                                [fun() -> {Pause(ram:get(a)), ram:get(b)} end, Patient]]),
+    eventually(fun() -> is_pid(call(C, erlang, whereis, [paused])) end),
+    Epoch = call(C, fun ram_nif:epoch/0),
+    kill(B),
+    eventually(fun() -> {ok, _} = call(A, ram, recover, [#{others_are_dead => true}]) end),
+    ram_test_proxy:heal(Proxy),
+    eventually(fun() -> call(C, ram, get, [b, none, #{timeout => 100}]) =:= first end),
+    go = call(C, erlang, send, [paused, go]),
+    ?assertEqual({first, first}, erpc:receive_response(Reader)),
+    Write = [{if_epoch, Epoch}, {put, <<"0">>, <<"key">>, <<>>}],
+    ?assertEqual(conflict, call(C, fun() -> ram_node:commit(Write, ram_deadline:in(30000)) end)),
+    ram_test_proxy:stop(Proxy).
+
+a_bootstrap_logs_no_warning(_) ->
+    Vms = start_all([a, b, c], #{expect => 3}),
+    Collect = fun(#{meta := #{application := ram}, msg := {_, [Text]}}, _) ->
+                      persistent_term:put(warnings, [Text | persistent_term:get(warnings, [])]),
+                      stop;
+                 (_, _) -> ignore
+              end,
+    on_all(Vms, fun() -> ok = logger:add_primary_filter(test, {Collect, []}) end),
+    connect(Vms),
+    on_all(Vms, fun ram:start/0),
+    await_members(Vms),
+    Warnings = lists:append(on_all(Vms, fun() -> persistent_term:get(warnings, []) end)),
+    %% A busy machine can cause others.
+    ?assertEqual([], [Text || Text <- Warnings, string:find(Text, "link to") =/= nomatch]).
 
 distribution_may_start_after_the_application(_) ->
     A = start(a, #{expect => 2}),

@@ -9,7 +9,7 @@ all() ->
     [keys_have_their_golden_bytes, identifiers_have_their_golden_bytes,
      values_have_their_golden_bytes, random_keys_decode_and_sort_like_their_terms,
      large_keys_decode, negative_zero_is_zero, impossible_keys_are_badarg, any_bytes_decode,
-     random_values_decode].
+     random_values_decode, terms_decode_as_the_vm_decodes_them].
 
 init_per_testcase(_, Config) ->
     ram_test:seed(),
@@ -139,3 +139,16 @@ damage(Bytes) ->
 random_values_decode(_) ->
     [?assertEqual(Term, ram_value:decode(ram_value:encode(Term)))
      || _ <- lists:seq(1, 20000), Term <- [ram_test:term(2)]].
+
+%% The NIF has a decoder of its own for small terms, with a cache of atoms.
+terms_decode_as_the_vm_decodes_them(_) ->
+    Atoms = [list_to_atom("atom" ++ integer_to_list(N)) || N <- lists:seq(1, 1000)],
+    Terms = Atoms ++ Atoms ++ [nested(20), lists:seq(-20, 12), "text", -(1 bsl 31)] ++
+        [ram_test:term(2) || _ <- lists:seq(1, 10000)],
+    Malformed = [<<131, 70, 16#7FF0:16, 0:48>>, <<131, 116, 2:32, 97, 1, 106, 97, 1, 106>>],
+    Encoded = [term_to_binary(Term, [Option]) || Term <- Terms,
+               Option <- [{minor_version, 1}, {minor_version, 2}, compressed]],
+    Cut = [binary:part(Bytes, 0, rand:uniform(byte_size(Bytes)) - 1) || Bytes <- Encoded],
+    [?assertEqual(try binary_to_term(Bytes) catch error:badarg -> Bytes end,
+                  ram_value:decode(Bytes), Bytes)
+     || Bytes <- Malformed ++ Encoded ++ Cut].

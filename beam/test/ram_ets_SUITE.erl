@@ -12,7 +12,7 @@ all() ->
      large_tables_are_traversed_once, a_bound_key_reads_only_that_key,
      a_traversal_in_a_transaction_is_a_snapshot, tables_are_created_once_and_dropped,
      a_traversal_in_a_transaction_may_write_ahead, pairs_are_shared_with_ram,
-     concurrent_counters_add_up].
+     concurrent_counters_add_up, large_objects_match_as_in_ets, large_results_are_not_copied].
 
 init_per_suite(Config) ->
     ok = ram:start(),
@@ -128,6 +128,25 @@ guards() -> pick([[], [], [{is_integer, '$1'}], [{'>', '$1', 1}]]).
 spec() ->
     [{pattern(), guards(), [pick(['$_', '$$', true, {{'$1', x}}])]}
      || _ <- lists:seq(1, rand:uniform(2))].
+
+large_objects_match_as_in_ets(_) ->
+    Large = lists:seq(1, 5000),
+    Object = {key, [head | Large], #{field => {7, Large}}, <<"binary">>},
+    Head = {'$10', ['$2' | '$1'], #{field => {'$0', '_'}}, '$3'},
+    Results = ['$_', '$$', '$1', '$x', 1.5, <<>>, [], ['$2' | '$0'], {{'$1', {{'$10'}}}},
+               {const, {'$1'}}, #{'$2' => '$1'}, {element, 2, '$_'}, {hd, {tl, '$1'}}, {hd, '$0'},
+               {{{'+', '$0', 1}, {'+', '$2', 1}}}, {map_get, field, {element, 3, '$_'}},
+               {length, '$1'}, {'andalso', true, {is_list, '$1'}}, {self}, {size, '$3'}],
+    true = ram_ets:insert(ram_ets:new(matched, []), Object),
+    [?assertEqual(ets:match_spec_run([Object], ets:match_spec_compile(Spec)),
+                  ram_ets:select(matched, Spec), Result)
+     || Result <- Results, Guard <- [true, {'>', '$0', 7}],
+        Spec <- [[{{'_'}, [], [never]}, {Head, [Guard], [ignored, Result]}]]].
+
+large_results_are_not_copied(_) ->
+    true = ram_ets:insert(ram_ets:new(shared, []), {key, lists:seq(1, 5000)}),
+    [{First, Second}] = ram_ets:select(shared, [{{'_', '$1'}, [], [{{'$1', '$1'}}]}]),
+    ?assert(erts_debug:same(First, Second)).
 
 large_tables_are_traversed_once(_) ->
     large = ram_ets:new(large, []),

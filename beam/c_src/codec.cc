@@ -1,0 +1,38 @@
+// Conversions and copies of terms. They need no node.
+
+#include "beam/c_src/call.h"
+#include "beam/c_src/external.h"
+#include "beam/c_src/key.h"
+#include "beam/c_src/nifs.h"
+
+namespace ram::beam::nif {
+
+Term encode_key(ErlNifEnv* env, const Term* arguments) {
+  KeyEncoder encoder(env);
+  if (!encoder.encode(arguments[0])) return atoms.bad_key;
+  charge_codec(env, encoder.key().size());
+  return make_binary(env, encoder.key());
+}
+
+Term encode_term(ErlNifEnv* env, const Term* arguments) {
+  ErlNifBinary binary;
+  if (enif_term_to_binary(env, arguments[0], &binary) == 0) throw std::bad_alloc();
+  return enif_make_binary(env, &binary);
+}
+
+Term decode_term(ErlNifEnv* env, const Term* arguments) {
+  const std::string_view bytes = get_bytes(env, arguments[0]);
+  if (!is_quick_to_decode(bytes) && on_normal_scheduler()) {
+    return restart_dirty<decode_term>(env, "decode_term", 1, arguments);
+  }
+  const std::optional<Term> term = decode_external(env, bytes);
+  return term ? make_tuple(env, atoms.ok, *term) : atoms.error;
+}
+
+Term send_term(ErlNifEnv* env, const Term* arguments) {
+  const ErlNifPid to = get_pid(env, arguments[0]);
+  enif_send(env, &to, nullptr, arguments[1]);
+  return atoms.ok;
+}
+
+}  // namespace ram::beam::nif

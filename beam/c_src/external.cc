@@ -1,0 +1,170 @@
+// The VM's decoder reads its input twice, and locks the atom table for every atom, which is most of
+// the time for a record or a small map. So small terms of the common types are decoded here, with a
+// cache of atoms. Everything else, and everything malformed, is left to the VM.
+
+#include "beam/c_src/external.h"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cmath>
+
+#include "beam/c_src/call.h"
+#include "beam/c_src/external_format.h"
+
+namespace ram::beam {
+namespace {
+
+// The slowest terms, lists of atoms, take about 35 ns a byte.
+constexpr size_t kInlineDecodeBytesMax = 8192;
+
+// An atom is never freed, and is the same term in every environment.
+class AtomCache {
+ public:
+  static constexpr size_t kNameBytesMax = 55;
+
+  // Requires a Latin-1 name of at most kNameBytesMax.
+  Term get(ErlNifEnv* env, std::string_view name) {
+    size_t hash = 0;
+    for (const char byte : name) hash = hash * 31 + static_cast<uint8_t>(byte);
+    Slot& slot = slots_[hash % slots_.size()];
+    if (slot.atom == 0 || std::string_view(slot.name.data(), slot.size) != name) {
+      slot.atom = make_atom(env, name);
+      slot.size = static_cast<uint8_t>(name.size());
+      name.copy(slot.name.data(), name.size());
+    }
+    return slot.atom;
+  }
+
+ private:
+  struct Slot {
+    Term atom = 0;
+    uint8_t size = 0;
+    std::array<char, kNameBytesMax> name{};
+  };
+  std::array<Slot, 256> slots_{};
+};
+
+class SmallTermDecoder {
+ public:
+  SmallTermDecoder(ErlNifEnv* env, AtomCache& cache, std::string_view in)
+      : env_(env), cache_(cache), in_(in) {}
+
+  std::optional<Term> decode() {
+    Term term = 0;
+    return read(term, 0) && in_.empty() ? std::optional(term) : std::nullopt;
+  }
+
+ private:
+  static constexpr int kNestingMax = 16;
+  static constexpr size_t kElementsMax = 32;
+  using Elements = std::array<Term, kElementsMax>;
+
+  // These return false to give up.
+  // NOLINTBEGIN(misc-no-recursion,*-member-init): bounded by kNestingMax; read() fills the arrays
+  bool read(Term& term, int depth) {
+    uint64_t word = 0;
+    std::string_view bytes;
+    switch (const uint64_t tag = take_word(in_, 1)) {
+      case kSmallIntegerExt:
+      case kIntegerExt:
+        if (!read_word(word, tag == kIntegerExt ? 4 : 1)) return false;
+        term = enif_make_int(env_, static_cast<int32_t>(word));
+        return true;
+      case kNewFloatExt:
+        if (!read_word(word, 8) || !std::isfinite(std::bit_cast<double>(word))) return false;
+        term = enif_make_double(env_, std::bit_cast<double>(word));
+        return true;
+      case kAtomExt:
+      case kSmallAtomUtf8Ext:
+        if (!read_bytes(bytes, tag == kAtomExt ? 2 : 1)) return false;
+        if (bytes.size() > AtomCache::kNameBytesMax) return false;
+        if (tag != kAtomExt && !is_ascii(bytes)) return false;
+        term = cache_.get(env_, bytes);
+        return true;
+      case kBinaryExt:
+        if (!read_bytes(bytes, 4)) return false;
+        term = make_binary(env_, bytes);
+        return true;
+      case kStringExt:
+        if (!read_bytes(bytes, 2)) return false;
+        term = enif_make_string_len(env_, bytes.data(), bytes.size(), ERL_NIF_LATIN1);
+        return true;
+      case kNilExt:
+        term = enif_make_list_from_array(env_, nullptr, 0);
+        return true;
+      case kSmallTupleExt:
+      case kListExt:
+      case kMapExt:
+        if (!read_word(word, tag == kSmallTupleExt ? 1 : 4)) return false;
+        if (word > kElementsMax || depth == kNestingMax) return false;
+        return tag == kMapExt ? read_map(term, word, depth + 1)
+                              : read_sequence(term, tag, word, depth + 1);
+      default:
+        return false;
+    }
+  }
+
+  bool read_sequence(Term& term, uint64_t tag, size_t count, int depth) {
+    Elements elements;
+    for (size_t i = 0; i < count; ++i) {
+      if (!read(elements[i], depth)) return false;
+    }
+    const auto size = static_cast<unsigned>(count);
+    term = tag == kListExt ? enif_make_list_from_array(env_, elements.data(), size)
+                           : enif_make_tuple_from_array(env_, elements.data(), size);
+    return tag != kListExt || take_word(in_, 1) == kNilExt;
+  }
+
+  bool read_map(Term& term, size_t count, int depth) {
+    Elements keys;
+    Elements values;
+    for (size_t i = 0; i < count; ++i) {
+      if (!read(keys[i], depth) || !read(values[i], depth)) return false;
+    }
+    return enif_make_map_from_arrays(env_, keys.data(), values.data(), count, &term) != 0;
+  }
+  // NOLINTEND(misc-no-recursion,*-member-init)
+
+  bool read_word(uint64_t& word, size_t bytes) {
+    if (in_.size() < bytes) return false;
+    word = take_word(in_, bytes);
+    return true;
+  }
+
+  bool read_bytes(std::string_view& bytes, size_t length_bytes) {
+    uint64_t length = 0;
+    if (!read_word(length, length_bytes) || in_.size() < length) return false;
+    bytes = take_bytes(in_, length);
+    return true;
+  }
+
+  static bool is_ascii(std::string_view text) {
+    return std::ranges::all_of(text, [](char byte) { return static_cast<uint8_t>(byte) < 0x80; });
+  }
+
+  ErlNifEnv* env_;
+  AtomCache& cache_;
+  std::string_view in_;
+};
+
+}  // namespace
+
+bool is_quick_to_decode(std::string_view bytes) {
+  return bytes.size() <= kInlineDecodeBytesMax && (bytes.size() < 2 || bytes[1] != kCompressedExt);
+}
+
+std::optional<Term> decode_external(ErlNifEnv* env, std::string_view bytes) {
+  if (!bytes.starts_with(kExternalMark)) return std::nullopt;
+  charge_codec(env, bytes.size());
+  if (is_quick_to_decode(bytes)) {
+    static constinit thread_local AtomCache cache;
+    if (const auto term = SmallTermDecoder(env, cache, bytes.substr(1)).decode()) return term;
+  }
+  const auto* const data = reinterpret_cast<const unsigned char*>(bytes.data());
+  Term term = 0;
+  if (enif_binary_to_term(env, data, bytes.size(), &term, 0) != bytes.size()) return std::nullopt;
+  return term;
+}
+
+}  // namespace ram::beam
