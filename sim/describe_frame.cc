@@ -144,6 +144,14 @@ class Describe {
     }
   }
 
+  void operator()(const ReservationRequest& m) { out_ << "reservation request " << m.id.value; }
+  void operator()(const ReservationGrant& m) {
+    out_ << "reservation grant " << m.id.value << " index " << m.index.value;
+  }
+  void operator()(const ReservationRelease& m) {
+    out_ << "reservation release " << m.id.value << " last " << m.last.value;
+  }
+
   // Of a kind that came later.
   template <class Other>
   void operator()(const Other&) {
@@ -191,14 +199,16 @@ Level level_of_frame(const SharedBytes& bytes) {
 }
 
 size_t frame_kind(const SharedBytes& bytes) {
-  static_assert(std::variant_size_v<PeerMessage> + std::variant_size_v<consensus::Message> <=
-                kFrameKinds);
+  // The three kinds for reservations count as records, so that kept seeds replay the same frames.
+  constexpr size_t kPeerKinds = std::variant_size_v<PeerMessage> - 3;
+  static_assert(kPeerKinds + std::variant_size_v<consensus::Message> <= kFrameKinds);
   const auto frame = decode_frame(bytes);
   if (!frame) return 0;
   if (const auto* raft = std::get_if<RaftMessage>(&frame->message)) {
-    return std::variant_size_v<PeerMessage> + raft->message.index();
+    return kPeerKinds + raft->message.index();
   }
-  return frame->message.index();
+  const size_t kind = frame->message.index();
+  return kind < kPeerKinds ? kind : PeerMessage(RecordForward()).index();
 }
 
 }  // namespace ram::sim

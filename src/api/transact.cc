@@ -4,11 +4,14 @@
 // is known, what came between is here. Only one that changes nothing is never held against the log;
 // so what it looked at is looked at once more, when this node has all that was acknowledged of it
 // before. If that has changed, the next attempt may look at anything else: it has a fence.
+//
+// An attempt that keeps conflicting runs in a reservation (ram/reservation.h).
 
 #include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 #include <thread>
 #include <utility>
 #include <variant>
@@ -18,6 +21,7 @@
 #include "base/pauses.h"
 #include "base/round_trips.h"
 #include "ram/node.h"
+#include "ram/reservation.h"
 #include "store/reading.h"
 
 namespace ram {
@@ -28,11 +32,6 @@ using Program = std::function<void(Attempt&)>;
 Status check(const Program& program, const WriteOptions& options) {
   if (!program) return Status::invalid("the transaction function is empty; pass one");
   return check_options(options);
-}
-
-Status outrun() {
-  return Status::unavailable(
-      "the transaction kept conflicting with other writes until its deadline; not applied");
 }
 
 uint64_t seed_at(Instant now) {
@@ -47,7 +46,8 @@ class Trials {
   using End = Result<uint64_t>;
   using Passage = typename Inside::Passage;  // then on_passed()
   // A Batch is to be committed: then on_committed(). A Duration is to pass: then run().
-  using Next = std::variant<End, Passage, Batch, Duration>;
+  // A reservation is to be requested: then on_reserved().
+  using Next = std::variant<End, Passage, Batch, Duration, ReservationOptions>;
 
   Trials(Node& node, Inside& inside, Program program, const WriteOptions& options)
       : node_(node),
@@ -57,13 +57,24 @@ class Trials {
         patience_(left()),
         pauses_(seed_at(now())) {}
 
-  Instant deadline() const { return deadline_; }
+  Node& node() const { return node_; }
   Duration left() const { return deadline_ - now(); }
 
   Next run() {
+    if (std::exchange(wants_reservation_, false)) {
+      return ReservationOptions{.run_time = run_time_,
+                                .conflicts = pauses_.outrun(),
+                                .timeout = left() - round_trips_.needed(patience_)};
+    }
+    const Instant began = now();
     // Not movable.
     std::unique_ptr<Attempt> attempt(new Attempt(node_.attempt()));
-    program_(*attempt);
+    if (reservation_) {
+      reservation_->run([&] { program_(*attempt); });
+    } else {
+      program_(*attempt);
+    }
+    run_time_ = now() - began;
     const bool skips_preparation = cannot_write_ && !attempt->changes();
     if (std::optional<Batch> first = skips_preparation ? std::nullopt : attempt->prepare(time_)) {
       is_preparing_ = true;
@@ -75,10 +86,29 @@ class Trials {
       sent_ = now();
       return attempt->batch();
     }
+    reservation_.reset();
     if (is_fresh_) return End(uint64_t{0});
     inside_.let_go(*attempt);
     unsure_ = std::move(attempt);
     return inside_.passage(*unsure_);
+  }
+
+  // Commits the Batch that run() has returned.
+  void commit(Batch batch, Callback<Result<BatchResult>> callback) {
+    if (!reservation_) return inside_.commit(std::move(batch), deadline_, std::move(callback));
+    if (is_preparing_) {
+      return reservation_->run(
+          [&] { inside_.commit(std::move(batch), deadline_, std::move(callback)); });
+    }
+    std::exchange(reservation_, std::nullopt)
+        ->commit(std::move(batch), {.timeout = left()}, std::move(callback));
+  }
+
+  Next on_reserved(Result<Reservation> reserved) {
+    no_reservation_ = reserved.status();
+    if (!has_time()) return End(outrun());
+    if (reserved.ok()) reservation_.emplace(*std::move(reserved));
+    return run();
   }
 
   Next on_passed(const Status& passed) {
@@ -99,13 +129,23 @@ class Trials {
           "an expiry time is beyond 64 bits of milliseconds by the leader's clock"));
     }
     round_trips_.note(now() - sent_);
-    return has_time() ? again() : End(outrun());
+    if (!has_time()) return End(outrun());
+    Next pause = again();
+    wants_reservation_ = needs_reservation(pauses_.outrun(), run_time_, left());
+    return pause;
   }
 
  private:
   Instant now() const { return inside_.runtime->now(); }
   // For one more commit.
   bool has_time() const { return left() > round_trips_.needed(patience_); }
+
+  Status outrun() const {
+    std::string message =
+        "the transaction kept conflicting with other writes until its deadline; not applied";
+    if (!no_reservation_.ok()) message += "; " + no_reservation_.message();
+    return Status::unavailable(std::move(message));
+  }
 
   Next on_prepared(const Status& status) {
     // A node that takes no writes, as while it leaves, still answers reads.
@@ -136,6 +176,10 @@ class Trials {
   const Duration patience_;
   Pauses pauses_;
   RoundTrips round_trips_;
+  Duration run_time_{};  // of the last attempt
+  bool wants_reservation_ = false;
+  std::optional<Reservation> reservation_;
+  Status no_reservation_;  // why the last request failed
   CallTime time_;
   bool is_preparing_ = false;        // the commit under way is not the program's
   bool only_reads_ = false;          // the attempt that it prepares
@@ -160,9 +204,13 @@ void go_on(Inside& inside, const std::shared_ptr<Trials<Inside>>& trials,
     inside.pass(*passage, {.timeout = trials->left()},
                 [then, trials](const Status& passed) { then(trials->on_passed(passed)); });
   } else if (auto* const batch = std::get_if<Batch>(&next)) {
-    inside.commit(
-        std::move(*batch), trials->deadline(),
-        [then, trials](const Result<BatchResult>& done) { then(trials->on_committed(done)); });
+    trials->commit(std::move(*batch), [then, trials](const Result<BatchResult>& done) {
+      then(trials->on_committed(done));
+    });
+  } else if (const auto* const wanted = std::get_if<ReservationOptions>(&next)) {
+    Reservation::request(trials->node(), *wanted, [then, trials](Result<Reservation> reserved) {
+      then(trials->on_reserved(std::move(reserved)));
+    });
   } else if (const Duration pause = std::get<Duration>(next); pause == Duration::zero()) {
     then(trials->run());
   } else {
@@ -199,7 +247,10 @@ Result<uint64_t> Node::transact(const Program& program, WriteOptions options) {
     if (const auto* const passage = std::get_if<Inside::Passage>(&next)) {
       next = trials.on_passed(inside_->pass(*passage, {.timeout = trials.left()}));
     } else if (auto* const batch = std::get_if<Batch>(&next)) {
-      next = trials.on_committed(inside_->commit(std::move(*batch), trials.deadline()));
+      next = trials.on_committed(inside_->wait_for<Result<BatchResult>>(
+          [&](auto callback) { trials.commit(std::move(*batch), std::move(callback)); }));
+    } else if (const auto* const wanted = std::get_if<ReservationOptions>(&next)) {
+      next = trials.on_reserved(Reservation::request(*this, *wanted));
     } else {
       std::this_thread::sleep_for(std::get<Duration>(next));  // tidy: sleep: lets others get ahead
       next = trials.run();

@@ -4,7 +4,8 @@
 //
 // node_core.cc has its life and its calls, core_pass.cc the passes, core_receive.cc what messages
 // do, core_reads.cc what readers wait for, core_lead.cc what is done with each heartbeat,
-// core_membership.cc how it takes on a cluster's state, core_time.cc how keys expire.
+// core_membership.cc how it takes on a cluster's state, core_time.cc how keys expire,
+// core_reservations.cc reservations.
 #pragma once
 
 #include <chrono>
@@ -36,7 +37,9 @@
 #include "node/report/reporter.h"
 #include "node/snapshots/snapshot_transfer.h"
 #include "node/writes/own_records.h"
+#include "node/writes/own_reservations.h"
 #include "node/writes/replication_waits.h"
+#include "node/writes/reservation_grants.h"
 
 namespace ram::node {
 
@@ -63,7 +66,9 @@ class NodeCore::Inside final : public consensus::Transport,
   void receive(Instant now, const Peer& from, SharedBytes frame);
   void link_up(Instant now, const std::string& address);
   void submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
-              bool allow_oom, owners::Writers writers);
+              bool allow_oom, owners::Writers writers, InReservation in);
+  void reserve(Instant now, Reserve call);
+  void release(Nonce reservation);
   void fence(Instant now, Instant deadline, Trust trust, FenceDone done);
   void wait_applied(Instant now, LogIndex index, Instant deadline, FenceDone done);
   void look_at_clocks(const ClockReading& reading);
@@ -74,6 +79,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void on_time(Instant now);
   Instant next_deadline() const;
   void turn(Instant now);
+  HeldRecords held_records() const;
   void check_invariants() const;
 
   // Ports of the replica, and the machine's sink.
@@ -143,8 +149,23 @@ class NodeCore::Inside final : public consensus::Transport,
   SharedBytes record_of(const consensus::LogEntry& entry) const;
   void tell_time();
   void log_time(Instant now, std::chrono::milliseconds lag_max);
-  void remove_overdue(std::string_view transaction, Instant deadline);
+  void remove_overdue(std::string_view transaction, Instant deadline, bool is_reserved);
   void remove_due(Instant now, const OwnRecords::Send& carry);
+
+  // ---- reservations (core_reservations.cc) ----
+  void turn_own_reservations(Instant now);
+  bool may_start_reservation() const;
+  void take_grant(Instant now, const ReservationGrant& grant);
+  void send_release(Nonce reservation);
+  // Submits a record of transactions, or holds it during another node's reservation.
+  void submit_writes(Instant now, NodeId origin, SharedBytes& record);
+  void turn_grants(Instant now);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const ReservationRequest& request);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const ReservationGrant& grant);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const ReservationRelease& release);
 
   // ---- taking on a cluster's state (core_membership.cc) ----
   EphemeralKeys::Rules ephemeral_rules() const;
@@ -163,6 +184,8 @@ class NodeCore::Inside final : public consensus::Transport,
   TouchedKeys touched_;
   LogIndex claimed_;  // for the mistake earlyapplied
   OwnRecords own_;
+  OwnReservations own_reservations_;
+  ReservationGrants grants_;
   WaitingReads reads_;
   FenceRounds rounds_;  // that others' reads wait for, too
   ReplicationWaits replication_waits_;

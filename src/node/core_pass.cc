@@ -51,11 +51,15 @@ void NodeCore::Inside::turn(Instant now) {
       snapshots_.backpressure().turn(node_.context(now), {node_.state_bytes(), silent});
     }
     turn_ephemeral(now);
+    own_reservations_.expire(now);
     send_own_records(now);
+    turn_own_reservations(now);
+    turn_grants(now);
     node_.replica().flush(now);
     membership_.turn_hand_over(now, [&](SharedBytes& record) { submit_record(now, record); });
     turn_leases(now);
     apply_visible();
+    node_.wake_if(may_start_reservation());
     node_.slot().set_time(time_known());
     if (node_.machine().level() >= kLevelTwo) node_.slot().check_expiry();
     node_.freshness().look(now, node_.replica().last(), node_.applied(),
@@ -126,6 +130,8 @@ void NodeCore::Inside::follow_leadership(Instant now) {
   // What was sent to the one before may be lost.
   reads_.asker().ask_again(kNever);
   own_.doubt();
+  own_reservations_.on_leader_change();
+  grants_.clear();
   snapshots_.report_transfers(now);
   // What we were told counts for nobody whose log has an entry of our term.
   if (begins) log_time(now, {});
@@ -167,13 +173,17 @@ void NodeCore::Inside::send_own_records(Instant now) {
   // Room is for both, what waits and what is due: neither can keep the other out.
   const size_t window = snapshots_.backpressure().window(node_.context(now));
   const bool has_room = own_.has_room(window);
-  evict_keys(now, carry);
+  const bool is_paused =
+      own_reservations_.pauses_writes() && !node_.options().mistakes.holder_ignores_reservation;
+  own_.set_paused(is_paused);
+  // Evictions come before a reserved attempt runs, or after its commit: it may read their keys.
+  if (!own_reservations_.is_running() && !own_.has_reserved_writes()) evict_keys(now, carry);
   if (own_.waiting() > 0) {
     const MemoryGate gate =
         memory_.gate(node_.replica().latest(), node_.slot().current(), node_.log());
     own_.pack(now, window, carry, &gate);
   }
-  if (has_room) remove_due(now, carry);
+  if (has_room && !is_paused) remove_due(now, carry);
 }
 
 void NodeCore::Inside::evict_keys(Instant now, const OwnRecords::Send& carry) {
@@ -190,7 +200,7 @@ void NodeCore::Inside::evict_keys(Instant now, const OwnRecords::Send& carry) {
 
 void NodeCore::Inside::carry_record(Instant now, SharedBytes& record) {
   if (node_.leads()) {
-    submit_record(now, record);
+    submit_writes(now, node_.id(), record);
   } else {
     node_.peers().post_to(node_.leader(), RecordForward{record});
   }

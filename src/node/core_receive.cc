@@ -209,7 +209,7 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   // look.
   const bool is_long = forward.record.size() > kBytesBeforeHeartbeatMax;
   if (is_long && header.last() <= logged(from.id)) return;
-  submit_record(now, forward.record);
+  submit_writes(now, from.id, forward.record);
 }
 
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,

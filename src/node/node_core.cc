@@ -20,6 +20,7 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
               node_.options().mistakes.memory),
       touched_(gate, node_.options().mistakes.lease),
       own_(node_.id(), node_.options().limits),
+      grants_(node_.options().limits.held_bytes),
       reads_(node_.options().mistakes.lease),
       expiry_(node_.options().limits.expired_per_round),
       ephemeral_(node_.id(), node_.options().owners, silence_marks_, log, [this] { node_.wake(); }),
@@ -43,6 +44,7 @@ NodeCore::Inside::~Inside() {
   listeners_.close();
   snapshots_.stop();
   own_.fail_all(Status::unavailable("the node stopped; not applied"));
+  own_reservations_.fail_all(Status::unavailable("the node stopped"));
   reads_.fail_all(Status::unavailable("the node stopped"));
   admin_.stop();
   recovery_.stop();
@@ -79,7 +81,8 @@ Status NodeCore::Inside::refusal(Instant now) const {
 }
 
 void NodeCore::Inside::submit(Instant now, HeadroomBuffer transaction, Instant deadline,
-                              WriteDone done, bool allow_oom, owners::Writers writers) {
+                              WriteDone done, bool allow_oom, owners::Writers writers,
+                              InReservation in) {
   if (const Status status = refusal(now); !status.ok()) {
     done(status, nullptr);
     return;
@@ -98,8 +101,13 @@ void NodeCore::Inside::submit(Instant now, HeadroomBuffer transaction, Instant d
   }
   node_.wake();
   next_call_deadline_ = std::min(next_call_deadline_, deadline);
-  if (node_.slot().is_expiry_near()) remove_overdue(transaction.view(), deadline);
-  own_.add(std::move(transaction), deadline, std::move(done), allow_oom, std::move(writers));
+  const bool is_reserved = own_reservations_.is_running(in.id);
+  // A removal would make the attempt conflict in its own reservation.
+  if (node_.slot().is_expiry_near() && !(is_reserved && in.is_prepared)) {
+    remove_overdue(transaction.view(), deadline, is_reserved);
+  }
+  own_.add(std::move(transaction), deadline, std::move(done), allow_oom, std::move(writers),
+           is_reserved);
 }
 
 void NodeCore::Inside::wait_for_copies(Instant now, size_t wanted, Instant deadline,
@@ -200,7 +208,8 @@ Instant NodeCore::Inside::next_deadline() const {
     next = std::min(next, membership_.founding().next_deadline());
   if (node_.has_replica()) {
     next = std::min({next, node_.replica().next_deadline(), node_.leases().next_deadline(),
-                     ephemeral_.next_deadline()});
+                     ephemeral_.next_deadline(), own_reservations_.next_deadline(),
+                     grants_.next_deadline()});
   }
   return next;
 }
@@ -236,9 +245,15 @@ void NodeCore::resolved(Instant now, const std::string& name, std::vector<std::s
   inside_->membership().resolved(now, name, std::move(addresses));
 }
 void NodeCore::submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
-                      bool allow_oom, owners::Writers writers) {
+                      bool allow_oom, owners::Writers writers, InReservation in) {
   inside_->submit(now, std::move(transaction), deadline, std::move(done), allow_oom,
-                  std::move(writers));
+                  std::move(writers), in);
+}
+void NodeCore::reserve(Instant now, Reserve call) {
+  inside_->reserve(now, std::move(call));
+}
+void NodeCore::release(Nonce reservation) {
+  inside_->release(reservation);
 }
 void NodeCore::fence(Instant now, Instant deadline, Trust trust, FenceDone done) {
   inside_->fence(now, deadline, trust, std::move(done));
@@ -337,6 +352,9 @@ Revision NodeCore::inherited() const {
 }
 Instant NodeCore::complete_until(Instant now) const {
   return inside_->node().has_replica() ? inside_->node().has_all_until(now) : lease::kNoLease;
+}
+NodeCore::HeldRecords NodeCore::held_records() const {
+  return inside_->held_records();
 }
 void NodeCore::check_invariants() const {
   inside_->check_invariants();

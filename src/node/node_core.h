@@ -8,8 +8,8 @@
 // The path of a write and of a read is in docs/internals/architecture.md; the pipeline is received,
 // committed, stable, applied (docs/internals/read-leases.md section 2: last, c, sigma, a).
 //
-// One thread. Callbacks run inside the core's methods; they may call submit(), fence() and
-// wait_applied(), nothing else.
+// One thread. Callbacks run inside the core's methods; they may call submit(), fence(),
+// wait_applied(), reserve() and release(), nothing else.
 #pragma once
 
 #include <cstddef>
@@ -19,6 +19,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/bytes.h"
@@ -67,7 +68,8 @@ struct CoreLimits {
   size_t expired_per_round = kExpiredPerRecordMax;
   size_t message_entries = kMessageEntriesMax;
   size_t replication_bytes = kReplicationBytesMax;
-  int timeouts_before_demotion = 6;  // election timeouts for which a voter may be unreachable
+  size_t held_bytes = kHeldBytesMax;  // during a reservation
+  int timeouts_before_demotion = 6;   // election timeouts for which a voter may be unreachable
 };
 
 // Mistakes that tests make on purpose, to see that they are caught.
@@ -98,6 +100,11 @@ struct Mistakes {
   // Of votes:
   bool promotes_non_voting = false;
   bool keeps_dead_voters = false;  // no standby takes over the vote of an unreachable voter
+  // Of reservations:
+  bool leader_ignores_reservation = false;  // it submits its own writes meanwhile
+  bool holder_ignores_reservation = false;  // the holder's node sends its other writes meanwhile
+  bool reservations_last = false;           // until they are released, however long that takes
+  bool reorders_held_records = false;
   MemoryFaults memory;
   machine::Faults machine;
   machine::AttemptFaults attempt;
@@ -147,6 +154,12 @@ struct Peer {
   std::string address;  // where it says it can be reached
 };
 
+// The reservation in which a write is made.
+struct InReservation {
+  Nonce id;                  // none: an ordinary write
+  bool is_prepared = false;  // by Attempt::prepare(), so its overdue keys are not removed first
+};
+
 class NodeCore {
  public:
   // Ends a write: OK with its reply, which lives as long as the call, or why not with null.
@@ -176,7 +189,18 @@ class NodeCore {
   // One transaction, as ram::Batch encodes it. `done` is called exactly once, perhaps at once.
   // `allow_oom`: see Batch::allow_oom().
   void submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
-              bool allow_oom = false, owners::Writers writers = {});
+              bool allow_oom = false, owners::Writers writers = {}, InReservation in = {});
+  // As Reservation::request(). `done` is called exactly once, perhaps at once.
+  struct Reserve {
+    Nonce id;  // never used before in this process
+    Duration run_time{};
+    uint32_t conflicts = 0;
+    Instant deadline;
+    FenceDone done;
+  };
+  void reserve(Instant now, Reserve call);
+  // Harmless if the reservation has ended already.
+  void release(Nonce reservation);
   // When it is OK, the store holds every write acknowledged anywhere before this call. The leader
   // is asked; kQuorum: and asks a majority, whatever its lease.
   enum class Trust : uint8_t { kLeader, kQuorum };
@@ -256,6 +280,13 @@ class NodeCore {
   Revision inherited() const;
   // Until when this node has every acknowledged write in memory; lease::kNoLease: not known.
   Instant complete_until(Instant now) const;
+  // What this node holds back as the leader, for a reservation.
+  struct HeldRecords {
+    Instant since = kNever;  // the reservation's start; kNever: there is none
+    bool is_handing_over = false;
+    std::vector<std::pair<NodeId, Sequence>> records = {};  // origin and first number
+  };
+  HeldRecords held_records() const;
   void check_invariants() const;
 
  private:

@@ -361,7 +361,16 @@ void Runtime::feed(Instant now, Call call) {
   std::visit(Overloaded{
                  [&](Write& write) {
                    core_->submit(now, std::move(write.transaction), write.deadline,
-                                 std::move(write.done), write.allow_oom, std::move(write.writers));
+                                 std::move(write.done), write.allow_oom, std::move(write.writers),
+                                 write.in);
+                   news_ = true;
+                 },
+                 [&](NodeCore::Reserve& reserve) {
+                   core_->reserve(now, std::move(reserve));
+                   news_ = true;
+                 },
+                 [&](const Release& release) {
+                   core_->release(release.reservation);
                    news_ = true;
                  },
                  [&](Fence& fence) {
@@ -451,6 +460,8 @@ void Runtime::refuse(Call& call, const Status& why) {
                  [&](AdminCall& admin) { admin.done(why); },
                  [&](Recover& recover) { recover.done(why); },
                  [](const Listener&) {},
+                 [&](NodeCore::Reserve& reserve) { reserve.done(why); },
+                 [](const Release&) {},
                  [&](OkWait& wait) { wait.done(why); },
                  [&](Look& look) { look(why, nullptr, Instant()); },
                  [&](Alarm& alarm) { alarm.done(why); },
@@ -475,14 +486,47 @@ void Runtime::push(Call call, size_t bytes) {
   if (!status.ok()) refuse(call, status);
 }
 
+namespace {
+
+thread_local const Runtime::ReservedWrites* innermost_reserved_writes = nullptr;
+
+}  // namespace
+
+Runtime::ReservedWrites::ReservedWrites(const Runtime& runtime, InReservation in)
+    : runtime_(runtime), in_(in), outer_(std::exchange(innermost_reserved_writes, this)) {}
+
+Runtime::ReservedWrites::~ReservedWrites() {
+  innermost_reserved_writes = outer_;
+}
+
+InReservation Runtime::ReservedWrites::of_this_thread(const Runtime& runtime) {
+  for (const ReservedWrites* at = innermost_reserved_writes; at != nullptr; at = at->outer_) {
+    if (&at->runtime_ == &runtime) return at->in_;
+  }
+  return {};
+}
+
+void Runtime::reserve(NodeCore::Reserve call) {
+  push(std::move(call), 0);
+}
+
+void Runtime::release(Nonce reservation) {
+  push(Release{reservation}, 0);
+}
+
 void Runtime::submit(Write write) {
+  write.in = ReservedWrites::of_this_thread(*this);
   const size_t bytes = write.transaction.size();
   push(std::move(write), bytes);
 }
 
 void Runtime::submit(std::vector<Write> writes) {
   size_t bytes = 0;
-  for (const Write& write : writes) bytes += write.transaction.size();
+  const InReservation in = ReservedWrites::of_this_thread(*this);
+  for (Write& write : writes) {
+    write.in = in;
+    bytes += write.transaction.size();
+  }
   const Status status = status_of(mailbox_.push_all(writes, bytes));
   if (status.ok()) return;
   for (const Write& write : writes) write.done(status, nullptr);

@@ -54,6 +54,22 @@ class Runtime {
     NodeCore::WriteDone done;
     bool allow_oom = false;
     owners::Writers writers = {};
+    InReservation in = {};  // set by submit()
+  };
+  // While this exists, the writes that its thread submits to `runtime` belong to a reservation.
+  class ReservedWrites {
+   public:
+    ReservedWrites(const Runtime& runtime, InReservation in);
+    ReservedWrites(const ReservedWrites&) = delete;
+    ReservedWrites& operator=(const ReservedWrites&) = delete;
+    ~ReservedWrites();
+
+    static InReservation of_this_thread(const Runtime& runtime);
+
+   private:
+    const Runtime& runtime_;
+    const InReservation in_;
+    const ReservedWrites* const outer_;
   };
   // What an operator wants of a member.
   struct AdminCall {
@@ -86,6 +102,10 @@ class Runtime {
   void submit(Write write);
   // All in this order, with nothing between them; or all fail at once.
   void submit(std::vector<Write> writes);
+  Nonce next_reservation_id() { return Nonce(++reservations_); }
+  void reserve(NodeCore::Reserve call);
+  // If the mailbox is full, the reservation ends when its time is over.
+  void release(Nonce reservation);
   void fence(Instant deadline, NodeCore::Trust trust, NodeCore::FenceDone done);
   void wait_applied(LogIndex index, Instant deadline, NodeCore::FenceDone done);
   void wait_for_copies(size_t wanted, Instant deadline, std::function<void(Result<size_t>)> done);
@@ -148,12 +168,15 @@ class Runtime {
     Instant when;
     NodeCore::FenceDone done;
   };
+  struct Release {
+    Nonce reservation;
+  };
   struct Listener {
     std::shared_ptr<Listening::Inside> ear;
     EventWatch watch;
   };
-  using Call =
-      std::variant<Write, Fence, Wait, Copies, OkWait, AdminCall, Recover, Listener, Look, Alarm>;
+  using Call = std::variant<Write, Fence, Wait, Copies, OkWait, AdminCall, Recover, Listener, Look,
+                            Alarm, NodeCore::Reserve, Release>;
 
   Runtime(NodeOptions options, ReadClocks read_clocks);
   Status listen();
@@ -198,6 +221,7 @@ class Runtime {
   std::atomic<std::thread::id> thread_id_;
   std::atomic<Instant> leave_until_{kNever};  // when stop() is out of patience
   std::atomic<size_t> listeners_taken_{0};
+  std::atomic<uint64_t> reservations_{0};
 
   std::mutex telling_;
   bool tells_no_more_ = false;  // under it

@@ -6,12 +6,14 @@
 #include <chrono>
 #include <functional>
 #include <future>
+#include <memory>
 #include <stdexcept>
 #include <string>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include "ram/reservation.h"
 #include "tests/api/test_cluster.h"
 
 namespace ram {
@@ -263,6 +265,74 @@ TEST_F(TransactTest, TheCallbackFormPausesToo) {
   EXPECT_EQ(promise.get_future().get().status().code(), Code::kUnavailable);
   EXPECT_GT(runs, 2);
   EXPECT_LT(runs, 250);  // some 40, and thousands without a pause
+}
+
+// Each run starts a write on every node, from another thread, and gives it time to come first.
+class ContendedTransact : public ::testing::Test {
+ protected:
+  static void long_timeouts(NodeOptions& options) {
+    options.failover_after = 1500ms;
+    options.request_timeout = kPatience;
+  }
+
+  void let_others_write(std::chrono::milliseconds patience) {
+    std::vector<std::future<void>> writes;
+    for (size_t i = 0; i < cluster_.size(); ++i) {
+      const auto written = std::make_shared<std::promise<void>>();
+      writes.push_back(written->get_future());
+      std::thread([&] {
+        cluster_[i].commit(Batch().add("t", "hot", 1), {},
+                           [written](const Result<BatchResult>&) { written->set_value(); });
+      }).join();
+    }
+    const auto until = std::chrono::steady_clock::now() + patience;
+    for (const std::future<void>& write : writes) write.wait_until(until);
+  }
+
+  TestCluster cluster_{3, long_timeouts};
+};
+
+TEST_F(ContendedTransact, CommitsWhoeverElseWrites) {
+  for (size_t i = 0; i < cluster_.size(); ++i) {
+    const Result<std::string> updated =
+        cluster_[i].table("t").update("hot", "0", [&](std::string_view) {
+          let_others_write(50ms);
+          return std::string("0");
+        });
+    EXPECT_TRUE(updated.ok()) << updated.status().message();
+  }
+}
+
+TEST_F(ContendedTransact, AProgramMayWriteInItsReservation) {
+  Node& node = cluster_[(cluster_.leader() + 1) % 3];
+  int runs = 0;
+  const Result<uint64_t> done = node.transact([&](Attempt& attempt) {
+    attempt.put("t", "seen", std::to_string(number(attempt, "t", "hot")));
+    let_others_write(50ms);
+    EXPECT_TRUE(node.table("log").put("runs", std::to_string(++runs)).ok());
+  });
+  ASSERT_TRUE(done.ok()) << done.status().message();
+  EXPECT_EQ(node.table("log").get("runs")->value_or(""), std::to_string(runs));
+}
+
+TEST(Transact, AProgramThatIsTooLongForAReservationIsToldWhy) {
+  TestCluster cluster(1, [](NodeOptions& options) { options.failover_after = 100ms; });
+  const Result<uint64_t> done = cluster[0].transact(
+      [&](Attempt& attempt) {
+        const auto until = std::chrono::steady_clock::now() + 40ms;
+        attempt.put("t", "seen", std::to_string(number(attempt, "t", "hot")));
+        while (std::chrono::steady_clock::now() < until) (void)cluster[0].table("t").add("hot", 1);
+      },
+      {.timeout = 500ms});
+  EXPECT_EQ(done.status().code(), Code::kUnavailable);
+  EXPECT_THAT(done.status().message(), HasSubstr("a third of --failover-after"));
+}
+
+TEST(Transact, AReservationMayOutliveItsNode) {
+  TestCluster cluster(1);
+  const Result<Reservation> reserved = Reservation::request(cluster[0], {});
+  EXPECT_TRUE(reserved.ok()) << reserved.status().message();
+  cluster.kill(0);
 }
 
 // Money is moved between tables by three nodes at once, and counted by all of them.

@@ -192,6 +192,18 @@ void write_body(PieceWriter& frame, const PeerMessage& message) {
                    out.varint(m.last.value);
                  },
                  [&](const StatusReport& m) { write_status_report(out, m); },
+                 [&](const ReservationRequest& m) {
+                   out.varint(m.id.value);
+                   write(out, m.length);
+                 },
+                 [&](const ReservationGrant& m) {
+                   out.varint(m.id.value);
+                   out.varint(m.index.value);
+                 },
+                 [&](const ReservationRelease& m) {
+                   out.varint(m.id.value);
+                   out.varint(m.last.value);
+                 },
                  [&](const auto& membership) { write(out, membership); },
              },
              message);
@@ -302,6 +314,12 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
       return Deferral{Term(in.varint()), LogIndex(in.varint())};
     case 36:
       return read_status_report(in);
+    case 37:
+      return ReservationRequest{Nonce(in.varint()), read_duration(in)};
+    case 38:
+      return ReservationGrant{Nonce(in.varint()), LogIndex(in.varint())};
+    case 39:
+      return ReservationRelease{Nonce(in.varint()), Sequence(in.varint())};
     default:
       return read_membership(kind, in);
   }

@@ -368,6 +368,25 @@ struct RecoveryResult {
 
 // 36 StatusReport (status_report.h).
 
+// 37 Asks the leader to hold the records of all other nodes for at most `length`. Repeated until it
+//    is granted. body := id length
+struct ReservationRequest {
+  Nonce id;
+  Duration length{};
+};
+
+// 38 The leader holds them, and has submitted none of them after `index`. body := id index
+struct ReservationGrant {
+  Nonce id;
+  LogIndex index;
+};
+
+// 39 Ends the reservation once the log has the sender's writes up to `last`. body := id last
+struct ReservationRelease {
+  Nonce id;
+  Sequence last;
+};
+
 using PeerMessage =
     std::variant<RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing,
                  FoundingNote, JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal,
@@ -375,7 +394,7 @@ using PeerMessage =
                  Relay, RecoveryQuestion, RecoveryAnswer, Refounded, TransferReport, Pace,
                  StateComing, ClusterTime, OwnOrder, StableOnceTold, Subscribers,
                  SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
-                 StatusReport>;
+                 StatusReport, ReservationRequest, ReservationGrant, ReservationRelease>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

@@ -125,7 +125,10 @@ std::vector<PeerMessage> all_kinds() {
                        Term(3),
                        {{NodeId(1), MemberState::kSilent, 2, 3, NoLease::kLags, 4, true,
                          ServerStatus{"h:80", 5, 6}},
-                        {.id = NodeId(2)}}}};
+                        {.id = NodeId(2)}}},
+          ReservationRequest{Nonce(7), 250ms},
+          ReservationGrant{Nonce(7), LogIndex(9)},
+          ReservationRelease{Nonce(7), Sequence(300)}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {

@@ -10,15 +10,24 @@
 namespace ram::node {
 
 void OwnRecords::add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom,
-                     owners::Writers writers) {
-  if (waiting_.size() >= limits_.mailbox_calls ||
-      waiting_bytes_ + transaction.size() > limits_.mailbox_bytes + kTransactionBytesMax) {
+                     owners::Writers writers, bool is_reserved) {
+  // The writes that a reservation has paused do not keep its own write out.
+  const bool is_exempt = is_reserved && !has_reserved_writes();
+  if (!is_exempt &&
+      (waiting_.size() >= limits_.mailbox_calls ||
+       waiting_bytes_ + transaction.size() > limits_.mailbox_bytes + kTransactionBytesMax)) {
     done(Status::overloaded("too many writes are waiting on this node; try again after a pause"),
          nullptr);
     return;
   }
   waiting_bytes_ += transaction.size();
   next_deadline_ = std::min(next_deadline_, deadline);
+  if (is_reserved) {
+    waiting_.insert(
+        std::ranges::find(waiting_, false, &Waiting::is_reserved),
+        {std::move(transaction), deadline, std::move(done), allow_oom, std::move(writers), true});
+    return;
+  }
   waiting_.push_back(
       {std::move(transaction), deadline, std::move(done), allow_oom, std::move(writers)});
 }
@@ -45,7 +54,7 @@ void OwnRecords::send_first(Instant now, HeadroomBuffer transaction, Done done, 
 }
 
 std::optional<Footprint> OwnRecords::admit_next(const MemoryGate* gate) {
-  while (!waiting_.empty()) {
+  while (!waiting_.empty() && (!is_paused_ || waiting_.front().is_reserved)) {
     if (gate == nullptr) return Footprint();
     Waiting& write = waiting_.front();
     const auto [action, footprint] =

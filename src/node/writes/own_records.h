@@ -42,9 +42,13 @@ class OwnRecords {
 
   // From now on records are of `level`, which all members understand.
   void raise_to(Level level) { level_ = level; }
-  // Takes a write in; kOverloaded at once if too many wait.
+  // Takes a write in; kOverloaded at once if too many wait. The writes of a reservation's holder
+  // (`is_reserved`) go ahead of the others.
   void add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom = false,
-           owners::Writers writers = {});
+           owners::Writers writers = {}, bool is_reserved = false);
+  // While paused, only reserved writes are packed. The others have no number yet, and leave no gap.
+  void set_paused(bool is_paused) { is_paused_ = is_paused; }
+  bool has_reserved_writes() const { return !waiting_.empty() && waiting_.front().is_reserved; }
 
   // Whether what is in flight allows another record. `records_max`: in flight, if that is less than
   // usual.
@@ -80,6 +84,7 @@ class OwnRecords {
 
   // All at or below have been applied and answered here.
   Sequence floor() const { return applied_; }
+  Sequence last_sent() const { return applied_ + unanswered_.size(); }
   size_t waiting() const { return waiting_.size(); }
   size_t waiting_bytes() const { return waiting_bytes_; }
   uint64_t refused_for_memory() const { return refused_for_memory_; }  // writes, so far
@@ -96,6 +101,7 @@ class OwnRecords {
     Done done;
     bool allow_oom = false;
     owners::Writers writers = {};
+    bool is_reserved = false;
   };
   struct Unanswered {
     Instant deadline;
@@ -130,6 +136,7 @@ class OwnRecords {
   size_t record_bytes_ = 0;
   Footprint footprint_;  // of records_
   bool doubted_ = false;
+  bool is_paused_ = false;
   Sequence applied_;
   Instant next_deadline_ = kNever;  // none is earlier
 };

@@ -1,0 +1,130 @@
+// Reservations at a NodeCore: as their holder (writes/own_reservations.h), and as the leader that
+// grants them (writes/reservation_grants.h).
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "machine/record.h"
+#include "node/core_inside.h"
+#include "node/membership/levels.h"
+
+namespace ram::node {
+
+// ---- as the holder ----
+
+void NodeCore::Inside::reserve(Instant now, Reserve call) {
+  if (const Status status = refusal(now); !status.ok()) {
+    call.done(status);
+  } else if (membership_.departure().closed()) {
+    call.done(Status::unavailable("this node is leaving the cluster"));
+  } else if (node_.machine().level() < kLevelTwo) {
+    call.done(Status::unavailable("a reservation needs " + first_version_of(kLevelTwo) +
+                                  " on all nodes"));
+  } else {
+    node_.wake();
+    own_reservations_.add(std::move(call), node_.failover_after());
+  }
+}
+
+void NodeCore::Inside::release(Nonce reservation) {
+  node_.wake();
+  own_reservations_.release(reservation);
+}
+
+// Follows the sending of own records. So the writes that were paused go ahead of the release, and
+// do not wait for the next reservation, too; and a caller runs only when no eviction is due.
+void NodeCore::Inside::turn_own_reservations(Instant now) {
+  if (node_.no_quorum(now)) own_reservations_.fail_all(no_majority());
+  if (!node_.leader() || own_.has_reserved_writes()) return;
+  if (const std::optional<Nonce> ended = own_reservations_.take_release()) send_release(*ended);
+  if (node_.replica().installing() || !node_.is_member()) return;
+  const Duration heartbeat = heartbeat_of(node_.failover_after());
+  if (const auto request = own_reservations_.take_request(now, heartbeat)) {
+    if (node_.leads()) {
+      grants_.on_request(now, node_.id(), request->id, request->length);
+    } else {
+      node_.peers().post_to(node_.leader(), *request);
+    }
+  }
+  if (may_start_reservation()) own_reservations_.start();
+}
+
+bool NodeCore::Inside::may_start_reservation() const {
+  return own_reservations_.has_caught_up(node_.applied()) && own_.in_flight() == 0 &&
+         !own_.has_reserved_writes() && node_.is_member() && !node_.replica().installing();
+}
+
+void NodeCore::Inside::take_grant(Instant now, const ReservationGrant& grant) {
+  if (!own_reservations_.on_grant(now, grant)) send_release(grant.id);
+  node_.wake();
+}
+
+void NodeCore::Inside::send_release(Nonce reservation) {
+  if (node_.leads()) {
+    grants_.on_release(node_.id(), reservation, own_.last_sent());
+  } else {
+    node_.peers().post_to(node_.leader(), ReservationRelease{reservation, own_.last_sent()});
+  }
+}
+
+void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const ReservationGrant& grant) {
+  if (node_.accepts(heading) && from.id == node_.leader()) take_grant(now, grant);
+}
+
+// ---- as the leader ----
+
+void NodeCore::Inside::submit_writes(Instant now, NodeId origin, SharedBytes& record) {
+  const bool is_exempt =
+      node_.options().mistakes.leader_ignores_reservation && origin == node_.id();
+  if (is_exempt || !grants_.hold(origin, record)) submit_record(now, record);
+}
+
+void NodeCore::Inside::turn_grants(Instant now) {
+  if (!node_.leads()) return;
+  const Mistakes& mistakes = node_.options().mistakes;
+  std::vector<ReservationGrants::Held> held =
+      grants_.end_if_over(mistakes.reservations_last ? grants_.since() : now,
+                          [this](NodeId origin) { return logged(origin); });
+  if (mistakes.reorders_held_records) std::ranges::reverse(held);
+  for (auto& [origin, record] : held) {
+    // The session of a node that was removed meanwhile may be over.
+    const bool is_member = node_.replica().latest().find(origin) != nullptr;
+    if (is_member || origin == node_.id()) submit_record(now, record);
+  }
+  if (membership_.is_handing_over()) return;
+  // A node repeats its request about once a heartbeat.
+  const Instant asked_since = now - 4 * heartbeat_of(node_.failover_after());
+  const auto next = grants_.next_grant(now, node_.replica().last(), asked_since);
+  if (!next) return;
+  const ReservationGrant grant{next->id, next->index};
+  if (next->holder == node_.id()) {
+    take_grant(now, grant);
+  } else {
+    node_.peers().post_to(next->holder, grant);
+  }
+}
+
+void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const ReservationRequest& request) {
+  if (!node_.accepts_from_member(from, heading) || !node_.leads()) return;
+  const Duration longest = longest_reservation(node_.failover_after());
+  grants_.on_request(now, from.id, request.id, std::min(request.length, longest));
+}
+
+void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& heading,
+                                  const ReservationRelease& release) {
+  if (node_.accepts(heading)) grants_.on_release(from.id, release.id, release.last);
+}
+
+NodeCore::HeldRecords NodeCore::Inside::held_records() const {
+  HeldRecords held{.since = grants_.since(), .is_handing_over = membership_.is_handing_over()};
+  for (const auto& [origin, record] : grants_.held()) {
+    held.records.emplace_back(origin, machine::RecordReader(record.view()).header().first);
+  }
+  return held;
+}
+
+}  // namespace ram::node

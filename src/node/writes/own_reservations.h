@@ -1,0 +1,85 @@
+// The reservations that this node's callers wait for or hold (docs/internals/architecture.md,
+// "Reservations").
+//
+// Callers queue here, and the leader is asked only for the first of them. From the grant on, this
+// node's other writes are paused. The caller is told once this node has caught up: it has applied
+// the leader's log as of the grant, and all its own writes in flight.
+//
+// One thread. Callbacks may call add() and release().
+#pragma once
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+
+#include "base/clock.h"
+#include "base/ids.h"
+#include "node/node_core.h"
+#include "node/peer/peer_message.h"
+#include "ram/status.h"
+
+namespace ram::node {
+
+// Well below the time after which origins resend the records that the leader holds.
+constexpr Duration longest_reservation(Duration failover_after) {
+  return failover_after / 2;
+}
+// The rest of a reservation is for its round trips.
+constexpr Duration longest_reserved_run(Duration failover_after) {
+  return failover_after / 3;
+}
+
+class OwnReservations {
+ public:
+  // Queues `call`, or refuses it at once.
+  void add(NodeCore::Reserve call, Duration failover_after);
+  void release(Nonce id);
+
+  // Returns the request to send, if it is new or was last sent `repeat_after` ago.
+  std::optional<ReservationRequest> take_request(Instant now, Duration repeat_after);
+  // Returns false if no caller wants this grant. It should then be released.
+  bool on_grant(Instant now, const ReservationGrant& grant);
+  // Whether a caller waits only for this node's own writes in flight, given the applied index.
+  bool has_caught_up(LogIndex applied) const {
+    return is_in(Stage::kCatchingUp) && applied >= held_->grant.index;
+  }
+  // Tells that caller to run. Requires: has_caught_up().
+  void start();
+  // Returns the reservation that has ended here, once. The leader should be told.
+  std::optional<Nonce> take_release();
+
+  // Whether this node's writes wait, except those of the holder.
+  bool pauses_writes() const { return is_in(Stage::kCatchingUp) || is_running(); }
+  bool is_running() const { return is_in(Stage::kRunning); }
+  bool is_running(Nonce id) const { return is_running() && held_->grant.id == id; }
+
+  // Ends the reservation and the calls whose time is over.
+  void expire(Instant now);
+  Instant next_deadline() const;
+  // The reservation is lost. A caller that has not been told to run keeps its place.
+  void on_leader_change();
+  void fail_all(const Status& status);
+
+ private:
+  enum class Stage : uint8_t { kCatchingUp, kRunning, kEnded };
+  struct Waiter {
+    Nonce id;
+    Duration length;
+    Instant deadline;
+    NodeCore::FenceDone done;
+    std::optional<Instant> asked = {};  // when the leader was last asked
+  };
+  struct Held {
+    ReservationGrant grant;
+    Instant until;  // a little later than at the leader
+    Stage stage = Stage::kCatchingUp;
+  };
+
+  bool is_in(Stage stage) const { return held_ && held_->stage == stage; }
+
+  std::deque<Waiter> queue_;
+  std::optional<Held> held_;        // of the first in queue_ while it catches up
+  Instant next_deadline_ = kNever;  // of queue_; none is earlier
+};
+
+}  // namespace ram::node

@@ -1,0 +1,65 @@
+#include "node/writes/reservation_grants.h"
+
+#include <algorithm>
+#include <utility>
+
+namespace ram::node {
+
+void ReservationGrants::on_request(Instant now, NodeId node, Nonce id, Duration length) {
+  if (is_current(node, id)) {
+    current_->is_sent = false;
+    return;
+  }
+  const Request request{.node = node, .id = id, .length = length, .asked = now};
+  const auto queued = std::ranges::find(queue_, node, &Request::node);
+  if (queued == queue_.end()) {
+    queue_.push_back(request);
+  } else {
+    *queued = request;
+  }
+}
+
+void ReservationGrants::on_release(NodeId node, Nonce id, Sequence last) {
+  if (is_current(node, id) && !current_->released_at) current_->released_at = last;
+}
+
+bool ReservationGrants::hold(NodeId origin, const SharedBytes& record) {
+  if (!current_ || current_->grant.holder == origin) return false;
+  held_bytes_ += record.size();
+  held_.push_back({origin, record});
+  return true;
+}
+
+std::vector<ReservationGrants::Held> ReservationGrants::end_if_over(
+    Instant now, FunctionRef<Sequence(NodeId)> logged) {
+  if (!current_) return {};
+  // A release travels on another link than records, and may overtake them.
+  const bool is_released =
+      current_->released_at && logged(current_->grant.holder) >= *current_->released_at;
+  if (!is_released && now < current_->until && held_bytes_ < held_bytes_max_) return {};
+  current_.reset();
+  held_bytes_ = 0;
+  return std::exchange(held_, {});
+}
+
+std::optional<ReservationGrants::Grant> ReservationGrants::next_grant(Instant now, LogIndex last,
+                                                                      Instant asked_since) {
+  for (; !current_ && !queue_.empty(); queue_.pop_front()) {
+    const Request& request = queue_.front();
+    if (request.asked < asked_since) continue;
+    current_ = {.grant = {.holder = request.node, .id = request.id, .index = last},
+                .since = now,
+                .until = now + request.length};
+  }
+  if (!current_ || std::exchange(current_->is_sent, true)) return std::nullopt;
+  return current_->grant;
+}
+
+void ReservationGrants::clear() {
+  queue_.clear();
+  current_.reset();
+  held_.clear();
+  held_bytes_ = 0;
+}
+
+}  // namespace ram::node
