@@ -46,9 +46,10 @@ ScriptCommands::End refuse(ScriptJob& job, std::string why) {
 
 }  // namespace
 
-std::string why_late(const ScriptJob& job, Instant now) {
+std::string why_late(const ScriptJob& job, const ScriptTries& tries, Instant now) {
   if (job.is_outrun) {
-    return "TRYAGAIN the transaction kept conflicting with other writes; nothing was applied";
+    return "TRYAGAIN the transaction kept conflicting with other writes; nothing was applied" +
+           (tries.why_not_reserved.empty() ? "" : "; " + tries.why_not_reserved);
   }
   const Duration patience = job.deadline - job.asked;
   const Duration waited = now - job.asked - job.ran;
@@ -267,7 +268,7 @@ std::string ScriptCommands::why_ended(script::Ending ending, const ScriptJob& jo
     why = "the script needed more than " + std::to_string(kScriptBytesMax >> 20U) +
           " MiB of memory, its limit";
   } else if (ending == script::Ending::kTime) {
-    return why_late(job, began_) + ". script: " + sha;
+    return why_late(job, *tries_, began_) + ". script: " + sha;
   } else if (is_closing_) {
     why = "this node is stopping";
   } else {

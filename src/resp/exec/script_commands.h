@@ -43,10 +43,12 @@ struct ScriptTries {
   CallTime time = {};
   // The node refused to remove expired keys. Scripts that only read then go on without that.
   bool cannot_write = false;
+  // Why the last request for a reservation was refused; empty if it was not.
+  std::string why_not_reserved = {};
 };
 
 // The error line for a job that had no time left when its turn came, or would have come, at `now`.
-std::string why_late(const ScriptJob& job, Instant now);
+std::string why_late(const ScriptJob& job, const ScriptTries& tries, Instant now);
 
 class ScriptCommands {
  public:

@@ -31,14 +31,17 @@ constexpr size_t kTogetherMax = 512;
 // would outrun each other.
 constexpr Duration kStaysContended = std::chrono::seconds(1);
 
-std::optional<size_t> hash_of_first_key(const Transaction& said) {
+// The hash of the first key. A script that declares no keys is known by its name or its source.
+std::optional<size_t> contention_hash(const Transaction& said) {
+  constexpr size_t kSourceBytesHashed = 256;
+  const std::hash<std::string_view> hash;
   for (const Deferred& one : said.commands) {
     const Command& command = one.command();
     std::vector<std::string_view> storage;
     const Words keys = runs_script(command) ? keys_of_script(command, one.words())
                                             : keys_of(command, one.words(), storage);
-    const std::hash<std::string_view> hash;
     if (!keys.empty()) return hash(one.table()) + hash(keys[0]);
+    if (runs_script(command)) return hash(one.words()[1].substr(0, kSourceBytesHashed));
   }
   return std::nullopt;
 }
@@ -137,7 +140,7 @@ ScriptPool ScriptRunner::pool_for(const ScriptJob& job) {
 }
 
 Instant* ScriptRunner::contended_until(const ScriptJob& job) {
-  const std::optional<size_t> hash = hash_of_first_key(*job.said);
+  const std::optional<size_t> hash = contention_hash(*job.said);
   return hash ? &contended_until_[*hash % contended_until_.size()] : nullptr;
 }
 
@@ -180,16 +183,32 @@ void ScriptRunner::wake(Pool& pool) {
   if (!pool.jobs.empty()) pool.changed.notify_all();
 }
 
+std::vector<ScriptJob> ScriptRunner::take_jobs(Pool& pool, const ScriptWorker& worker,
+                                               size_t most) {
+  std::vector<ScriptJob> jobs = pool.jobs.take(most);
+  if (!worker.is_contended()) return jobs;
+  // In reservations they no longer conflict, but they would in the writing pool.
+  const Instant renewed = clock_.now() + kStaysContended;
+  for (const ScriptJob& job : jobs) {
+    if (Instant* const until = contended_until(job)) *until = renewed;
+  }
+  return jobs;
+}
+
 void ScriptRunner::work(Pool& pool, ScriptWorker& worker) {
+  const ScriptWorker::TakeMore take_more = [&](size_t group_size) {
+    const std::lock_guard held(mutex_);
+    return take_jobs(pool, worker, pool.at_once - group_size);
+  };
   std::unique_lock lock(mutex_);
   for (;;) {
     ++pool.idle;
     pool.changed.wait(lock, [this, &pool] { return is_closing_ || !pool.jobs.empty(); });
     --pool.idle;
     if (is_closing_) return;
-    std::vector<ScriptJob> jobs = pool.jobs.take(pool.at_once);
+    std::vector<ScriptJob> jobs = take_jobs(pool, worker, pool.at_once);
     lock.unlock();
-    std::vector<ScriptJob> later = worker.work(std::move(jobs), pool.slice, pool.kind);
+    std::vector<ScriptJob> later = worker.work(std::move(jobs), pool.slice, pool.kind, take_more);
     lock.lock();
     pool.jobs.put_back(std::move(later));
   }

@@ -6,7 +6,7 @@
 // - Writing: one thread runs all waiting jobs that may write, as one transaction (script_worker.h).
 // - Reading: one thread runs the jobs that are believed to only read. They never wait for writers.
 // - Contended: one thread runs the jobs that keep conflicting and, for a while, all jobs that name
-//   the same key.
+//   the same key. They commit in reservations.
 // - Slow: a few threads run the slow jobs, one each.
 //
 // Commands that were merely pipelined together, and cannot commit together, run one by one.
@@ -77,11 +77,13 @@ class ScriptRunner {
   static Pools make_pools();
   Pools& pools_of(const ScriptJob& job) { return has_scripts(*job.said) ? scripted_ : plain_; }
   ScriptPool pool_for(const ScriptJob& job);
-  // Null if the job names no key. Requires: mutex_ is held.
+  // Null if the job has neither a key nor a script. Requires: mutex_ is held.
   Instant* contended_until(const ScriptJob& job);
   bool only_reads(const Deferred& said);
   void pass_on(ScriptJob job, ScriptPool to);
   void wake(Pool& pool);
+  // Requires: mutex_ is held.
+  std::vector<ScriptJob> take_jobs(Pool& pool, const ScriptWorker& worker, size_t most);
   void work(Pool& pool, ScriptWorker& worker);
   // Runs the commands of `row` that have no reply yet, one after the other.
   void run_one_by_one(const std::shared_ptr<ScriptJob>& row);

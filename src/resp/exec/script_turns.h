@@ -1,4 +1,5 @@
-// Keeps a node from starving when several nodes keep writing the same keys.
+// Keeps a node from starving when several nodes keep writing the same keys, in a cluster below
+// level 2. From that level on, reservations do this (script_reservations.h).
 //
 // A node that is further from the leader than others can lose every conflict. It then asks for a
 // turn, in a system table, and the others let it go first for a few milliseconds. This is only a

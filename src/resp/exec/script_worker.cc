@@ -81,14 +81,21 @@ ScriptWorker::ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSourc
       group_(clock, log, sources, std::move(pass_on)),
       random_(reinterpret_cast<uintptr_t>(this) ^
               static_cast<uint64_t>(clock.now().time_since_epoch().count())),
+      reservations_(node, clock),
       turns_(node, clock, random_.next()) {}
 
-ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool) {
+ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool,
+                                      const TakeMore& take_more) {
   ScriptTries tries{.slice = slice, .pool = pool, .pauses = Pauses(random_.next())};
   const bool only_reads = pool == ScriptPool::kReading;
   Jobs later;
   if (only_reads) {
     for (ScriptJob& job : jobs) job.deadline = std::max(job.deadline, clock_.now() + kToRead);
+  }
+  drop_late(jobs, tries);
+  reservations_.reserve(jobs, tries, patience_of(jobs));
+  if (reservations_.is_held() && take_more) {
+    std::ranges::move(take_more(jobs.size()), std::back_inserter(jobs));
   }
   drop_late(jobs, tries);
   look_up(jobs);
@@ -98,12 +105,13 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
       read_named(jobs, tries, later);
       if (jobs.empty() || !fence(jobs, tries)) break;
     }
-    if (!only_reads) turns_.give_way();
+    if (!only_reads && !reservations_.is_held()) turns_.give_way();
     tries.has_added = false;
     std::optional<Batch> preparation;
     std::optional<Batch> batch;
     bool writes = false;
     {
+      const Instant began = clock_.now();
       Attempt attempt = node_.attempt();
       group_.run(jobs, attempt, tries, later);
       writes = attempt.changes();
@@ -112,6 +120,7 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
         if (tries.may_add) tries.has_added |= turns_.take(attempt);
         batch = batch_of(attempt, jobs);
       }
+      reservations_.on_run(jobs, attempt, clock_.now() - began);
     }
     if (preparation) {
       commit_preparation(jobs, *std::move(preparation), writes, tries, later);
@@ -120,14 +129,18 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
       const auto is_late = [&](const ScriptJob& job) { return has_no_time_to_commit(job, now); };
       if (!std::ranges::all_of(jobs, is_late) && take_effect(jobs, *std::move(batch), tries, later))
         break;
-    } else if (jobs.empty() || tries.is_fresh || !fence(jobs, tries)) {
-      break;
+      drop_late(jobs, tries);
+      reservations_.reserve(jobs, tries, patience_of(jobs));
+    } else {
+      reservations_.release();
+      if (jobs.empty() || tries.is_fresh || !fence(jobs, tries)) break;
     }
     drop_late(jobs, tries);
     if (pool == ScriptPool::kWriting && tries.pauses.outrun() >= kOutrunsTogether) {
       sort_out(jobs, tries, later);
     }
   }
+  reservations_.release();
   for (ScriptJob& job : jobs) job.answer();
   return later;
 }
@@ -135,6 +148,11 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
 // Each is a transaction of its own, all in one round trip. None of them is left.
 // Requires: tries.is_fresh.
 void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
+  if (jobs.size() == 1) {
+    pass_on_(std::move(jobs[0]), ScriptPool::kContended);
+    jobs.clear();
+    return;
+  }
   const Duration patience = patience_of(jobs);
   std::vector<Node::Call> calls;
   std::vector<std::pair<Jobs, std::future<Result<BatchResult>>>> sent;
@@ -176,7 +194,7 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
 // again.
 void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, bool writes, ScriptTries& tries,
                                       Jobs& later) {
-  const Status done = committed(node_, std::move(batch), patience_of(jobs)).status();
+  const Status done = reservations_.commit_preparation(std::move(batch), patience_of(jobs));
   if (done.ok()) {
     tries.time.is_current = tries.is_fresh = true;
   } else if (!writes) {
@@ -195,7 +213,7 @@ void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, bool writes, Scri
 bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later) {
   const Duration patience = patience_of(jobs);
   const Instant sent = clock_.now();
-  const Result<BatchResult> done = committed(node_, std::move(batch), patience);
+  const Result<BatchResult> done = reservations_.commit(std::move(batch), patience);
   if (done.ok()) round_trips_.note(clock_.now() - sent);
   if (!done.ok()) {
     if (tries.has_added && done.status().code() == Code::kInvalid) {
@@ -214,7 +232,7 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
   tries.time.is_current = tries.is_fresh = true;
   for (ScriptJob& job : jobs) job.is_outrun = true;
   std::this_thread::sleep_for(tries.pauses.next(patience));  // tidy: sleep: others get ahead
-  turns_.on_outrun(tries.pauses.outrun());
+  if (reservations_.are_unavailable()) turns_.on_outrun(tries.pauses.outrun());
   return false;
 }
 
@@ -318,7 +336,7 @@ void ScriptWorker::drop_late(Jobs& jobs, const ScriptTries& tries) const {
     if (!job.writes && writes_together(tries.pool)) {
       pass_on_(std::move(job), ScriptPool::kReading);
     } else {
-      refuse_job(job, why_late(job, now));
+      refuse_job(job, why_late(job, tries, now));
     }
     return true;
   });

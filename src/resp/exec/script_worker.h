@@ -6,11 +6,14 @@
 // acknowledged before. A job that only reads is not affected by the outcome of the others' commit.
 //
 // After a few conflicts each job is tried alone. A job that still conflicts moves to the contended
-// pool, so that the others do not wait for its backoff.
+// pool, so that the others do not wait for it. There it commits in a reservation
+// (script_reservations.h).
 //
 // Not thread-safe, except where noted. It blocks while it waits for the node.
 #pragma once
 
+#include <cstddef>
+#include <functional>
 #include <optional>
 #include <vector>
 
@@ -22,6 +25,7 @@
 #include "resp/exec/script_commands.h"
 #include "resp/exec/script_group.h"
 #include "resp/exec/script_job.h"
+#include "resp/exec/script_reservations.h"
 #include "resp/exec/script_sources.h"
 #include "resp/exec/script_turns.h"
 
@@ -30,13 +34,18 @@ namespace ram::resp {
 class ScriptWorker {
  public:
   using Jobs = ScriptGroup::Jobs;
+  // Returns the jobs that have arrived meanwhile, to join a group of `group_size`.
+  using TakeMore = std::function<Jobs(size_t group_size)>;
 
   // The references outlive this.
   ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSources& sources, PassOn pass_on);
 
   // Runs `jobs` of `pool`, and answers them or passes them on. A job that takes longer than `slice`
   // counts as slow. Returns the jobs that did not fit, which should run next.
-  Jobs work(Jobs jobs, Duration slice, ScriptPool pool = ScriptPool::kWriting);
+  Jobs work(Jobs jobs, Duration slice, ScriptPool pool = ScriptPool::kWriting,
+            const TakeMore& take_more = nullptr);
+  // Whether others were still writing the keys of the last jobs.
+  bool is_contended() const { return reservations_.asks_in_advance(); }
 
   // Thread-safe; see ScriptCommands.
   bool kill() { return group_.kill(); }
@@ -60,6 +69,7 @@ class ScriptWorker {
   const PassOn pass_on_;
   ScriptGroup group_;
   Random random_;
+  ScriptReservations reservations_;
   ScriptTurns turns_;
   RoundTrips round_trips_;
 };

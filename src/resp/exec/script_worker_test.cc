@@ -1,6 +1,7 @@
 // Scripts that wait at the same time, against the stand-in for a node.
 #include "resp/exec/script_worker.h"
 
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -107,7 +108,7 @@ class ScriptWorking : public testing::Test {
   // Somebody else writes before that many of the next commits.
   void come_between(int times) {
     fake_node().write_status = [times]() mutable {
-      if (times-- > 0) {
+      if (!fake_node().is_reserved && times-- > 0) {
         (void)fake_node().cluster().commit(Batch().add("0", "k", 100));
       }
       return Status();
@@ -188,6 +189,48 @@ TEST_F(ScriptWorking, WhoIsAlwaysOutrunIsTold) {
   work(std::chrono::hours(1), ScriptPool::kContended);
   EXPECT_EQ(replies_[0],
             "-TRYAGAIN the transaction kept conflicting with other writes; nothing was applied");
+}
+
+TEST_F(ScriptWorking, AContendedScriptCommitsInAReservation) {
+  fake_node().reservation_status = [] { return Status(); };
+  come_between(1'000'000);
+  add_script(kAdd);
+  jobs_ = work().contended;
+  work(std::chrono::hours(1), ScriptPool::kContended);
+  EXPECT_EQ(replies_[0], ":301\r\n");
+  add_script(kAdd);
+  work(std::chrono::hours(1), ScriptPool::kSlow);
+  EXPECT_EQ(replies_[1], ":502\r\n") << "after two conflicts";
+  EXPECT_FALSE(fake_node().is_reserved);
+}
+
+TEST_F(ScriptWorking, ReservationsAreTakenInAdvanceOnlyWhileOthersWriteTheKeys) {
+  size_t reservations = 0;
+  fake_node().reservation_status = [&] {
+    ++reservations;
+    return Status();
+  };
+  const auto run_after_write_of = [&](std::string_view key) {
+    (void)fake_node().cluster().commit(Batch().add("0", key, 1));
+    add_script(kAdd);
+    work(std::chrono::hours(1), ScriptPool::kContended);
+  };
+  come_between(1);
+  for (int i = 0; i < 30; ++i) run_after_write_of("k");
+  EXPECT_EQ(reservations, 30U);
+  for (int i = 0; i < 30; ++i) run_after_write_of("unrelated");
+  EXPECT_LT(reservations, 40U);
+  EXPECT_FALSE(worker_.is_contended());
+}
+
+TEST_F(ScriptWorking, AScriptThatGetsNoReservationIsToldWhy) {
+  fake_node().reservation_status = [] { return Status::invalid("it ran too long"); };
+  come_between(1'000'000);
+  add({"EVAL", kAdd, "1", "k"}, std::chrono::milliseconds(2));
+  work(std::chrono::hours(1), ScriptPool::kSlow);
+  EXPECT_THAT(replies_[0],
+              testing::StartsWith("-TRYAGAIN the transaction kept conflicting with other writes; "
+                                  "nothing was applied; it ran too long"));
 }
 
 TEST_F(ScriptWorking, NoLastAttemptIsSentTooLateForItsAnswer) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "ram/reservation.h"
 #include "resp/testing/fake_cluster.h"
 
 namespace ram {
@@ -175,6 +176,45 @@ Moment Node::moment() const {
 Attempt Node::attempt() const {
   FakeCluster& cluster = inside_->fake.cluster();
   return Attempt(&cluster.slot(), cluster.audience());
+}
+
+struct Reservation::Inside {
+  explicit Inside(Node& of) : node(of) { fake_node().is_reserved = true; }
+  Inside(const Inside&) = delete;
+  Inside& operator=(const Inside&) = delete;
+  ~Inside() {
+    if (!is_committed) fake_node().is_reserved = false;
+  }
+
+  Node& node;
+  bool is_committed = false;
+};
+
+Reservation::Reservation(std::unique_ptr<Inside> inside) : inside_(std::move(inside)) {}
+Reservation::Reservation(Reservation&& other) noexcept = default;
+Reservation& Reservation::operator=(Reservation&& other) noexcept = default;
+Reservation::~Reservation() = default;
+
+void Reservation::request(Node& node, const ReservationOptions&,
+                          Callback<Result<Reservation>> callback) {
+  const auto& answer = fake_node().reservation_status;
+  const Status status = answer ? answer() : Status::unavailable("no reservations");
+  status.ok() ? callback(Reservation(std::make_unique<Inside>(node))) : callback(status);
+}
+
+void Reservation::run(const std::function<void()>& function) const {
+  function();
+}
+
+void Reservation::commit(Batch batch, WriteOptions options,
+                         Callback<Result<BatchResult>> callback) {
+  inside_->is_committed = true;
+  std::vector<Node::Call> calls;
+  calls.push_back({std::move(batch), [callback = std::move(callback)](Result<BatchResult> done) {
+                     fake_node().is_reserved = false;
+                     callback(std::move(done));
+                   }});
+  inside_->node.commit(std::move(calls), options);
 }
 
 namespace {

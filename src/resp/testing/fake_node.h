@@ -58,6 +58,9 @@ class FakeNode {
   std::function<Status()> write_status;
   std::function<Status()> fence_status;
   std::function<Status()> look_status;
+  // Answers each request for a reservation, at once. Without it they are refused, as below level 2.
+  std::function<Status()> reservation_status;
+  std::atomic<bool> is_reserved = false;  // from the grant until its commit has been applied
   NodeStatus status;
   std::string client = "127.0.0.1:6379";  // address of the leader's front
   std::atomic<bool> lease = false;        // reads may be answered at once,

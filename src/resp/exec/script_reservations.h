@@ -1,0 +1,57 @@
+// Decides when a worker's jobs run in a reservation (ram/reservation.h), and holds it.
+//
+// - A slow job gets one after two conflicts, or sooner if its deadline is near.
+// - The contended pool gets one after any conflict. It then asks in advance for each group, for as
+//   long as others go on writing the keys that its jobs name.
+// - The writing pool never asks, so unrelated scripts do not queue for reservations.
+//
+// Use it only on the thread of one worker. It blocks while it waits for the node.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+
+#include "base/clock.h"
+#include "ram/attempt.h"
+#include "ram/node.h"
+#include "ram/reservation.h"
+#include "resp/exec/script_commands.h"
+#include "resp/exec/script_job.h"
+
+namespace ram::resp {
+
+class ScriptReservations {
+ public:
+  // The references outlive this.
+  ScriptReservations(Node& node, const Clock& clock) : node_(node), clock_(clock) {}
+
+  // Waits for a reservation if `jobs` need one. If it is refused, `tries` gets the reason.
+  void reserve(std::span<const ScriptJob> jobs, ScriptTries& tries, Duration patience);
+  void release() { held_.reset(); }
+  // Call it after `jobs` have run on `attempt`.
+  void on_run(std::span<const ScriptJob> jobs, const Attempt& attempt, Duration run_time);
+
+  // Both commit within the reservation, if there is one. The second ends it.
+  Status commit_preparation(Batch batch, Duration timeout);
+  Result<BatchResult> commit(Batch batch, Duration timeout);
+
+  bool is_held() const { return held_.has_value(); }
+  bool asks_in_advance() const { return groups_in_advance_ > 0; }
+  // Whether the last request failed because the cluster grants none, as below level 2.
+  bool are_unavailable() const { return unavailable_until_.has_value(); }
+
+ private:
+  bool is_needed(std::span<const ScriptJob> jobs, const ScriptTries& tries,
+                 Duration patience) const;
+
+  Node& node_;
+  const Clock& clock_;
+  std::optional<Reservation> held_;
+  Duration run_time_{};         // of the last attempt
+  uint64_t last_revision_ = 0;  // of this worker's commits
+  uint32_t groups_in_advance_ = 0;
+  std::optional<Instant> unavailable_until_;
+};
+
+}  // namespace ram::resp

@@ -1,0 +1,106 @@
+"""Optimistic transactions commit whoever else writes, with 10 ms between the nodes."""
+
+import concurrent.futures
+import contextlib
+import threading
+import unittest
+
+import contention
+import nodes
+import resp
+
+WALK = """local keys = redis.call('KEYS', ARGV[1])
+for i = 1, #keys do redis.call('DEL', keys[i]) end
+return #keys"""
+TAKE = "local hits = redis.call('GET', KEYS[1]) redis.call('DEL', KEYS[1]) return hits"
+BUSY = """local hits = redis.call('GET', KEYS[1])
+for i = 1, tonumber(ARGV[1]) do end
+redis.call('SET', 'seen', hits) return 1"""
+
+
+@contextlib.contextmanager
+def writing(cluster, *words):
+    """Repeats a write on every node. Yields the number of writes of each, as they are counted."""
+    stop = threading.Event()
+    counts = [0] * len(cluster)
+
+    def write(i):
+        with cluster[i].connect() as client:
+            while not stop.is_set():
+                client.call(*words)
+                counts[i] += 1
+
+    with concurrent.futures.ThreadPoolExecutor(len(cluster)) as pool:
+        writers = [pool.submit(write, i) for i in range(len(cluster))]
+        try:
+            nodes.wait_until(lambda: all(counts), "all nodes write")
+            yield counts
+        finally:
+            stop.set()
+        for writer in writers:
+            writer.result()
+
+
+class Contention(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        # Long timeouts, so that a busy machine makes no script too long for a reservation.
+        cls.cluster = cls.enterClassContext(contention.distant_cluster(
+            0.010, flags=("--failover-after", "1500ms", "--request-timeout", "10s")))
+
+    def setUp(self):
+        self.cluster[0].ask("FLUSHALL")
+
+    def test_a_script_that_walks_a_table_commits_while_others_write(self):
+        self.cluster[0].ask("MSET", *(word for i in range(5000) for word in (f"k{i}", "v")))
+        with writing(self.cluster, "SET", "other", "x", "PX", 5):
+            for node in self.cluster:
+                node.ask("MSET", *(word for i in range(50) for word in (f"p:{i}", "v")))
+                self.assertEqual(node.ask("EVAL", WALK, 0, "p:*"), 50)
+
+    def test_a_hot_counter_is_taken_and_no_increment_is_lost(self):
+        taken = 0
+        with writing(self.cluster, "INCR", "hits") as counts:
+            for node in self.cluster:
+                with node.connect() as client:
+                    taken += int(client.call("EVAL", TAKE, 1, "hits") or 0)
+                    client.call("INCRBY", "hits", 0)
+                    client.call("RENAME", "hits", "old")
+                    taken += int(client.call("GET", "old"))
+                    replies = client.call_all([("MULTI",), ("INCRBY", "hits", 0),
+                                               ("RENAME", "hits", "old"), ("GET", "old"),
+                                               ("EXEC",)])
+                    taken += int(replies[-1][2])
+        self.assertEqual(taken + int(self.cluster[0].ask("GET", "hits") or 0), sum(counts))
+
+    def test_every_node_gets_its_share_of_a_hot_script(self):
+        scripts = [contention.Load(node, contention.HOT_SCRIPT, 4) for node in self.cluster]
+        writers = [contention.Load(node, ("INCR", "id")) for node in self.cluster]
+        contention.run(scripts + writers, 2)
+        self.assertEqual([error for load in scripts + writers for error in load.errors], [])
+        commits = [len(load.latencies) for load in scripts]
+        self.assertEqual(int(self.cluster[0].ask("GET", "waiting")), sum(commits))
+        self.assertGreaterEqual(min(commits), sum(commits) / 5, commits)
+
+    def test_scripts_go_on_while_the_leadership_moves(self):
+        with writing(self.cluster, *contention.HOT_SCRIPT) as counts:
+            for node in (*self.cluster[1:], self.cluster[0]):
+                goal = [count + 3 for count in counts]
+                nodes.wait_until(lambda: all(map(int.__ge__, counts, goal)), "all nodes commit")
+                node.ask("RAM.TRANSFER", node.name)
+        self.assertEqual(int(self.cluster[0].ask("GET", "waiting")), sum(counts))
+
+
+class TooLong(unittest.TestCase):
+    def test_a_script_that_is_too_long_for_a_reservation_is_told_why(self):
+        with nodes.Nodes() as started:
+            cluster = started.cluster(1, ("--failover-after", "100ms", "--request-timeout", "1s"))
+            with writing(cluster, "INCR", "hits"), self.assertRaisesRegex(
+                    resp.NotApplied, r"^TRYAGAIN .* at most 33 ms \(a third of --failover-after\)"):
+                # Twice as long each time, until it no longer fits.
+                for doublings in range(20, 32):
+                    cluster[0].ask("EVAL", BUSY, 1, "hits", 1 << doublings)
+
+
+if __name__ == "__main__":
+    unittest.main()
