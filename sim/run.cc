@@ -8,6 +8,7 @@
 #include "sim/ambush.h"
 #include "sim/checkers/agreement.h"
 #include "sim/checkers/claims.h"
+#include "sim/checkers/held_records.h"
 #include "sim/checkers/votes.h"
 #include "sim/faults.h"
 #include "sim/finale.h"
@@ -109,6 +110,7 @@ class Run {
     workloads_.push_back(make_locks(scene_));
     workloads_.push_back(make_attempts(scene_));
     bursts_ = make_bursts(scene_);
+    reservations_ = make_reservations(scene_);
   }
 
   Duration draw(Duration low, Duration high) {
@@ -130,6 +132,10 @@ class Run {
             Client{place.get(), world_.stream("client", place->number() * 1000 + client)}));
         think(*clients_.back());
       }
+      if (!swarm_.reservations) continue;
+      clients_.push_back(std::make_unique<Client>(Client{
+          place.get(), world_.stream("reserving client", place->number()), reservations_.get()}));
+      think(*clients_.back());
     }
     faults_.start();
     ambush_.start();
@@ -146,6 +152,7 @@ class Run {
   struct Client {
     Place* place;
     Random random;
+    Workload* only = nullptr;  // null: it uses all workloads
   };
 
   void think(Client& client) {
@@ -165,6 +172,10 @@ class Run {
                                                [this, &client] { think(client); });
       return;
     }
+    if (client.only != nullptr) {
+      client.only->act(*client.place, client.random, [this, &client] { think(client); });
+      return;
+    }
     // Registers and counters more than the others: their checks see most; and attempts, the last of
     // them, as they need others that come between. Bursts seldom.
     const uint64_t draw = client.random.below(40);
@@ -182,6 +193,8 @@ class Run {
     agreement_.look(place.id(), place.core());
     claims_.look(world_.now(), world_.tick(), place);
     if (std::string wrong = votes_.look(place); !wrong.empty()) world_.fail(std::move(wrong));
+    if (std::string wrong = held_records_.look(place); !wrong.empty())
+      world_.fail(std::move(wrong));
     levels_.look(place);
     ambush_.look();
     if (world_.events() % 8 == 0) place.core().check_invariants();
@@ -263,6 +276,7 @@ class Run {
   Stage stage_;
   Claims claims_;
   Votes votes_{swarm_};
+  HeldRecordsChecker held_records_{swarm_};
   SimNetwork& network_;
   Places& places_;
   Calls calls_;
@@ -273,6 +287,7 @@ class Run {
   Scene scene_;
   std::vector<std::unique_ptr<Workload>> workloads_;  // registers, counters, and others
   std::unique_ptr<Workload> bursts_;
+  std::unique_ptr<Workload> reservations_;
   std::vector<std::unique_ptr<Client>> clients_;
   Finale finale_;
   bool clients_stopped_ = false;

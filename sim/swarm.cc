@@ -143,6 +143,7 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
       random.one_in(2) ? milliseconds(1) : draw(random, Duration(0), milliseconds(100));
   swarm.value_bytes = random.one_in(3) ? random.below(400) : 0;
   swarm.bursts = random.one_in(3);
+  swarm.reservations = world.stream("reservations").one_in(3);
   Random mutes = world.stream("mutes");
   swarm.mutes = mutes.one_in(3);
   Random ambushes = world.stream("ambushes");

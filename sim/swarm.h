@@ -73,6 +73,7 @@ struct Swarm {
   uint64_t read_step_in = 8;  // of which one in so many takes any time
   size_t value_bytes = 0;     // that values are padded with
   bool bursts = false;
+  bool reservations = false;  // one more client on each node takes them
 
   size_t places() const { return founders + joiners; }
   lease::Times times() const {

@@ -63,7 +63,8 @@ catch_injected_bugs() {
     owner-early owner-unaware owner-late owner-robbed ttl-drift ttl-old-time overdue-seen; do
     expect_caught "$bug" 200 --seconds 10
   done
-  for bug in promote-non-voting keep-dead-voters; do
+  for bug in promote-non-voting keep-dead-voters reserved-leader-writes reserved-holder-writes \
+    reserved-for-ever reserved-reordered; do
     expect_caught "$bug" 200 --seconds 10
   done
   # Pub/sub, watches and recovery (src/node/node_core.h).

@@ -75,14 +75,15 @@ void Calls::write(Place& place, Write write, std::optional<Duration> timeout, Do
   const Duration span = timeout ? *timeout : draw_timeout();
   const uint64_t number = open_call(place, std::move(operation), std::move(done));
   ++history_.counters.writes;
-  place.deliver([this, number, span, bytes](node::NodeCore& core, Instant now) {
+  place.deliver([this, number, span, bytes, in = write.in](node::NodeCore& core, Instant now) {
     calls_.at(number).deadline = now + span;
     core.submit(
         now, bytes, now + span,
         [this, number, ended = false](const Status& status, const value::Reply* reply) mutable {
           if (std::exchange(ended, true)) world_.fail("a write ended twice");
           on_written(number, status, reply);
-        });
+        },
+        /*allow_oom=*/false, {}, in);
   });
 }
 

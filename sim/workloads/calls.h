@@ -34,6 +34,7 @@ class Calls {
   struct Write {
     Transaction transaction;
     bool tracked = false;
+    node::InReservation in = {};
   };
   // Adds a token to a tracked transaction. `timeout` nothing: as the seed says.
   void write(Place& place, Write write, std::optional<Duration> timeout, Done done);

@@ -63,6 +63,7 @@ std::unique_ptr<Workload> make_watching(const Scene& scene);
 std::unique_ptr<Workload> make_locks(const Scene& scene);
 std::unique_ptr<Workload> make_scans(const Scene& scene);
 std::unique_ptr<Workload> make_attempts(const Scene& scene);
+std::unique_ptr<Workload> make_reservations(const Scene& scene);
 std::unique_ptr<Workload> make_bursts(const Scene& scene);
 
 // The number that a value begins with; nothing: absent, or none.

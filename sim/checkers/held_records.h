@@ -1,0 +1,40 @@
+// Checks the records that a leader holds during a reservation. None waits longer than half of
+// --failover-after. When the reservation ends, the log gets all of them, in order, unless the
+// leadership moves or their origin was removed.
+#pragma once
+
+#include <cstddef>
+#include <map>
+#include <string>
+
+#include "base/ids.h"
+#include "node/node_core.h"
+#include "sim/place.h"
+#include "sim/swarm.h"
+
+namespace ram::sim {
+
+class HeldRecordsChecker {
+ public:
+  explicit HeldRecordsChecker(const Swarm& swarm) : swarm_(swarm) {}
+
+  // Call after each pass of the process at `place`. Returns what is wrong, or an empty string.
+  std::string look(const Place& place);
+
+ private:
+  // After the previous pass.
+  struct Seen {
+    NodeId leader;
+    ClusterId cluster;
+    Term term;
+    LogIndex last;
+    node::NodeCore::HeldRecords held;
+  };
+
+  static bool are_submitted_in_order(const Seen& before, const consensus::Replica& replica);
+
+  const Swarm& swarm_;
+  std::map<size_t, Seen> seen_;  // by place, while it leads
+};
+
+}  // namespace ram::sim
