@@ -143,7 +143,7 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
       random.one_in(2) ? milliseconds(1) : draw(random, Duration(0), milliseconds(100));
   swarm.value_bytes = random.one_in(3) ? random.below(400) : 0;
   swarm.bursts = random.one_in(3);
-  swarm.reservations = world.stream("reservations").one_in(3);
+  swarm.reservations = world.stream("reserving").one_in(3);
   Random mutes = world.stream("mutes");
   swarm.mutes = mutes.one_in(3);
   Random ambushes = world.stream("ambushes");
@@ -251,9 +251,10 @@ std::string describe(const Swarm& swarm) {
        << (swarm.crashes ? " crashes" : "") << (swarm.founding_crashes ? " founding-crashes" : "")
        << (swarm.pauses ? " pauses" : "") << (swarm.drift ? " drift" : "")
        << (swarm.wall_jumps ? " wall-jumps" : "") << (swarm.ambushes ? " ambushes" : "")
-       << (swarm.operations ? " operations" : "") << (swarm.losses ? " losses" : "")
-       << (swarm.orphans ? " orphans" : "") << (swarm.levels.empty() ? "" : " upgrades")
-       << "; failover " << ms(swarm.parameters.failover_after) << ", leases "
+       << (swarm.operations ? " operations" : "") << (swarm.reservations ? " reservations" : "")
+       << (swarm.losses ? " losses" : "") << (swarm.orphans ? " orphans" : "")
+       << (swarm.levels.empty() ? "" : " upgrades") << "; failover "
+       << ms(swarm.parameters.failover_after) << ", leases "
        << (swarm.parameters.leases ? ms(swarm.times().lease) : "off") << " at drift "
        << swarm.parameters.clock_drift_permille << ", voters " << swarm.parameters.voters_max
        << ", passes of " << ms(swarm.pass_max) << ", clients " << swarm.clients << " thinking "

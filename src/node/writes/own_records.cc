@@ -1,7 +1,11 @@
 #include "node/writes/own_records.h"
 
 #include <algorithm>
+#include <iterator>
+#include <string>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/check.h"
 #include "machine/record.h"
@@ -97,7 +101,38 @@ void OwnRecords::send_next(Instant now, Footprint first, size_t transactions_max
   send(records_.back().bytes);
 }
 
+OwnRecords::Record OwnRecords::merged(std::span<const Record> records) const {
+  const Sequence first = machine::RecordReader(records.front().bytes.view()).header().first;
+  // A record that was merged before may be partly applied.
+  machine::RecordWriter writer(self_, first, std::min(floor(), first.previous()), level_);
+  Footprint footprint;
+  for (const Record& record : records) {
+    footprint.add(record.footprint);
+    machine::RecordReader reader(record.bytes.view());
+    for (std::string_view transaction; reader.next(transaction);) {
+      writer.add(std::string(transaction));
+    }
+  }
+  return {records.back().last, writer.finish(), records.front().sent, footprint};
+}
+
+void OwnRecords::merge_records_after(Sequence logged) {
+  const auto unlogged = std::ranges::upper_bound(records_, logged, {}, &Record::last);
+  std::vector<Record> rest(std::make_move_iterator(unlogged),
+                           std::make_move_iterator(records_.end()));
+  records_.erase(unlogged, records_.end());
+  for (auto begin = rest.begin(), end = begin; begin != rest.end(); begin = end) {
+    size_t bytes = begin->bytes.size();
+    for (++end; end != rest.end() && bytes + end->bytes.size() <= limits_.record_bytes; ++end) {
+      bytes += end->bytes.size();
+    }
+    records_.push_back(end - begin == 1 ? std::move(*begin) : merged({begin, end}));
+    record_bytes_ = record_bytes_ - bytes + records_.back().bytes.size();
+  }
+}
+
 void OwnRecords::resend(Instant now, Sequence logged, const Send& send) {
+  merge_records_after(logged);
   for (Record& record : records_) {
     record.sent = now;
     if (record.last > logged) send(record.bytes);

@@ -17,6 +17,7 @@
 #include <deque>
 #include <functional>
 #include <optional>
+#include <span>
 #include <utility>
 
 #include "base/bytes.h"
@@ -62,7 +63,8 @@ class OwnRecords {
   void doubt() { doubted_ = true; }
   // Whether it may be, and nothing was done about it yet.
   bool take_doubt() { return std::exchange(doubted_, false); }
-  // Sends all of it again, but for what the log has, up to number `logged`.
+  // Sends all of it again, but for what the log has, up to number `logged`. Short records are
+  // merged first, so that they cannot overtake each other again.
   void resend(Instant now, Sequence logged, const Send& send);
   // When the oldest record in flight was last sent; kNever: nothing is in flight.
   Instant oldest_sent() const { return records_.empty() ? kNever : records_.front().sent; }
@@ -122,6 +124,9 @@ class OwnRecords {
   // admits.
   void send_next(Instant now, Footprint first, size_t transactions_max, const MemoryGate* gate,
                  const Send& send);
+  // Merges neighbours among the records after number `logged`, up to the size of a record.
+  void merge_records_after(Sequence logged);
+  Record merged(std::span<const Record> records) const;
   // The next of our writes was applied; its caller.
   Done take_applied();
 

@@ -93,6 +93,35 @@ TEST(OwnRecords, KeepsWaitingWhatExceedsTheWindow) {
   EXPECT_EQ(origin.own.in_flight(), 2u);
 }
 
+TEST(OwnRecords, MergesShortRecordsWhenItSendsThemAgain) {
+  Origin origin;
+  const auto send = [&](const SharedBytes& record) { origin.sent.push_back(record); };
+  const auto add_alone = [&](const char* transaction) {
+    origin.add(at(5s), transaction);
+    origin.pack();
+  };
+  for (const char* const transaction : {"a", "b", "c"}) add_alone(transaction);
+  origin.own.resend(at(1s), /*logged=*/Sequence(1), send);
+  ASSERT_EQ(origin.sent.size(), 4U);
+  EXPECT_EQ(origin.header(3).first, Sequence(2));
+  EXPECT_EQ(origin.header(3).count, 2U);
+
+  // The first copy of "b" was only late.
+  origin.reply(1);
+  origin.reply(2);
+  add_alone("d");
+  origin.own.resend(at(2s), /*logged=*/Sequence(2), send);
+  ASSERT_EQ(origin.sent.size(), 6U);
+  EXPECT_EQ(origin.header(5).first, Sequence(2));
+  std::string transactions;
+  machine::RecordReader reader(origin.sent[5].view());
+  for (std::string_view next; reader.next(next);) transactions += next;
+  EXPECT_EQ(transactions, "bcd");
+  origin.reply(3);
+  origin.reply(4);
+  EXPECT_EQ(origin.own.in_flight_bytes(), 0U);
+}
+
 TEST(OwnRecords, SendsAgainWhatIsNeitherAppliedNorLogged) {
   CoreLimits limits;
   limits.record_bytes = 1;
