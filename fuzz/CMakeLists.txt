@@ -17,7 +17,7 @@ foreach(target IN ITEMS
     message_codec:consensus
     peer_message:node
     place:changes
-    redis_string:resp:api
+    rdb:resp:api
     resp_parser:resp:api
     script:script
     secrets:tls

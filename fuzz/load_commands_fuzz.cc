@@ -11,6 +11,8 @@
 #include <vector>
 
 #include "cli/backup/load_commands.h"
+#include "cli/backup/load_manifest.h"
+#include "cli/backup/load_newer.h"
 #include "cli/backup/load_redis.h"
 #include "cli/backup/load_survey.h"
 #include "cli/client/reply_reader.h"
@@ -55,11 +57,16 @@ Read read(const std::string& bytes, size_t piece) {
   return all;
 }
 
-void check_survey(const std::string& bytes, const Read& all) {
-  CommandReader reader = reader_of(bytes, SIZE_MAX);
-  const Result<ram::cli::Survey> found = ram::cli::survey(reader);
+void check_survey(const Read& all) {
+  ram::cli::Surveyor surveyor;
+  for (const std::vector<std::string>& command : all.commands) {
+    const std::vector<std::string_view> words(command.begin(), command.end());
+    if (!surveyor.add(words).ok()) return;
+    (void)ram::cli::translate_newer(words, /*final_ms=*/1'000);
+  }
+  const Result<ram::cli::Survey> found = surveyor.finish({.is_cut = all.end != Next::kEnd});
   if (!found.ok()) return;
-  if (all.end == Next::kMalformed || found->commands != all.commands.size()) std::abort();
+  if (found->commands != all.commands.size()) std::abort();
   if (found->whole && (found->time.empty() || all.end != Next::kEnd)) std::abort();
   // Of a transaction nothing counts that no EXEC follows.
   ram::cli::CommandPlace place;
@@ -115,7 +122,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const std::string bytes(reinterpret_cast<const char*>(data), size);
   const Read whole = read(bytes, std::max<size_t>(size, 1));
   if (!(read(bytes, 1) == whole)) std::abort();
-  check_survey(bytes, whole);
+  check_survey(whole);
+  (void)ram::cli::parse_manifest(bytes);
   check_word(bytes);
   if (replies_in(bytes, 1) != replies_in(bytes, size)) std::abort();
   return 0;

@@ -63,13 +63,14 @@ LAYERS = {
 # The folders of a layer, and which of its other folders each may include. Tests may include all.
 FOLDERS = {
     "resp/protocol": set(),
+    "resp/rdb": {"protocol"},
     "resp/registry": {"protocol"},
-    "resp/data": {"registry", "protocol"},
-    "resp/exec": {"data", "registry", "protocol"},
+    "resp/data": {"registry", "rdb", "protocol"},
+    "resp/exec": {"data", "registry", "rdb", "protocol"},
     "resp/stats": {"registry", "protocol"},
     "resp/push": {"registry", "protocol"},
-    "resp/session": {"push", "stats", "exec", "data", "registry", "protocol"},
-    "resp/admin": {"session", "push", "stats", "exec", "data", "registry", "protocol"},
+    "resp/session": {"push", "stats", "exec", "data", "registry", "rdb", "protocol"},
+    "resp/admin": {"session", "push", "stats", "exec", "data", "registry", "rdb", "protocol"},
     "cli/common": set(),
     "cli/client": {"common"},
     "cli/backup": {"client", "common"},

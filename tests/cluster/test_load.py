@@ -1,6 +1,5 @@
 """`ram load` of a log of commands: the cluster ends up with what redis-server makes of the file."""
 
-import os
 import pathlib
 import random
 import shutil
@@ -16,11 +15,6 @@ from relay import Relay
 PAST = 1_700_000_000_000
 FUTURE = 4_102_444_800_000
 TABLES = (0, 1, 2)
-# What Redis 6.2 wrote at the head of its append-only file, when `a` was `old`.
-REDIS_6_PREAMBLE = bytes.fromhex(
-    "524544495330303039fa0972656469732d76657205362e322e36fa0a72656469732d62697473c040fa056374"
-    "696d65c287252f6bfa08757365642d6d656dc2604f0d00fa0c616f662d707265616d626c65c001fe00fb0100"
-    "000161036f6c64ff9ed8e2593010cf32")
 
 
 def encoded(lines):
@@ -266,52 +260,6 @@ class Load(unittest.TestCase):
             self.assertIn("line 4, key s: INCR: ERR", said)
             self.assertIn("line 6: AUTH", said)
             self.assertIn("line 7, key big: SET (too large", said)
-
-    def follow_advice(self, source):
-        """Does what `ram load` says about `source`, on another port. Returns what is loaded."""
-        code, _, said = nodes.run("load", str(source), self.address)
-        self.assertEqual(code, 2, said)
-        (port,) = nodes.free_ports(1)
-        start = said.split("to start that server: ")[1].replace(
-            "redis-server --bind 127.0.0.1 --port 7000",
-            f"exec redis-server --bind 127.0.0.1 --port {port}")
-        self.start_redis(["sh", "-c", start], port, env={
-            "PATH": f"{self.programs}:{os.environ['PATH']}", "TMPDIR": self.nodes.directory})
-        self.client.call("FLUSHALL")
-        code, _, said = nodes.run("load", f"redis://127.0.0.1:{port}", self.address)
-        self.assertEqual(code, 0, said)
-        return {key: value for (_, key), (value, _) in content(self.client).items()}
-
-    def test_the_advice_for_files_of_redis_loads_all_and_changes_none(self):
-        (port,) = nodes.free_ports(1)
-        backup = self.nodes.directory / "it's a backup"
-        backup.mkdir()
-        redis = self.start_redis(
-            [self.programs / "redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save",
-             "", "--dir", backup, "--appendonly", "yes", "--appendfsync", "always",
-             "--appenddirname", "parts", "--appendfilename", "my.sessions.aof"], port)
-        redis.call("MSET", "a", "old", "c", "1")
-        redis.call("SAVE")
-        redis.call("BGREWRITEAOF")
-        parts = backup / "parts"
-        nodes.wait_until(lambda: b"aof_rewrite_in_progress:0" in redis.call("INFO") and
-                         not list(parts.glob("*.1.*")), "the rewrite is over")
-        redis.call("MSET", "a", "new", "b", "1")
-        (base,), (tail,), (manifest,) = (
-            parts.glob(pattern) for pattern in ("*.base.rdb", "*.incr.aof", "*.manifest"))
-        (backup / "joined.aof").write_bytes(base.read_bytes() + tail.read_bytes())
-        (backup / "redis6.aof").write_bytes(REDIS_6_PREAMBLE + tail.read_bytes())
-
-        def files():
-            return {path: path.read_bytes() for path in backup.rglob("*") if path.is_file()}
-        before = files()
-        for source in (parts, f"{parts}/", base, tail, manifest, backup / "joined.aof"):
-            with self.subTest(source=source):
-                self.assertEqual(self.follow_advice(source), {"a": b"new", "b": b"1", "c": b"1"})
-        self.assertEqual(self.follow_advice(backup / "redis6.aof"), {"a": b"new", "b": b"1"})
-        self.assertEqual(self.follow_advice(backup / "dump.rdb"), {"a": b"old", "c": b"1"})
-        self.assertEqual(files(), before)
-        self.assertIn("save it to a file", self.load(base.read_bytes(), piped=True, code=2))
 
 
 if __name__ == "__main__":

@@ -2,8 +2,9 @@
 if(NOT TARGET ram OR NOT RAM_TESTS)
   return()
 endif()
-foreach(part IN ITEMS access transcripts differential clients deadlines events ioredis listeners
-                      messages migration own scripts sentinel three_nodes tracking watches)
+foreach(part IN ITEMS access transcripts differential clients deadlines events import ioredis
+                      listeners messages migration own scripts sentinel three_nodes tracking
+                      watches)
   ram_script_test(NAME resp_${part}
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py
     LABELS process TIMEOUT 300)

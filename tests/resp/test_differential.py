@@ -310,7 +310,7 @@ class Differential(unittest.TestCase):
         self.theirs.ask("RPUSH", "list", "a")
         payload = self.theirs.ask("DUMP", "list").split(b"\r\n", 1)[1][:-2]
         self.assertEqual(self.ours.ask("RESTORE", "list", 0, payload),
-                         b"-ERR this is a list; values of ram are strings\r\n")
+                         b"-ERR this is not a string; values of ram are strings\r\n")
 
     def test_what_has_ended_is_nowhere(self):
         self.same("SET", "stays", "1")

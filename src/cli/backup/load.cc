@@ -1,10 +1,8 @@
-// `ram load`: takes a stream of Redis commands, or copies from a running Redis.
+// `ram load`: loads a dump or the files of a Redis, or copies from a running Redis.
 
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 #include <memory>
 #include <optional>
@@ -17,11 +15,11 @@
 #include "access/password.h"
 #include "base/ascii.h"
 #include "base/text.h"
-#include "cli/backup/load_deadlines.h"
+#include "cli/backup/load_feed.h"
 #include "cli/backup/load_redis.h"
 #include "cli/backup/load_redis_check.h"
+#include "cli/backup/load_source.h"
 #include "cli/backup/load_survey.h"
-#include "cli/backup/load_tables.h"
 #include "cli/backup/load_target.h"
 #include "cli/backup/load_transaction.h"
 #include "cli/backup/load_users.h"
@@ -32,9 +30,6 @@
 #include "cli/common/progress.h"
 #include "cli/common/verb.h"
 #include "resp/protocol/numbers.h"
-#include "resp/registry/bootstrap.h"
-#include "resp/registry/command_table.h"
-#include "resp/registry/missing_commands.h"
 
 namespace ram::cli {
 namespace {
@@ -58,20 +53,6 @@ struct LoadFlags {
 
 using Counts = LoadTarget::Counts;
 
-// "3 HSET (why), 2 ZADD (why)", in the order of their names.
-std::string listed(const Counts& counts) {
-  constexpr size_t kShownMax = 20;
-  std::string line;
-  size_t shown = 0;
-  for (const auto& [what, count] : counts) {
-    if (shown == kShownMax) {
-      return line + ", and " + std::to_string(counts.size() - shown) + " more kinds";
-    }
-    line += (shown++ == 0 ? "" : ", ") + std::to_string(count) + " " + what;
-  }
-  return line;
-}
-
 int end(const LoadFlags& flags, const LoadTarget& target, Counts left_out, uint64_t users = 0) {
   for (const auto& [what, count] : target.not_taken()) left_out[what] += count;
   const int told = finish(
@@ -81,7 +62,7 @@ int end(const LoadFlags& flags, const LoadTarget& target, Counts left_out, uint6
                   "\n");
   if (left_out.empty()) return told;
   for (const std::string& example : target.examples()) note("load", example);
-  return fail(kFailed, "load", "not loaded: " + listed(left_out));
+  return fail(kFailed, "load", "not loaded: " + list_counts(left_out));
 }
 
 // What is typed to go on. `stream`: the name of one, as nobody can tell that it is the same.
@@ -127,53 +108,8 @@ Status asked_to_stop() {
 
 // ---- from a file ----
 
-bool is_aside(std::string_view name) {
-  for (const std::string_view aside :
-       {"SELECT", "MULTI", "EXEC", "DISCARD", "ECHO", "PING", "FLUSHALL", "FLUSHDB", "REPLCONF"}) {
-    if (is_word(name, aside)) return true;
-  }
-  return false;
-}
-
-bool changes_whole_tables(resp::Words words) {
-  return is_word(words[0], "FLUSHALL") || is_word(words[0], "FLUSHDB") || is_swap(words);
-}
-
-// Whether a command may have an effect that outlasts a flush of the selected table.
-bool outlasts_its_table(const FileCommand& command, const TableHistory& tables) {
-  const auto is = [&command](std::string_view name) { return is_word(command.words[0], name); };
-  if (is("ACL") || is("USER") || is("FUNCTION")) return true;
-  // A script can select any table.
-  return (is("EVAL") || is("EVALSHA") || is("FCALL")) && command.number > tables.last_flush_all();
-}
-
 Status only_from_a_file(const std::string& why) {
   return Status::invalid(why + "; save it to a file, and load that");
-}
-
-// Why `words` cannot be run in `table`; empty: they can.
-std::string why_not(std::string_view table, resp::Words words, bool too_large) {
-  const std::string name = to_upper(words[0].substr(0, 64));
-  if (too_large) return name + " (too large, see docs/reference/limits.md)";
-  if (!resp::is_clients_table(table)) return name + " (invalid table name)";
-  const resp::Command* const command = resp::find_command(words);
-  if (command == nullptr) {
-    const std::string_view why = resp::why_missing(name);
-    return name + (why.empty() ? " (unknown)" : " " + std::string(why));
-  }
-  if (!command->has(resp::kWrite) && !is_user(words)) return name + " (not a write)";
-  return resp::arity_fits(*command, words) ? "" : name + " (wrong number of arguments)";
-}
-
-// The line and the key of a typed command. No other argument is shown: it may be a password.
-std::string origin_of(const FileCommand& command) {
-  if (command.line == 0) return "";
-  std::string origin = "line " + std::to_string(command.line);
-  const resp::Command* const known = resp::find_command(command.words);
-  if (known != nullptr && known->keys.first == 1 && command.words.size() > 1) {
-    origin.append(", key ").append(command.words[1].substr(0, 64));
-  }
-  return origin;
 }
 
 // As `ram dump > FILE` leaves one where no node answered.
@@ -183,19 +119,19 @@ Status nothing_there() {
 
 // Ok, or why the file is not to be taken.
 Status judge(const Survey& survey, const LoadFlags& flags) {
-  if (survey.commands == 0 && !survey.cut) return nothing_there();
+  if (survey.commands == 0 && !survey.source.is_cut) return nothing_there();
   if (resp::parse_u64(flags.from).value_or(0) > survey.commands) {
     return Status::invalid("--from: its last command is number " + std::to_string(survey.commands));
   }
-  if (survey.time.empty() || survey.whole || flags.partial) return {};
+  if (flags.partial) return {};
+  if (survey.source.is_of_redis && survey.is_truncated()) {
+    return Status::invalid(
+        "this append-only file is truncated within its last command or transaction, so nothing "
+        "was loaded; --partial loads what precedes that, as Redis does");
+  }
+  if (survey.time.empty() || survey.whole) return {};
   return Status::invalid("this dump is truncated after " + std::to_string(survey.commands) +
                          " commands, so nothing was loaded; --partial loads what there is");
-}
-
-bool can_be_read_twice(const std::string& path) {
-  struct stat kind {};
-  const int failed = path == "-" ? fstat(STDIN_FILENO, &kind) : stat(path.c_str(), &kind);
-  return failed == 0 && S_ISREG(kind.st_mode);
 }
 
 // Of a stream that cannot be looked at before: the cluster knows how far it is by such a word.
@@ -225,109 +161,25 @@ Status begin(const LoadFlags& flags, const Survey* survey, LoadTarget& target, u
   return {};
 }
 
-// Gives the target the commands that count, or says why not.
-class Feed {
- public:
-  // `from`: the number of the first that the cluster does not have.
-  Feed(const LoadFlags& flags, LoadTarget& target, uint64_t from)
-      : target_(target),
-        takes_users_(flags.users),
-        first_(resp::parse_u64(flags.from).value_or(1)),
-        from_(from),
-        last_users_(flags.credentials.user),
-        deadlines_(target) {}
-
-  // Errors: those of the target.
-  Status take(const FileCommand& command, bool in_dump) {
-    std::vector<std::string_view> translated;
-    resp::Words words = translate_acl_line(command.words, translated);
-    if (is_aside(words[0])) return {};
-    const std::string why = why_not(command.table, words, command.too_large);
-    // Also of skipped commands, which an earlier run sent. A dump sets each key once.
-    if (why.empty() && !in_dump) words = deadlines_.postpone(command.table, words);
-    if (command.number < first_) return {};
-    if (is_user(words) && !takes_users_) {
-      ++users_;
-      return {};
-    }
-    if (why.empty() && last_users_.has(words)) {
-      last_users_.keep(words);
-      return {};
-    }
-    if (command.number < from_) return {};
-    std::string next = std::to_string(command.number + 1);
-    if (why.empty())
-      return target_.write(command.table, words, std::move(next), origin_of(command));
-    target_.leave_out(why, 1, std::move(next), origin_of(command));
-    return {};
-  }
-
-  // The same for a command of a file whose tables are known.
-  Status take(FileCommand command, bool in_dump, const TableHistory& tables) {
-    if (changes_whole_tables(command.words)) return flush_temporary_tables(command.number, tables);
-    const auto table = tables.destination(command.table, command.number);
-    if (!table) return outlasts_its_table(command, tables) ? take(command, in_dump) : Status();
-    command.table = *table;
-    const size_t other = second_table(command.words);
-    if (other == 0) return take(command, in_dump);
-    const auto other_table = tables.destination(command.words[other], command.number);
-    if (!other_table) return {};  // a copy that is flushed later
-    std::vector<std::string_view> words(command.words.begin(), command.words.end());
-    words[other] = *other_table;
-    command.words = words;
-    return take(command, in_dump);
-  }
-
-  // After the last command. Errors: those of the target.
-  Status apply_deadlines() {
-    return deadlines_.apply([] { return asked_to_stop(); });
-  }
-  bool postpones_deadlines() const { return !deadlines_.empty(); }
-
-  LastUsers& last_users() { return last_users_; }
-  uint64_t users() const { return users_; }  // that nobody asked for
-
- private:
-  Status flush_temporary_tables(uint64_t number, const TableHistory& tables) {
-    if (number < from_) return {};
-    const std::array<std::string_view, 1> flush = {"FLUSHDB"};
-    for (const std::string_view table : tables.flushed_by(number)) {
-      if (Status written = target_.amend(table, flush); !written.ok()) return written;
-    }
-    return {};
-  }
-
-  LoadTarget& target_;
-  const bool takes_users_;
-  const uint64_t first_;  // that was asked for
-  const uint64_t from_;
-  LastUsers last_users_;
-  PostponedDeadlines deadlines_;
-  uint64_t users_ = 0;
-};
-
-// Nothing: it can be read only once.
-Result<std::optional<Survey>> survey_source(const LoadFlags& flags) {
-  if (!can_be_read_twice(flags.source) || flags.from.starts_with(kStreamMark)) {
+// Empty if the source can be read only once.
+Result<std::optional<Survey>> survey_source(const LoadFlags& flags, const LoadSource& source,
+                                            Progress& progress) {
+  if (!source.can_be_read_twice() || flags.from.starts_with(kStreamMark)) {
     return std::optional<Survey>();
   }
-  const bool standard = flags.source == "-";
-  const off_t beginning = standard ? lseek(STDIN_FILENO, 0, SEEK_CUR) : 0;
-  Result<CommandReader> commands = open_commands(flags.source);
-  if (!commands.ok()) return commands.status();
-  Result<Survey> found = survey(*commands);
+  Result<Survey> found = survey(source, [&progress](uint64_t commands) {
+    if (progress.due()) progress.show("checking: " + std::to_string(commands) + " commands");
+    return asked_to_stop();
+  });
   if (!found.ok()) return found.status();
   if (Status good = judge(*found, flags); !good.ok()) return good;
-  if (standard && lseek(STDIN_FILENO, beginning, SEEK_SET) < 0) {
-    return Status::invalid("it cannot be read a second time; name the file");
-  }
   return std::optional(std::move(*found));
 }
 
 // What is missing where the commands end so.
-Counts cut_off(CommandReader::Next came, const CommandPlace& place) {
+Counts cut_off(const SourceInfo& source, const CommandPlace& place) {
   Counts cut;
-  if (came == CommandReader::Next::kCut) ++cut["truncated command at the end"];
+  if (source.is_cut) ++cut["truncated command at the end"];
   if (place.in_transaction()) ++cut["truncated transaction at the end"];
   return cut;
 }
@@ -359,85 +211,91 @@ Status check_kept(const DumpCheck& dump, LoadTarget& target) {
 int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   const auto refuse = [&](const Status& why) {
     progress.clear();
+    if (interrupt_signal() != 0) exit_by_interrupt();
     return fail("load", Status(why.code(), flags.source + ": " + why.message()));
   };
-  const Result<std::optional<Survey>> surveyed = survey_source(flags);
+  const Result<LoadSource> source = LoadSource::open(flags.source);
+  if (!source.ok()) return refuse(source.status());
+  const Result<std::optional<Survey>> surveyed = survey_source(flags, *source, progress);
   if (!surveyed.ok()) return refuse(surveyed.status());
   const Survey* const known = surveyed->has_value() ? &surveyed->value() : nullptr;
 
-  Result<CommandReader> commands = open_commands(flags.source);
-  if (!commands.ok()) return refuse(commands.status());
   uint64_t from = 0;
   std::string stream;
+  progress.clear();
   if (Status begun = begin(flags, known, target, from, stream); !begun.ok()) {
     return fail("load", begun);
   }
-  Feed feed(flags, target, from);
+  LastUsers last_users(flags.credentials.user);
+  Feed feed(target, {.survey = known,
+                     .first = resp::parse_u64(flags.from).value_or(1),
+                     .from = from,
+                     .takes_users = flags.users,
+                     .last_users = &last_users});
   const auto stop = [&](const Status& why) {
     progress.clear();
     if (feed.postpones_deadlines())
       note("load", "its keys do not expire until the load is finished");
     return stopped(flags, target, why, stream);
   };
-  // For input that cannot be loaded to its end. Keys that are in the cluster must still expire.
-  const auto abandon = [&](const Status& why) {
-    if (target.taken() == 0 && from == 1) return refuse(why);
-    if (Status applied = feed.apply_deadlines(); !applied.ok()) return stop(applied);
-    return refuse(Status::invalid(why.message() +
-                                  "; first remove the keys that this load has written so far"));
+  // Why the input was not read to its end, if it is not damaged.
+  enum class Halt : uint8_t { kNone, kTarget, kBadDump, kNeedsFile };
+  Halt halt = Halt::kNone;
+  const auto halted = [&halt](Halt by, Status why) {
+    if (!why.ok()) halt = by;
+    return why;
   };
-  using Next = CommandReader::Next;
   CommandPlace place;
   DumpCheck dump;
   StreamedTransaction held;
   const auto take = [&](const FileCommand& command) { return feed.take(command, place.in_dump()); };
-  Next came;
-  while ((came = commands->next()) == Next::kCommand || came == Next::kTooLarge) {
-    if (Status wish = asked_to_stop(); !wish.ok()) return stop(wish);
-    const resp::Words words = place.step(commands->words());
-    if (Status other = dump.step(place, words); !other.ok()) {
-      if (Status applied = feed.apply_deadlines(); !applied.ok()) return stop(applied);
-      if (from == 1) (void)target.end();  // there is nothing to go on from
-      return refuse(other);
-    }
-    if (place.in_dump() && is_doubtful_nopass(commands->words())) {
-      feed.last_users().doubt_nopass();
-    }
-    const FileCommand command{.number = place.number(),
-                              .line = commands->line(),
-                              .table = place.table(),
-                              .words = words,
-                              .too_large = came == Next::kTooLarge};
-    Status taken;
-    if (known != nullptr) {
-      if (known->counts(place)) taken = feed.take(command, place.in_dump(), known->tables);
-    } else if (place.number() >= from && changes_whole_tables(words)) {
-      return abandon(only_from_a_file("it has a " + to_upper(words[0]) +
-                                      ", which would also affect the cluster's own keys"));
-    } else if (!place.in_transaction()) {
-      taken = held.end(words, take);
-      if (taken.ok()) taken = take(command);
-    } else if (!held.hold(command)) {
-      return abandon(only_from_a_file("it has a transaction that is too large to buffer"));
-    }
-    if (!taken.ok()) return stop(taken);
+  const Result<SourceInfo> read = source->read([&](const SourceCommand& next) {
+    if (Status wish = asked_to_stop(); !wish.ok()) return halted(Halt::kTarget, wish);
+    const FileCommand command = place.step(next);
+    if (Status bad = dump.step(place, command.words); !bad.ok()) return halted(Halt::kBadDump, bad);
+    if (place.in_dump() && is_doubtful_nopass(next.words)) last_users.doubt_nopass();
     if (progress.due()) {
       progress.show(std::to_string(place.number()) +
                     (known != nullptr ? " of " + std::to_string(known->commands) : "") +
                     " commands");
     }
+    if (known != nullptr) {
+      return known->counts(place) ? halted(Halt::kTarget, take(command)) : Status();
+    }
+    if (place.number() >= from && changes_whole_tables(command.words)) {
+      return halted(Halt::kNeedsFile,
+                    only_from_a_file("it has a " + to_upper(command.words[0]) +
+                                     ", which would also affect the cluster's own keys"));
+    }
+    if (!place.in_transaction()) {
+      const Status taken = held.end(command.words, take);
+      return halted(Halt::kTarget, taken.ok() ? take(command) : taken);
+    }
+    if (held.hold(command)) return Status();
+    return halted(Halt::kNeedsFile,
+                  only_from_a_file("it has a transaction that is too large to buffer"));
+  });
+  if (halt == Halt::kTarget) return stop(read.status());
+  if (halt == Halt::kNeedsFile && target.taken() == 0 && from == 1) return refuse(read.status());
+  // Also if the input cannot be loaded to its end: keys that are in the cluster must still expire.
+  if (Status applied = feed.apply_deadlines([] { return asked_to_stop(); }); !applied.ok()) {
+    return stop(applied);
   }
-  if (Status applied = feed.apply_deadlines(); !applied.ok()) return stop(applied);
-  if (came == Next::kMalformed) return refuse(Status::invalid(commands->error()));
+  if (halt == Halt::kNeedsFile) {
+    return refuse(Status::invalid(read.status().message() +
+                                  "; first remove the keys that this load has written so far"));
+  }
+  if (halt == Halt::kBadDump && from == 1) (void)target.end();  // there is nothing to resume
+  if (!read.ok()) return refuse(read.status());
   if (Status done = target.end(); !done.ok()) return stop(done);
-  if (came == Next::kEnd && place.number() == 0) return refuse(nothing_there());
-  Counts left_out = cut_off(came, place);
+  if (!read->is_cut && place.number() == 0) return refuse(nothing_there());
+  Counts left_out = cut_off(*read, place);
   Status all = check_end(place, dump);
   const bool went_on = from > 1 && !resp::parse_u64(flags.from);
   if (all.ok() && went_on) all = check_kept(dump, target);
   progress.clear();
-  feed.last_users().take(target, left_out);
-  const int told = end(flags, target, std::move(left_out), feed.users());
+  last_users.take(target, left_out);
+  const int told = end(flags, target, std::move(left_out), feed.skipped_users());
   return all.ok() ? told : fail(kFailed, "load", flags.source + ": " + all.message());
 }
 
@@ -455,7 +313,7 @@ void copy_users(const LoadFlags& flags, RespClient& redis, LoadTarget& target, C
     const std::vector<std::string_view> words(user.begin(), user.end());
     if (last.has(words)) {
       last.keep(words);
-    } else if (const Status taken = target.write("0", words, ""); !taken.ok()) {
+    } else if (const Status taken = target.write("0", words, "", ""); !taken.ok()) {
       ++left_out["user " + printable(words[2]) + ": " + taken.message()];
     }
   }
@@ -528,10 +386,11 @@ int run_load(const LoadFlags& flags) {
 
 Verb add_load(CLI::App& ram) {
   CLI::App* app =
-      ram.add_subcommand("load", "Load a dump, an append-only file, or the keys of a Redis");
+      ram.add_subcommand("load", "Load a dump, an RDB or append-only file, or the keys of a Redis");
   auto flags = std::make_shared<LoadFlags>();  // shared: with the function that reads it later
   app->add_option("source", flags->source,
-                  "A file of Redis commands, - for standard input, or\n"
+                  "A dump, an RDB file, an append-only file or directory,\n"
+                  "a file of commands, - for standard input, or\n"
                   "redis://[USER@]HOST[:PORT][/TABLE], a running Redis\n"
                   "(rediss://... with TLS)")
       ->required()
@@ -547,8 +406,8 @@ Verb add_load(CLI::App& ram) {
       ->check(check_not_empty)
       ->type_name("POSITION");
   app->add_flag("--partial", flags->partial,
-                "Accept a truncated dump, or a Redis that has only part\n"
-                "of the data");
+                "Accept a truncated dump or append-only file, or a Redis\n"
+                "that has only part of the data");
   app->add_flag("--users", flags->users, "Also load the users, replacing those of the same names");
   app->add_option("--source-password-file", flags->source_password_file,
                   "A file with the password of the source Redis")
@@ -560,7 +419,7 @@ Verb add_load(CLI::App& ram) {
       ->type_name("FILE");
   add_client_certificate(*app, "--source-tls-", "the source", flags->source_tls);
   app->footer(
-      "Loaded keys replace keys of the same names; other keys stay. Strings are loaded with their\n"
+      "Loaded keys replace keys of the same names; other keys stay. Keys are loaded with their\n"
       "TTLs. Whatever cannot be loaded is counted at the end, and the exit code is then 1.\n\n"
       "To resume a load that was stopped or killed, run it again: nothing is written twice. A "
       "load\n"
@@ -570,7 +429,8 @@ Verb add_load(CLI::App& ram) {
       "failure.\n\n"
       "Examples:\n"
       "  ram load backup.ram\n"
-      "  ram load appendonly.aof 10.0.0.1:6379\n"
+      "  ram load dump.rdb 10.0.0.1:6379\n"
+      "  ram load appendonlydir 10.0.0.1:6379\n"
       "  ram load redis://10.0.0.9:6379 10.0.0.1:6379");
   return {app, [flags] { return run_load(*flags); }};
 }

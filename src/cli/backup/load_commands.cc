@@ -25,6 +25,12 @@ std::string_view CommandReader::peek(size_t bytes) {
   return std::string_view(buffer_).substr(at_, bytes);
 }
 
+void CommandReader::expect_arrays(uint64_t offset) {
+  expects_arrays_ = true;
+  has_arrays_ = true;
+  bytes_ = offset;
+}
+
 CommandReader::Next CommandReader::next() {
   words_.clear();
   parts_.clear();
@@ -39,6 +45,7 @@ CommandReader::Next CommandReader::next() {
       continue;
     }
     if (first == '*') has_arrays_ = true;
+    if (expects_arrays_ && first != '*' && first != '#') return malformed("the file is damaged");
     const Next came = first == '*' ? next_array() : next_line();
     if (failed_) return Next::kMalformed;
     // Without words: a note, or nothing but blanks.

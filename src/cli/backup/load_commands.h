@@ -56,8 +56,9 @@ class CommandReader {
   // One line: what is wrong, and where.
   const std::string& error() const { return error_; }
 
-  // Returns the first `bytes` of the input, or all of a shorter input. Call it before next().
-  std::string_view peek(size_t bytes);
+  // For a file that a server wrote, in which a line of text is damage. The input begins at byte
+  // `offset` of that file. Call it before next().
+  void expect_arrays(uint64_t offset);
 
  private:
   struct Part {
@@ -65,6 +66,8 @@ class CommandReader {
     size_t size;
   };
 
+  // Returns the first `bytes` of the input, or all of a shorter input.
+  std::string_view peek(size_t bytes);
   Next next_array();
   Next next_line();
   Next malformed(std::string_view what);
@@ -88,6 +91,7 @@ class CommandReader {
   uint64_t line_ = 0;
   uint64_t lines_ended_ = 0;
   bool has_arrays_ = false;
+  bool expects_arrays_ = false;
   bool ended_ = false;
   bool failed_ = false;  // the source has failed; see error_
   std::vector<Part> parts_;

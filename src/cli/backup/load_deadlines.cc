@@ -7,9 +7,11 @@
 
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "cli/backup/load_commands.h"
 #include "cli/backup/load_tables.h"
 #include "cli/common/output.h"
 #include "resp/data/expiry_args.h"
+#include "resp/protocol/dump_format.h"
 #include "resp/protocol/numbers.h"
 #include "resp/registry/bootstrap.h"
 
@@ -21,6 +23,17 @@ namespace {
 constexpr int64_t kPostponedMsMax = 100'000'000'000'000'000;
 constexpr int64_t kDeadlineOffsetMs = 5 * kPostponedMsMax;
 constexpr size_t kDeadlinesAtOnce = 1'000;
+constexpr size_t kRecentKeyBytesMax = size_t{1} << 20;
+constexpr size_t kSetNodeBytes = 64;
+
+// The keys of a command that sets a TTL.
+std::vector<std::string_view> keys_with_ttl(resp::Words words) {
+  if (!is_word(words[0], "MSETEX")) return {words[1]};
+  const uint64_t count = resp::parse_u64(words[1]).value_or(0);
+  std::vector<std::string_view> keys;
+  for (size_t i = 2; keys.size() < count && i + 1 < words.size(); i += 2) keys.push_back(words[i]);
+  return keys;
+}
 
 struct TimeArgument {
   size_t index = 0;
@@ -36,16 +49,19 @@ std::optional<TimeArgument> time_argument(resp::Words words) {
   if (is("GETEX")) option = 2;
   if (is("SET")) option = 3;
   if (is("RAM.CAS")) option = 4;
+  if (is("MSETEX")) option = 2 + 2 * keys_with_ttl(words).size();
   std::optional<TimeArgument> last;  // an option may be repeated
   for (; option + 1 < words.size(); ++option) {
     if (const std::optional<resp::TimeUnit> unit = resp::unit_of(words[option])) {
       last = TimeArgument{++option, unit->in_seconds ? 1'000 : 1};
+    } else if (is_word(words[option], "IFEQ") || is_word(words[option], "IFNE")) {
+      ++option;  // a value, which may look like an option
     }
   }
   return last;
 }
 
-Status apply_deadlines(LoadTarget& target, const std::string& table,
+Status apply_deadlines(LoadSink& target, const std::string& table,
                        const std::vector<std::string_view>& keys) {
   const Result<std::vector<int64_t>> deadlines = target.deadlines(table, keys);
   if (!deadlines.ok()) return deadlines.status();
@@ -71,8 +87,10 @@ resp::Words PostponedDeadlines::postpone(std::string_view table, resp::Words wor
   // Zero and less keep their meaning: an error, no TTL, or deletion.
   const int64_t time = resp::parse_i64(words[argument->index]).value_or(0);
   if (time <= 0 || time >= kPostponedMsMax / argument->unit_ms) return words;
+  const std::vector<std::string_view> keys = keys_with_ttl(words);
+  if (keys.empty()) return words;
   if (!allowed_) {
-    allowed_ = target_.may_change_deadline(table, words[1]);
+    allowed_ = target_.may_change_deadline(table, keys.front());
     if (!*allowed_) {
       note("load",
            "keys can expire in the middle of this load, and miss its later commands; to prevent "
@@ -80,7 +98,7 @@ resp::Words PostponedDeadlines::postpone(std::string_view table, resp::Words wor
     }
   }
   if (!*allowed_) return words;
-  add(table, words[1]);
+  for (const std::string_view key : keys) add(table, key);
   time_ = std::to_string(time + kDeadlineOffsetMs / argument->unit_ms);
   words_.assign(words.begin(), words.end());
   words_[argument->index] = time_;
@@ -89,7 +107,23 @@ resp::Words PostponedDeadlines::postpone(std::string_view table, resp::Words wor
 
 Status PostponedDeadlines::apply(FunctionRef<Status()> proceed) const {
   if (Status written = target_.flush(); !written.ok()) return written;
-  for (const auto& [table, keys] : keys_) {
+  uint64_t offset = 0;
+  CommandReader earlier([this, &offset](std::span<char> to) {
+    Result<size_t> read = earlier_.read(offset, to);
+    offset += read.ok() ? *read : 0;
+    return read;
+  });
+  while (earlier.next() == CommandReader::Next::kCommand) {
+    const resp::Words words = earlier.words();
+    const Tables some = {{std::string(words[0]), Keys(words.begin() + 1, words.end())}};
+    if (Status applied = apply_to(some, proceed); !applied.ok()) return applied;
+  }
+  if (!earlier.error().empty()) return Status::unavailable(earlier.error());
+  return apply_to(keys_, proceed);
+}
+
+Status PostponedDeadlines::apply_to(const Tables& tables, FunctionRef<Status()> proceed) const {
+  for (const auto& [table, keys] : tables) {
     for (auto next = keys.begin(); next != keys.end();) {
       if (Status wanted = proceed(); !wanted.ok()) return wanted;
       std::vector<std::string_view> some;
@@ -108,22 +142,32 @@ void PostponedDeadlines::follow(std::string_view table, resp::Words words) {
     for (const std::string_view key : words.subspan(1)) keys->second.erase(std::string(key));
     if (keys->second.empty()) keys_.erase(keys);
   } else if (is("RENAME") || is("RENAMENX") || is("COPY") || is("MOVE")) {
-    if (!has(table, words[1])) return;
+    if (!may_have(table, words[1])) return;
     const size_t other = second_table(words);
     add(other == 0 ? table : words[other], words[is("MOVE") ? 1 : 2]);
   }
 }
 
-bool PostponedDeadlines::has(std::string_view table, std::string_view key) const {
+bool PostponedDeadlines::may_have(std::string_view table, std::string_view key) const {
+  if (earlier_.size() > 0) return true;
   const auto keys = keys_.find(table);
   return keys != keys_.end() && keys->second.contains(key);
 }
 
 void PostponedDeadlines::add(std::string_view table, std::string_view key) {
   // The cluster refuses the command otherwise, and would refuse the question for the deadline.
-  if (resp::is_clients_table(table) && key.size() <= kKeyBytesMax) {
-    keys_[std::string(table)].emplace(key);
+  if (!resp::is_clients_table(table) || key.size() > kKeyBytesMax) return;
+  if (keys_[std::string(table)].emplace(key).second) key_bytes_ += key.size() + kSetNodeBytes;
+  if (key_bytes_ < kRecentKeyBytesMax) return;
+  for (const auto& [name, keys] : keys_) {
+    std::vector<std::string_view> words = {name};
+    words.insert(words.end(), keys.begin(), keys.end());
+    std::string command;
+    resp::append_command(command, words);
+    earlier_.append(command);
   }
+  keys_.clear();
+  key_bytes_ = 0;
 }
 
 }  // namespace ram::cli

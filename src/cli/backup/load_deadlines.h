@@ -8,7 +8,7 @@
 // from the deadlines that still have it. That step can be repeated, and a resumed load needs no
 // state for it but the keys, which it collects again from the commands that it skips.
 //
-// Memory: the names of the keys that were given a TTL and not deleted. Not thread-safe.
+// The names of those keys move to a temporary file, so memory is bounded. Not thread-safe.
 #pragma once
 
 #include <functional>
@@ -20,15 +20,16 @@
 #include <vector>
 
 #include "base/function_ref.h"
-#include "cli/backup/load_target.h"
+#include "cli/backup/load_sink.h"
 #include "ram/status.h"
+#include "resp/rdb/spill_buffer.h"
 #include "resp/registry/command.h"
 
 namespace ram::cli {
 
 class PostponedDeadlines {
  public:
-  explicit PostponedDeadlines(LoadTarget& target) : target_(target) {}
+  explicit PostponedDeadlines(LoadSink& target) : target_(target) {}
 
   // Returns the command to send in place of `words`, valid until the next call. Requires: `words`
   // are a known command with a valid number of arguments. If the user lacks the rights for
@@ -38,19 +39,25 @@ class PostponedDeadlines {
   // expired. `proceed` is called periodically; an error from it stops the work.
   Status apply(FunctionRef<Status()> proceed) const;
 
-  bool empty() const { return keys_.empty(); }
+  bool empty() const { return keys_.empty() && earlier_.size() == 0; }
 
  private:
   using Keys = std::set<std::string, std::less<>>;
+  using Tables = std::map<std::string, Keys, std::less<>>;
 
   // Records that `words` carry a postponed deadline to another key, or delete it.
   void follow(std::string_view table, resp::Words words);
-  bool has(std::string_view table, std::string_view key) const;
+  bool may_have(std::string_view table, std::string_view key) const;
   void add(std::string_view table, std::string_view key);
+  Status apply_to(const Tables& tables, FunctionRef<Status()> proceed) const;
 
-  LoadTarget& target_;
-  std::optional<bool> allowed_;                    // asked at the first TTL
-  std::map<std::string, Keys, std::less<>> keys_;  // by table: those that may have the offset
+  LoadSink& target_;
+  std::optional<bool> allowed_;  // asked at the first TTL
+  // The keys that may have the offset: recent ones by table, and earlier ones as commands
+  // TABLE KEY..., perhaps more than once.
+  Tables keys_;
+  size_t key_bytes_ = 0;  // about what keys_ takes
+  resp::SpillBuffer earlier_;
   std::vector<std::string_view> words_;
   std::string time_;
 };

@@ -261,7 +261,7 @@ Status RedisCopy::copy_table(const std::string& table, std::string cursor,
     place_ = table_in_place(table) + ":" + cursor;
     // No sooner: who goes on from the place before would count them again.
     for (const auto& [what, count] : std::exchange(left_out_, {})) {
-      target_.leave_out(what, count, place_);
+      target_.leave_out(what, count, place_, "");
     }
     const Result<RespValue> scanned = redis_.call({"SCAN", cursor, "COUNT", kScanCount});
     if (!scanned.ok()) return scanned.status();
@@ -338,7 +338,7 @@ Status RedisCopy::copy_values(const std::string& table, const std::vector<Key>& 
     if (value.kind != Kind::kText) continue;  // it has gone meanwhile
     std::vector<std::string_view> words = {"SET", keys[i].name, value.text};
     if (!keys[i].end.empty()) words.insert(words.end(), {keys[i].end, keys[i].when});
-    if (Status written = target_.write(table, words, place_); !written.ok()) return written;
+    if (Status written = target_.write(table, words, place_, ""); !written.ok()) return written;
   }
   return {};
 }

@@ -11,17 +11,25 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
-#include "cli/backup/load_commands.h"
+#include "base/function_ref.h"
+#include "cli/backup/load_source.h"
 #include "cli/backup/load_tables.h"
 #include "ram/status.h"
+#include "resp/protocol/dump_format.h"
 #include "resp/registry/command.h"
 
 namespace ram::cli {
 
-// Opens a file of commands, or standard input ("-"). For any other kind of file it returns
-// kInvalid, with one line that says what the file is and what to do with it.
-Result<CommandReader> open_commands(const std::string& path);
+// A command with its context in the file.
+struct FileCommand {
+  uint64_t number = 0;  // from 1
+  uint64_t line = 0;    // in a file of text lines; otherwise 0
+  std::string_view table;
+  resp::Words words;
+  SourceCommand::Fault fault = SourceCommand::Fault::kNone;
+};
 
 // Tracks the context of each command in a file: its table, its transaction, and whether it is part
 // of a dump.
@@ -29,6 +37,8 @@ class CommandPlace {
  public:
   // Advances to the next command. Returns the part of `words` to run in table().
   resp::Words step(resp::Words words);
+  // The same. The result is valid until the next step.
+  FileCommand step(const SourceCommand& command);
 
   uint64_t number() const { return number_; }  // of that command, from 1
   const std::string& table() const { return in_ ? *in_ : selected_; }
@@ -58,11 +68,12 @@ struct Survey {
   std::map<uint64_t, uint64_t> discarded;
   // The command number of an unterminated MULTI. Commands from there on are ignored.
   uint64_t until = kNone;
-  bool cut = false;  // the last command is truncated
+  SourceInfo source;
   // Set if the file is a dump of ram.
   std::string time;  // empty: not a dump
   bool whole = false;
 
+  bool is_truncated() const { return source.is_cut || until != kNone; }
   // False if the command at `place` is in a transaction that is never executed.
   bool counts(const CommandPlace& place) const;
 };
@@ -73,8 +84,8 @@ class DumpCheck {
   // `words` is the result of CommandPlace::step(). Returns kInvalid for a dump of a later format,
   // or for a second dump after the first.
   Status step(const CommandPlace& place, resp::Words words);
-  // Call it after the last command. Returns kInvalid if the number of keys differs from the
-  // trailer's.
+  // Call it after the last command. Returns kInvalid if the number of keys or of commands
+  // differs from the trailer's.
   Status end() const;
 
   const std::string& time() const { return time_; }  // empty: not a dump
@@ -84,12 +95,29 @@ class DumpCheck {
 
  private:
   std::string time_;
-  std::optional<uint64_t> said_;  // the trailer's key count, if the last command was a trailer
-  uint64_t sets_ = 0;
+  std::optional<resp::DumpTail> said_;  // set if the last command was a trailer
+  uint64_t keys_ = 0;
+  uint64_t commands_ = 0;
   std::map<std::string, uint64_t> lasting_keys_;
 };
 
-// Returns kInvalid if the file has something that is not a command, or is an inconsistent dump.
-Result<Survey> survey(CommandReader& commands);
+// Makes a Survey, one command at a time. Its errors are kInvalid, for an inconsistent dump.
+class Surveyor {
+ public:
+  Status add(resp::Words command);
+  // Call it once, after the last command.
+  Result<Survey> finish(const SourceInfo& source);
+
+ private:
+  Survey survey_;
+  CommandPlace place_;
+  DumpCheck dump_;
+  std::vector<TableEvent> events_;  // of the open transaction: they count only with its EXEC
+  std::string text_;                // the hash of earlier commands, and some later ones
+};
+
+// Reads all of `source`. `proceed` gets the number of each command. Errors: the first of `proceed`;
+// kInvalid if the source is damaged, or is an inconsistent dump.
+Result<Survey> survey(const LoadSource& source, FunctionRef<Status(uint64_t)> proceed);
 
 }  // namespace ram::cli

@@ -6,6 +6,9 @@
 #include <filesystem>
 #include <fstream>
 #include <string>
+#include <vector>
+
+#include "cli/backup/load_manifest.h"
 
 namespace ram::cli {
 namespace {
@@ -21,22 +24,22 @@ class LoadSurvey : public testing::Test {
     return path;
   }
   Result<Survey> survey_of(const std::string& bytes) {
-    Result<CommandReader> commands = open_commands(write("file", bytes));
-    if (!commands.ok()) return commands.status();
-    return survey(*commands);
+    const Result<LoadSource> source = LoadSource::open(write("file", bytes));
+    if (!source.ok()) return source.status();
+    return survey(*source, [](uint64_t) { return Status(); });
   }
   // The keys that are set in the end.
   std::string counting(const std::string& bytes) {
     const Result<Survey> found = survey_of(bytes);
     if (!found.ok()) return found.status().message();
-    Result<CommandReader> commands = open_commands(write("file", bytes));
     std::string keys;
     CommandPlace place;
-    while (commands->next() == CommandReader::Next::kCommand) {
-      const resp::Words words = place.step(commands->words());
+    (void)LoadSource::open(write("file", bytes))->read([&](const SourceCommand& command) {
+      const resp::Words words = place.step(command.words);
       const bool is_needed = found->tables.destination(place.table(), place.number()).has_value();
       if (words[0] == "set" && found->counts(place) && is_needed) keys += words[1];
-    }
+      return Status();
+    });
     return keys;
   }
 
@@ -77,17 +80,38 @@ TEST_F(LoadSurvey, ADumpIsWholeWithItsLastLine) {
   EXPECT_TRUE(survey_of(dump + "ECHO 'ram dump whole, keys: 2'\n")->whole);
   EXPECT_FALSE(survey_of(dump + "ECHO 'ram dump whole, keys: 2'\nSET b 2\n")->whole);
   EXPECT_FALSE(survey_of(dump + "ECHO 'ram dump whole, keys: 3'\n").ok());
-  EXPECT_FALSE(survey_of("ECHO 'ram dump 2 of 2027'\n").ok());
+  EXPECT_FALSE(survey_of("ECHO 'ram dump 3 of 2027'\n").ok());
   EXPECT_FALSE(survey_of("SET a 1\n")->whole);
 }
 
+TEST_F(LoadSurvey, ADumpOfCollectionsCountsItsCommandsToo) {
+  const std::string head = "ECHO 'ram dump 2 of 2027'\nDEL l\nRPUSH l a\n";
+  const std::string tail = "ECHO 'ram dump whole, keys: 1, commands: 4'\n";
+  EXPECT_TRUE(survey_of(head + "RPUSH l b\n" + tail)->whole);
+  EXPECT_EQ(survey_of(head + tail).status().message(),
+            "this dump says that it has 4 commands, and has 3: something was removed");
+}
+
+TEST(LoadManifest, ListsTheBaseFirstAndNoReplacedPart) {
+  const auto parts = parse_manifest(
+      "# a comment\nfile a.1.incr.aof seq 1 type h\nfile a.2.incr.aof seq 2 type i startoffset 0\n"
+      "type b file \"a b\\x21.base.rdb\" seq 2\r\nfile a.3.incr.aof seq 3 type i");
+  EXPECT_EQ(*parts, (std::vector<std::string>{"a b!.base.rdb", "a.2.incr.aof", "a.3.incr.aof"}));
+  for (const char* const damaged :
+       {"", "file a seq 1", "file ../a seq 1 type i", "file \"a seq 1 type i",
+        "file a seq 1 type b\nfile b seq 2 type b", "file a seq 1 type i\nfile a seq 2 type i"}) {
+    EXPECT_FALSE(parse_manifest(damaged).ok()) << damaged;
+  }
+}
+
 TEST_F(LoadSurvey, NamesTheWayForWhatIsNoStreamOfCommands) {
-  const auto why = [](const std::string& path) { return open_commands(path).status().message(); };
-  const std::string rdb = why(write("it's mine.rdb", "REDIS0011 and so on"));
-  EXPECT_NE(rdb.find("/it'\\''s mine.rdb' \"$d/dump.rdb\""), std::string::npos) << rdb;
+  const auto why = [](const std::string& path) {
+    return LoadSource::open(path).status().message();
+  };
+  EXPECT_NE(why(write("dump.rdb", "REDI")).find("damaged or truncated"), std::string::npos);
   const std::string part = write("a.aof.1.incr.aof", "SET a 1\n");
   EXPECT_NE(why(part).find("a.aof.manifest is not beside it"), std::string::npos);
-  EXPECT_EQ(why(directory_), "this is a directory; name a file in it");
+  EXPECT_EQ(why(directory_), "this is a directory without a manifest; name a file in it");
   EXPECT_NE(why(write("dump.gz", "\x1F\x8B")).find("gunzip"), std::string::npos);
   EXPECT_NE(why(write("text", "\xFF\xFEs")).find("UTF-16"), std::string::npos);
   EXPECT_NE(why("no such file").find("No such file"), std::string::npos);

@@ -25,9 +25,8 @@ using Kind = RespValue::Kind;
 
 constexpr size_t kWritesAtOnce = 1'000;
 constexpr size_t kBytesAtOnce = size_t{1} << 20;
-// Of what was not taken, which goes with each transaction.
-constexpr size_t kKindsMax = 100;
-constexpr size_t kKindBytesMax = 512;
+// Each element of a collection is work for every node, during which other clients wait.
+constexpr size_t kWordsAtOnce = 8'000;
 constexpr size_t kExamplesMax = 20;
 constexpr std::chrono::milliseconds kPause{100};
 constexpr std::chrono::seconds kMoment{1};
@@ -136,7 +135,8 @@ Status LoadTarget::write(std::string_view table, resp::Words words, std::string 
   Write write{.table = std::string(table),
               .name = is_user(words) ? "user " + printable(words[2]) : to_upper(command.name),
               .bytes = {},
-              .origin = std::move(origin)};
+              .origin = std::move(origin),
+              .words = words.size()};
   resp::append_command(write.bytes, words);
   if (goes_alone(command, write.bytes.size())) {
     if (Status done = flush(); !done.ok()) return done;
@@ -162,8 +162,10 @@ Status LoadTarget::amend(std::string_view table, resp::Words words) {
 
 Status LoadTarget::enqueue(Write write) {
   waiting_bytes_ += write.bytes.size();
+  waiting_words_ += write.words;
   waiting_.push_back(std::move(write));
-  const bool full = waiting_.size() >= kWritesAtOnce || waiting_bytes_ >= kBytesAtOnce;
+  const bool full = waiting_.size() >= kWritesAtOnce || waiting_bytes_ >= kBytesAtOnce ||
+                    waiting_words_ >= kWordsAtOnce;
   return full ? flush() : Status();
 }
 
@@ -182,6 +184,7 @@ Status LoadTarget::flush() {
     mark_ = next_mark;
     waiting_.clear();
     waiting_bytes_ = 0;
+    waiting_words_ = 0;
     is_due = not_taken_ != said;
   }
   return {};
@@ -259,9 +262,7 @@ void LoadTarget::go_on_from(std::string mark) {
 }
 
 void LoadTarget::count_not_taken(std::string_view what, uint64_t count, std::string_view origin) {
-  const std::string line = printable(what.substr(0, kKindBytesMax));
-  const bool has_room = not_taken_.size() < kKindsMax || not_taken_.contains(line);
-  not_taken_[has_room ? line : "of other kinds"] += count;
+  const std::string line = count_kind(not_taken_, what, count);
   if (!origin.empty() && examples_.size() < kExamplesMax) {
     examples_.push_back(std::string(origin) + ": " + line);
   }

@@ -24,6 +24,7 @@
 #include <vector>
 
 #include "base/function_ref.h"
+#include "cli/backup/load_sink.h"
 #include "cli/client/resp_client.h"
 #include "ram/status.h"
 #include "resp/registry/command.h"
@@ -34,10 +35,9 @@ namespace ram::cli {
 // the progress.
 inline constexpr std::string_view kPlaces = "ram.load";
 
-class LoadTarget {
+class LoadTarget final : public LoadSink {
  public:
   using Connect = std::function<Result<RespClient>()>;
-  using Counts = std::map<std::string, uint64_t>;
   using Tell = std::function<void(const std::string& why)>;
 
   // `patience` is how long to wait for an unreachable node or a lost quorum. `tell` is called when
@@ -50,25 +50,19 @@ class LoadTarget {
   // Call this first. `source` identifies the input. Afterwards place() is `from` if that is not
   // empty, else the place where an earlier load of this source stopped, else `first`.
   Status begin(const std::string& source, const std::string& from, const std::string& first);
-  // `place` is where to resume once this is written. `origin` tells the user where to find the
-  // command in the input; it may be empty.
   Status write(std::string_view table, resp::Words words, std::string place,
-               std::string origin = {});
-  // Like write(), but records `count` items of kind `what` that cannot be loaded.
+               std::string origin) override;
   void leave_out(const std::string& what, uint64_t count, std::string place,
-                 std::string_view origin = {});
-  // A write that corrects earlier ones: it leaves the place as it is, and is not among taken().
-  Status amend(std::string_view table, resp::Words words);
-  Status flush();
+                 std::string_view origin) override;
+  Status amend(std::string_view table, resp::Words words) override;
+  Status flush() override;
   // Call this last. It deletes the stored place.
   Status end();
   // How many keys each table of the cluster has now.
   Result<Counts> table_sizes();
-  // False if the user is denied PEXPIRETIME or PEXPIREAT on that key. Changes nothing.
-  bool may_change_deadline(std::string_view table, std::string_view key);
-  // The reply to PEXPIRETIME for each of `keys`.
+  bool may_change_deadline(std::string_view table, std::string_view key) override;
   Result<std::vector<int64_t>> deadlines(std::string_view table,
-                                         const std::vector<std::string_view>& keys);
+                                         const std::vector<std::string_view>& keys) override;
 
   // Everything before this place is in the cluster, or counted in not_taken().
   std::string place() const { return mark_.substr(0, mark_.find(' ')); }
@@ -84,6 +78,7 @@ class LoadTarget {
     std::string name;
     std::string bytes;  // as it is sent
     std::string origin;
+    size_t words = 0;
     bool is_counted = true;
   };
   using Replies = std::vector<RespValue>;
@@ -119,6 +114,7 @@ class LoadTarget {
   std::string reached_;  // the place after all queued writes
   std::vector<Write> waiting_;
   size_t waiting_bytes_ = 0;
+  size_t waiting_words_ = 0;
   uint64_t taken_ = 0;
   Counts not_taken_;
   std::vector<std::string> examples_;

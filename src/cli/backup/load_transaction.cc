@@ -15,7 +15,7 @@ bool StreamedTransaction::hold(const FileCommand& command) {
                    .line = command.line,
                    .table = std::string(command.table),
                    .words = {command.words.begin(), command.words.end()},
-                   .too_large = command.too_large});
+                   .fault = command.fault});
   return true;
 }
 
@@ -29,7 +29,7 @@ Status StreamedTransaction::end(resp::Words words, FunctionRef<Status(const File
                          .line = one.line,
                          .table = one.table,
                          .words = views,
-                         .too_large = one.too_large});
+                         .fault = one.fault});
     if (!taken.ok()) return taken;
   }
   return {};

@@ -11,19 +11,11 @@
 #include <vector>
 
 #include "base/function_ref.h"
+#include "cli/backup/load_survey.h"
 #include "ram/status.h"
 #include "resp/registry/command.h"
 
 namespace ram::cli {
-
-// A command that `ram load` has read.
-struct FileCommand {
-  uint64_t number = 0;  // from 1
-  uint64_t line = 0;    // in a file of text lines; otherwise 0
-  std::string_view table;
-  resp::Words words;
-  bool too_large = false;  // the oversized part is missing from `words`
-};
 
 class StreamedTransaction {
  public:
@@ -40,7 +32,7 @@ class StreamedTransaction {
     uint64_t line;
     std::string table;
     std::vector<std::string> words;
-    bool too_large;
+    SourceCommand::Fault fault;
   };
 
   std::vector<Held> held_;

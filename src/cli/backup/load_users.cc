@@ -90,7 +90,7 @@ void LastUsers::take_one(const std::string& name, const Rules& rules, LoadTarget
   const bool needs_password = doubts_nopass_ && own_ != access::kDefaultUser;
   const Rules sent = is_default ? keeping_default_passwords(rules, needs_password) : rules;
   words.insert(words.end(), sent.begin(), sent.end());
-  const Status taken = target.write("0", words, "");
+  const Status taken = target.write("0", words, "", "");
   if (!taken.ok()) ++left_out["user " + printable(name) + ": " + taken.message()];
   if (!taken.ok() || !is_default || !doubts_nopass_) return;
   note(

@@ -3,15 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "access/password.h"
 #include "access/users.h"
-#include "base/ascii.h"
-#include "base/limits.h"
-#include "cli/backup/load_survey.h"
-#include "cli/backup/load_users.h"
-#include "resp/protocol/dump_format.h"
+#include "base/table_name.h"
+#include "cli/serve/bootstrap_sink.h"
 #include "resp/protocol/numbers.h"
-#include "resp/registry/access_request.h"
 #include "resp/registry/bootstrap.h"
 
 namespace ram::cli {
@@ -21,8 +16,6 @@ using namespace std::chrono_literals;
 using resp::kBootstrapKey;
 using resp::kBootstrapTable;
 
-constexpr size_t kEditsAtOnce = 1'000;
-constexpr size_t kBootstrapBatchBytes = size_t{1} << 20;
 constexpr auto kSayEvery = 10s;
 constexpr auto kLookEvery = 50ms;
 // Nodes that are started together need some time to say what they have.
@@ -35,33 +28,15 @@ std::string_view take_word(std::string_view& text) {
   return word;
 }
 
-std::string_view add_user(resp::Words words, Batch& edits) {
-  access::Rules rules;
-  if (words.size() < 4 || !rules.change(words.subspan(3), resp::catalogue()).ok()) {
-    return "has an unknown ACL rule";
-  }
-  const access::Account account{access::random_digits(16), std::move(rules)};
-  edits.put(access::kUsersTable, words[2], account.text());
-  return "";
-}
-
-// Empty: `words` are a command as dumps have them, and `edits` has it now.
-std::string_view add(std::string_view table, resp::Words words, Batch& edits) {
-  if (is_user(words)) return add_user(words, edits);
-  const bool ends = words.size() == 5 && is_word(words[3], "PXAT");
-  if (!is_word(words[0], "SET") || (words.size() != 3 && !ends)) return "does not belong in a dump";
-  if (!resp::is_clients_table(table)) return "has an invalid table name";
-  if (words[1].size() > kKeyBytesMax) return "has a key that is too long";
-  if (!ends) {
-    edits.put(table, words[1], words[2]);
-    return "";
-  }
-  const std::optional<uint64_t> at = resp::parse_u64(words[4]);
-  if (!at || *at == 0 || *at > INT64_MAX) return "has an invalid time after PXAT";
-  const std::chrono::milliseconds since_1970(static_cast<int64_t>(*at));
-  edits.put(table, words[1], words[2],
-            std::chrono::sys_time<std::chrono::milliseconds>(since_1970));
-  return "";
+uint64_t count_keys(Node& node) {
+  Attempt now = node.attempt();
+  std::vector<std::string> tables;
+  now.tables([&tables](std::string_view name) {
+    if (!is_system_table(name)) tables.emplace_back(name);
+  });
+  uint64_t keys = 0;
+  for (const std::string& table : tables) keys += now.known_size(table).value_or(0);
+  return keys;
 }
 
 }  // namespace
@@ -90,35 +65,6 @@ std::optional<BootstrapState> decode_bootstrap_state(std::string_view text) {
     state.dumps[*member] = take_word(text);
   }
   return state;
-}
-
-Result<std::string> check_bootstrap_dump(const std::string& path) {
-  if (path == "-") return Status::invalid("it must be a file, because it is read twice");
-  Result<CommandReader> commands = open_commands(path);
-  if (!commands.ok()) return commands.status();
-  const Result<Survey> found = survey(*commands);
-  if (!found.ok()) return found.status();
-  if (found->time.empty()) {
-    return Status::invalid(
-        "this is not a dump of ram; start the cluster without it, then use ram load");
-  }
-  if (!found->whole)
-    return Status::invalid(
-        "this dump is truncated; start the cluster without it, then use ram load --partial");
-
-  Result<CommandReader> again = open_commands(path);
-  if (!again.ok()) return again.status();
-  CommandPlace place;
-  while (again->next() == CommandReader::Next::kCommand) {
-    const resp::Words words = place.step(again->words());
-    if (is_word(words[0], "ECHO") || is_word(words[0], "SELECT")) continue;
-    Batch edits;
-    if (const std::string_view wrong = add(place.table(), words, edits); !wrong.empty()) {
-      return Status::invalid("command " + std::to_string(place.number()) + " " +
-                             std::string(wrong));
-    }
-  }
-  return found->time;
 }
 
 // ---- who loads ----
@@ -171,7 +117,7 @@ DumpBootstrap::Step DumpBootstrap::step() {
       say(Severity::kInfo,
           takes_part_ ? "the cluster was bootstrapped from a dump; the log of the node that loaded "
                         "it says which"
-                      : "the cluster already exists, so " + options_.path + " is not loaded");
+                      : "the cluster already exists, so " + options_.file.path + " is not loaded");
       return Step::kOver;
     }
   }
@@ -195,13 +141,13 @@ DumpBootstrap::Step DumpBootstrap::step() {
 }
 
 DumpBootstrap::Step DumpBootstrap::say_dump(BootstrapState state, uint64_t revision) {
-  if (options_.time.empty()) {
-    say(Severity::kError, options_.path +
+  if (options_.file.time.empty()) {
+    say(Severity::kError, options_.file.path +
                               " cannot be loaded, and the cluster does not exist yet; fix the "
                               "error above and restart this node");
     return Step::kAgain;
   }
-  state.dumps[self_] = options_.time;
+  state.dumps[self_] = options_.file.time;
   return after(write(std::move(state), revision, revision));
 }
 
@@ -223,14 +169,14 @@ DumpBootstrap::Step DumpBootstrap::choose(BootstrapState state, uint64_t revisio
     if (waits_since_ == decltype(waits_since_)()) waits_since_ = now;
     if (now - waits_since_ >= kNoHurry) {
       say(Severity::kWarning,
-          "bootstrapping from " + options_.path + " is waiting for nodes that have no dump: " +
+          "bootstrapping from " + options_.file.path + " is waiting for nodes that have no dump: " +
               missing + "; start each of them with --found-from, and check that the file exists");
     }
     return Step::kAgain;
   }
   if (latest.second != self_) return Step::kAgain;
   state.loader = self_;
-  state.time = options_.time;
+  state.time = options_.file.time;
   const Committed done = write(std::move(state), revision, revision);
   return done == Committed::kDone ? load(revision) : after(done);
 }
@@ -242,14 +188,14 @@ DumpBootstrap::Step DumpBootstrap::take_over(BootstrapState state, uint64_t revi
   if (is_there && state.loader != self_) return Step::kAgain;
   // It was not known yet that nobody else had written: then nothing is to be cleared.
   if (state.writes != 0 && revision != state.writes) return after(leave_as_it_is(revision));
-  if (options_.time < state.time) {
+  if (options_.file.time < state.time) {
     say(Severity::kWarning, "the node that was loading the dump of " + state.time +
                                 " is unreachable, and this node's dump is older; restart that "
                                 "node, or start one with the same dump");
     return Step::kAgain;
   }
   state.loader = self_;
-  state.time = options_.time;
+  state.time = options_.file.time;
   state.writes = 0;
   Batch edits;
   edits.clear_all();
@@ -274,7 +220,7 @@ DumpBootstrap::Committed DumpBootstrap::write(BootstrapState state, uint64_t rev
 
 DumpBootstrap::Committed DumpBootstrap::leave_as_it_is(uint64_t revision) {
   say(Severity::kWarning,
-      "a client wrote to this cluster before it was bootstrapped from " + options_.path +
+      "a client wrote to this cluster before it was bootstrapped from " + options_.file.path +
           ", so the dump is not loaded; use ram load, or stop all nodes and start them again");
   Batch away;
   away.erase(kBootstrapTable, kBootstrapKey);
@@ -284,85 +230,57 @@ DumpBootstrap::Committed DumpBootstrap::leave_as_it_is(uint64_t revision) {
 // ---- loading ----
 
 DumpBootstrap::Step DumpBootstrap::load(uint64_t revision) {
-  say(Severity::kInfo, "bootstrapping from " + options_.path + ", the dump of " + options_.time);
-  Result<CommandReader> commands = open_commands(options_.path);
-  if (!commands.ok()) {
-    options_.give_up(commands.status().message());
+  say(Severity::kInfo,
+      "bootstrapping from " + options_.file.path + ", the dump of " + options_.file.time);
+  BootstrapSink sink(node_, revision,
+                     [this](const Batch& edits) { return commit_until_known(edits); });
+  Status loaded = feed_bootstrap_file(
+      options_.file, sink, [this](const std::string& line) { say(Severity::kWarning, line); });
+  const uint64_t keys = count_keys(node_);
+  if (loaded.ok()) loaded = sink.finish();
+  if (loaded.code() == Code::kUnavailable) return Step::kAgain;
+  if (!loaded.ok()) {
+    options_.give_up(loaded.message());
     return Step::kOver;
-  }
-  const auto changed = [this] {  // it was whole when this node started
-    options_.give_up("the file changed since this node started, or cannot be read to its end");
-    return Step::kOver;
-  };
-  CommandPlace place;
-  Batch edits;
-  size_t bytes = 0;
-  uint64_t keys = 0;
-  bool whole = false;
-  bool more = true;
-  while (more) {
-    more = commands->next() == CommandReader::Next::kCommand;
-    if (more) {
-      const resp::Words words = place.step(commands->words());
-      whole = words.size() == 2 && resp::parse_dump_tail(words[1]) == keys;
-      if (is_word(words[0], "ECHO") && words.back() == resp::kDumpWithoutUsers) {
-        say(Severity::kWarning, options_.path +
-                                    " was dumped without the cluster's users, so 'default' has all "
-                                    "rights; create the users again with ACL SETUSER");
-      }
-      if (is_doubtful_nopass(commands->words())) {
-        say(Severity::kWarning,
-            "version 0.2.0 wrote " + options_.path +
-                ", which does not show whether 'default' needed a password; it needs none on a "
-                "node without --password-file, so give that flag to all nodes if it did");
-      }
-      if (is_word(words[0], "ECHO") || is_word(words[0], "SELECT")) continue;
-      if (!add(place.table(), words, edits).empty()) return changed();
-      bytes += words[1].size() + words[2].size();
-      keys += is_user(words) ? 0 : 1;
-      if (edits.edits() < kEditsAtOnce && bytes < kBootstrapBatchBytes) continue;
-    } else if (whole) {
-      edits.erase(kBootstrapTable, kBootstrapKey);
-    } else {
-      return changed();
-    }
-    const Committed done = commit(std::exchange(edits, Batch()), revision);
-    if (done == Committed::kFailed) return Step::kOver;
-    if (done == Committed::kChanged) return Step::kAgain;
-    bytes = 0;
   }
   options_.log(Severity::kInfo,
-               "bootstrapped from " + options_.path + ": " + std::to_string(keys) + " keys");
+               "bootstrapped from " + options_.file.path + ": " + std::to_string(keys) + " keys");
   return Step::kOver;
 }
 
 DumpBootstrap::Committed DumpBootstrap::commit(const Batch& edits, uint64_t revision,
                                                BatchResult* result) {
+  Batch batch = edits;
+  revision == 0 ? batch.if_absent(kBootstrapTable, kBootstrapKey)
+                : batch.if_revision(kBootstrapTable, kBootstrapKey, revision);
+  const Result<BatchResult> done = commit_until_known(batch);
+  if (!done.ok()) {
+    if (done.status().code() != Code::kUnavailable) options_.give_up(done.status().message());
+    return Committed::kFailed;
+  }
+  if (result != nullptr) *result = *done;
+  return done->outcome == Outcome::kApplied ? Committed::kDone : Committed::kChanged;
+}
+
+Result<BatchResult> DumpBootstrap::commit_until_known(const Batch& edits) {
   do {
     Batch batch = edits;
-    revision == 0 ? batch.if_absent(kBootstrapTable, kBootstrapKey)
-                  : batch.if_revision(kBootstrapTable, kBootstrapKey, revision);
-    // The dump of a full cluster must load under the same limit, beside the bootstrap's own key.
+    // The dump of a full cluster must load under the same limit, beside the bootstrap's own keys.
     if (const Result<NodeStatus> status = node_.status();
         status.ok() && status->memory_bytes <= status->memory_bytes_max) {
       batch.allow_oom();
     }
     Result<BatchResult> done = node_.commit(std::move(batch));
-    if (done.ok()) {
-      if (result != nullptr) *result = *done;
-      return done->outcome == Outcome::kApplied ? Committed::kDone : Committed::kChanged;
+    if (done.ok() || done.status().code() == Code::kInvalid) return done;
+    if (done.status().code() == Code::kOutOfMemory) {
+      return Status::out_of_memory(
+          "the data does not fit into the memory limit; start all nodes with a larger "
+          "--max-memory");
     }
-    const Code code = done.status().code();
-    if (code == Code::kInvalid || code == Code::kOutOfMemory) {
-      options_.give_up(code == Code::kInvalid ? done.status().message()
-                                              : "the data does not fit into the memory limit; "
-                                                "start all nodes with a larger --max-memory");
-      return Committed::kFailed;
-    }
-    // Unknown: once more does no harm, as all of it says what is to be, not what is to be added.
+    // If it has applied, its conditions no longer hold, so sending it again does no harm.
     say(Severity::kWarning, "bootstrapping from a dump: " + done.status().message());
   } while (pause(kLookEvery));
-  return Committed::kFailed;
+  return Status::unavailable("this node is stopping");
 }
 
 }  // namespace ram::cli

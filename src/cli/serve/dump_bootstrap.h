@@ -1,4 +1,5 @@
-// `ram serve --found-from FILE`: a cluster loads a dump while it bootstraps, before it serves.
+// `ram serve --found-from FILE`: a cluster loads a dump, or a file of Redis (bootstrap_file.h),
+// while it bootstraps and before it serves.
 //
 // Each initial member writes the time of its dump to one key (resp/registry/bootstrap.h). Once all
 // have done so, the member with the latest dump loads it, in transactions that apply only while
@@ -25,6 +26,7 @@
 #include <thread>
 #include <vector>
 
+#include "cli/serve/bootstrap_file.h"
 #include "ram/ram.h"
 
 namespace ram::cli {
@@ -44,14 +46,10 @@ std::string encode(const BootstrapState& state);
 // Empty if another version wrote it.
 std::optional<BootstrapState> decode_bootstrap_state(std::string_view text);
 
-// Checks that `path` is a complete dump and nothing else, and returns its time. Reads all of it.
-Result<std::string> check_bootstrap_dump(const std::string& path);
-
 class DumpBootstrap {
  public:
   struct Options {
-    std::string path;
-    std::string time;  // from check_bootstrap_dump()
+    BootstrapFile file;
     std::function<void(Severity, std::string_view)> log;
     // Called once, with the reason, if the dump cannot be loaded here. The node is unusable then.
     std::function<void(std::string_view why)> give_up;
@@ -85,6 +83,8 @@ class DumpBootstrap {
   }
   // Commits `edits` if the key's last change was at `revision`. Retries until the outcome is known.
   Committed commit(const Batch& edits, uint64_t revision, BatchResult* result = nullptr);
+  // Errors: kInvalid, kOutOfMemory; kUnavailable if this object is being destroyed.
+  Result<BatchResult> commit_until_known(const Batch& edits);
   // Logs `line`, and rate-limits repeats of it.
   void say(Severity severity, const std::string& line);
   bool pause(std::chrono::milliseconds time);

@@ -25,22 +25,25 @@ TEST(DumpBootstrap, OnlyAWholeDumpWillDo) {
       std::filesystem::temp_directory_path() / ("ram-founding-" + std::to_string(getpid()));
   const auto check = [&](const std::string& commands) {
     std::ofstream(path) << commands;
-    const Result<std::string> time = check_bootstrap_dump(path);
-    return time.ok() ? *time : time.status().message();
+    const Result<BootstrapFile> file = check_bootstrap_file(path);
+    return file.ok() ? file->time : file.status().message();
   };
   const std::string head = "ECHO 'ram dump 1 of 2026'\n";
   EXPECT_EQ(check(head + "SET a 1 PXAT 5\nECHO 'ram dump whole, keys: 1'\n"), "2026");
   EXPECT_NE(check(head + "SET a 1\n").find("is truncated"), std::string::npos);
   EXPECT_NE(check("SET a 1\n").find("not a dump of ram"), std::string::npos);
-  EXPECT_EQ(check(head + "INCR a\nECHO 'ram dump whole, keys: 0'\n"),
-            "command 2 does not belong in a dump");
+  const auto lacks = [](const std::string& what) {
+    return "not all of it can be loaded: 1 " + what +
+           "; start the cluster without it, then use ram load";
+  };
+  EXPECT_EQ(check(head + "GET a\nECHO 'ram dump whole, keys: 0'\n"), lacks("GET (not a write)"));
   EXPECT_EQ(check(head + "SET a 1 PXAT x\nECHO 'ram dump whole, keys: 1'\n"),
-            "command 2 has an invalid time after PXAT");
+            lacks("SET: ERR value is not an integer or out of range"));
   EXPECT_EQ(
       check(head + "ACL SETUSER bob reset on nopass ~* +@all\nECHO 'ram dump whole, keys: 0'\n"),
       "2026");
   EXPECT_EQ(check(head + "ACL SETUSER bob reset what\nECHO 'ram dump whole, keys: 0'\n"),
-            "command 2 has an unknown ACL rule");
+            lacks("user with an unknown ACL rule"));
   std::filesystem::remove(path);
 }
 

@@ -99,12 +99,13 @@ Result<server::Plan> plan_of(ServeOptions options, const std::string& allocator)
   return plan;
 }
 
-// Of which moment the dump of --found-from is; empty: there is none, and none is needed.
-Result<std::string> read_dump_time(const ServeOptions& options) {
-  if (options.found_from.empty()) return std::string();
-  Result<std::string> time = check_bootstrap_dump(options.found_from);
-  if (time.ok()) return time;
-  const std::string why = "--found-from: " + options.found_from + ": " + time.status().message();
+// The result has no time if there is no file, and none is needed.
+Result<BootstrapFile> check_found_from(const ServeOptions& options) {
+  const BootstrapFile missing{.path = options.found_from};
+  if (options.found_from.empty()) return missing;
+  Result<BootstrapFile> file = check_bootstrap_file(options.found_from);
+  if (file.ok()) return file;
+  const std::string why = "--found-from: " + options.found_from + ": " + file.status().message();
   if (options.join.empty()) return Status::invalid(why);
   // Found out later, it would keep all founders waiting.
   if (::access(options.found_from.c_str(), F_OK) == 0) {
@@ -112,7 +113,7 @@ Result<std::string> read_dump_time(const ServeOptions& options) {
   }
   // Where the cluster is there, the file is not needed any more.
   options.log(Severity::kError, why);
-  return std::string();
+  return missing;
 }
 
 bool follows_files(const ServeOptions& options) {
@@ -122,7 +123,7 @@ bool follows_files(const ServeOptions& options) {
 
 // Null: the cluster is not to be founded from a dump. `give_up` is called if that fails.
 std::unique_ptr<DumpBootstrap> found_from_dump(Node& node, const ServeOptions& options,
-                                               const std::string& dump_time,
+                                               const BootstrapFile& file,
                                                const std::function<void()>& give_up) {
   const std::string& path = options.found_from;
   if (path.empty()) return nullptr;
@@ -131,8 +132,7 @@ std::unique_ptr<DumpBootstrap> found_from_dump(Node& node, const ServeOptions& o
     give_up();
   };
   return std::make_unique<DumpBootstrap>(
-      node,
-      DumpBootstrap::Options{.path = path, .time = dump_time, .log = options.log, .give_up = tell});
+      node, DumpBootstrap::Options{.file = file, .log = options.log, .give_up = tell});
 }
 
 // Tells people where this node is.
@@ -156,7 +156,7 @@ Status outcome_of_leaving(const Status& left, const ServeOptions& options) {
 }
 
 // Returns only if something cannot start.
-int run(server::Plan plan, const ServeOptions& options, const std::string& dump_time,
+int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& file,
         const OptionSources& sources, const std::vector<std::string>& unknown,
         StopSignals& signals) {
   LeaveRequests leave_requests([&signals] { signals.stop("command=RAM.LEAVE"); });
@@ -171,7 +171,7 @@ int run(server::Plan plan, const ServeOptions& options, const std::string& dump_
 
   std::atomic<bool> gave_up = false;
   std::unique_ptr<DumpBootstrap> founding =
-      found_from_dump(node, options, dump_time, [&gave_up, &signals] {
+      found_from_dump(node, options, file, [&gave_up, &signals] {
         gave_up = true;
         signals.stop("reason=--found-from");
       });
@@ -210,8 +210,8 @@ int run_serve(const OptionSources& sources, const std::vector<std::string>& unkn
   set_log_level(sources.options().log_from);
   StopSignals signals(log_to_stderr());
   const ServeOptions options = fit_to_machine(sources, room);
-  const Result<std::string> dump_time = read_dump_time(options);
-  if (!dump_time.ok()) return fail_to_start(dump_time.status(), sources);
+  const Result<BootstrapFile> dump = check_found_from(options);
+  if (!dump.ok()) return fail_to_start(dump.status(), sources);
   Result<server::Plan> plan = plan_of(options, allocator);
   if (!plan.ok()) return fail_to_start(plan.status(), sources);
   for (const server::Listening& part : server::listeners_of(options)) {
@@ -222,7 +222,7 @@ int run_serve(const OptionSources& sources, const std::vector<std::string>& unkn
     return fail_within(is_systemd_service() ? kTryAgain : kFailed,
                        sources.attributed(missing.message()));
   }
-  return run(std::move(*plan), options, *dump_time, sources, unknown, signals);
+  return run(std::move(*plan), options, *dump, sources, unknown, signals);
 }
 
 // What flags say is in `sources`.

@@ -228,7 +228,7 @@ TEST(DumpFormat, KnowsItsHeadAndTail) {
   EXPECT_EQ(head->time, "2026-12-21T09:15:03.123Z");
   EXPECT_FALSE(parse_dump_head("ram dump whole, keys: 1"));
   EXPECT_FALSE(parse_dump_head("hello"));
-  EXPECT_EQ(parse_dump_tail("ram dump whole, keys: 17"), 17u);
+  EXPECT_EQ(parse_dump_tail("ram dump whole, keys: 17")->keys, 17u);
   EXPECT_FALSE(parse_dump_tail("ram dump whole, keys: 17 "));
   EXPECT_FALSE(parse_dump_tail("ram dump 1 of "));
 }

@@ -5,7 +5,7 @@
 
 #include "base/ascii.h"
 #include "resp/exec/script_runner.h"
-#include "resp/protocol/redis_string.h"
+#include "resp/rdb/payload.h"
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/server_state.h"
@@ -58,7 +58,7 @@ void function_stats(ControlCall&, Reply& reply) {
 }
 void function_dump(ControlCall&, Reply& reply) {
   std::string none;
-  seal(none);
+  rdb::seal(none);
   reply.bulk(none);
 }
 

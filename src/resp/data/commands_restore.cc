@@ -4,7 +4,7 @@
 
 #include "resp/data/edits.h"
 #include "resp/data/expiry_args.h"
-#include "resp/protocol/redis_string.h"
+#include "resp/rdb/payload.h"
 #include "resp/registry/command_table.h"
 
 namespace ram::resp {
@@ -13,7 +13,7 @@ namespace restore_family {
 
 void dump(ReadCall& call, Reply& reply) {
   const std::optional<Found> found = call.get(call.words[1]);
-  found ? reply.bulk(to_redis(found->value)) : reply.null();
+  found ? reply.bulk(rdb::string_payload(found->value)) : reply.null();
 }
 
 struct RestoreOptions {
@@ -44,6 +44,20 @@ RestoreOptions take_options(Args& args) {
   return options;
 }
 
+Result<std::string> string_in(std::string_view payload) {
+  struct Sink final : rdb::CommandSink {
+    void command(Words words) override {
+      if (words[0] == "SET") value = std::string(words[2]);
+    }
+    void left_out(std::string_view what) override {
+      value = Status::invalid("ram cannot restore this payload: " + std::string(what));
+    }
+    Result<std::string> value = Status::invalid("this is not a string; values of ram are strings");
+  } sink;
+  if (Status read = rdb::read_payload(payload, "", sink); !read.ok()) return read;
+  return std::move(sink.value);
+}
+
 void answer_restored(const BatchResult& result, Reply& reply) {
   if (is_beyond(result, reply)) return;
   result.outcome == Outcome::kApplied ? reply.ok()
@@ -56,7 +70,7 @@ void restore(WriteCall& call, Reply& error) {
   const int64_t time = args.to_integer(call.words[2]);
   args.require(time >= 0, "ERR Invalid TTL value, must be >= 0");
   if (!args.finish()) return;
-  const Result<std::string> value = from_redis(call.words[3]);
+  const Result<std::string> value = string_in(call.words[3]);
   if (!value.ok()) return error.error(value.status());
   std::optional<Until> end;
   if (time > 0) {

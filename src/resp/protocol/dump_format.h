@@ -7,6 +7,7 @@
 
 #include <charconv>
 #include <cstdint>
+#include <ctime>
 #include <initializer_list>
 #include <optional>
 #include <string>
@@ -14,12 +15,14 @@
 
 namespace ram::resp {
 
-inline constexpr uint64_t kDumpVersion = 1;
+// The latest version. A cluster that has only strings in unordered tables is dumped as version 1.
+inline constexpr uint64_t kDumpVersion = 2;
 inline constexpr std::string_view kDumpHead = "ram dump ";
 inline constexpr std::string_view kDumpHeadTime = " of ";
 // The word of an ECHO that follows the head if the cluster has users and the dump leaves them out.
 inline constexpr std::string_view kDumpWithoutUsers = "ram dump without users";
 inline constexpr std::string_view kDumpTail = "ram dump whole, keys: ";
+inline constexpr std::string_view kDumpTailCommands = ", commands: ";
 
 template <class Words>
 void append_command(std::string& out, const Words& words) {
@@ -55,14 +58,36 @@ inline std::optional<DumpHead> parse_dump_head(std::string_view word) {
   return head;
 }
 
-// How many keys a whole dump has. Nothing: `word`, of an ECHO, is no tail of one.
-inline std::optional<uint64_t> parse_dump_tail(std::string_view word) {
-  if (!word.starts_with(kDumpTail)) return std::nullopt;
-  word.remove_prefix(kDumpTail.size());
+struct DumpTail {
   uint64_t keys = 0;
-  const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), keys);
-  if (error != std::errc() || end != word.data() + word.size()) return std::nullopt;
-  return keys;
+  std::optional<uint64_t> commands;  // before the tail; from version 2 on
+};
+// Empty if `word`, the argument of an ECHO, is not the tail of a dump.
+inline std::optional<DumpTail> parse_dump_tail(std::string_view word) {
+  const auto take_number = [&word](std::string_view label) -> std::optional<uint64_t> {
+    if (!word.starts_with(label)) return std::nullopt;
+    uint64_t number = 0;
+    const auto [end, error] =
+        std::from_chars(word.data() + label.size(), word.data() + word.size(), number);
+    if (error != std::errc()) return std::nullopt;
+    word.remove_prefix(static_cast<size_t>(end - word.data()));
+    return number;
+  };
+  const std::optional<uint64_t> keys = take_number(kDumpTail);
+  const std::optional<uint64_t> commands = take_number(kDumpTailCommands);
+  if (!keys || !word.empty()) return std::nullopt;
+  return DumpTail{.keys = *keys, .commands = commands};
+}
+
+// The time in a dump's head, for `ms` since 1970.
+inline std::string dump_time(int64_t ms) {
+  const std::time_t seconds = ms / 1'000;
+  std::tm parts{};
+  gmtime_r(&seconds, &parts);
+  char text[40];
+  const size_t size = std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &parts);
+  const std::string fraction = std::to_string(1'000 + ms % 1'000);
+  return std::string(text, size) + "." + fraction.substr(1) + "Z";
 }
 
 // True if Redis, too, has a table of this name (SELECT), as it comes configured. Keys of others are

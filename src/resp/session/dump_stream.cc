@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <chrono>
-#include <ctime>
 #include <tuple>
 #include <utility>
 
@@ -21,22 +20,11 @@ constexpr size_t kLooksMax = 128;
 // while nobody leads.
 constexpr int64_t kStoodStillMs = 1'000;
 
-std::string utc(WallMs at) {
-  const auto ms = static_cast<int64_t>(at);
-  const std::time_t seconds = ms / 1'000;
-  std::tm parts{};
-  gmtime_r(&seconds, &parts);
-  char text[40];
-  const size_t size = std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &parts);
-  const std::string fraction = std::to_string(1'000 + ms % 1'000);
-  return std::string(text, size) + "." + fraction.substr(1) + "Z";
-}
-
 // By the wall clock. As it was asked for; later if less of its time has passed than that says.
-std::string end_of(const Ending& ending, WallMs now) {
+int64_t end_of(const Ending& ending, WallMs now) {
   const int64_t at = ending.at.time_since_epoch().count();
   const int64_t left_until = static_cast<int64_t>(now) + ending.left.count();
-  return std::to_string(left_until > at + kStoodStillMs ? left_until : at);
+  return left_until > at + kStoodStillMs ? left_until : at;
 }
 
 }  // namespace
@@ -49,12 +37,14 @@ DumpStream::DumpStream(Node& node, const Clock& clock, Options options,
       taken_(std::make_unique<Taken>(node)),
       asked_at_(clock.now()) {
   taken_->permit = std::move(permit);
-  taken_->moment.tables([this](std::string_view name) {
+  DumpText::Head head{.time_ms = static_cast<int64_t>(clock.wall())};
+  taken_->moment.tables([&](std::string_view name) {
     const bool is_users = name == access::kUsersTable;
     if (is_users ? options_.with_users : !is_system_table(name)) tables_.emplace_back(name);
-    omits_users_ |= is_users && !options_.with_users;
+    head.omits_users |= is_users && !options_.with_users;
     if (value::is_owned_table(name)) owned_.emplace_back(name);
   });
+  text_.emplace(head);
   // So that the first to be written is "0", then those that Redis has, too, and users last.
   const auto order = [](const std::string& name) {
     return std::tuple(is_system_table(name), !is_redis_table(name), std::string_view(name));
@@ -64,33 +54,25 @@ DumpStream::DumpStream(Node& node, const Clock& clock, Options options,
 
 DumpStream::~DumpStream() = default;
 
-void DumpStream::write_head(std::string& piece) const {
-  append_command(piece, {"ECHO", std::string(kDumpHead) + std::to_string(kDumpVersion) +
-                                     std::string(kDumpHeadTime) + utc(clock_.wall())});
-  if (omits_users_) append_command(piece, {"ECHO", kDumpWithoutUsers});
-}
-
 std::optional<std::string> DumpStream::next(size_t bytes) {
   asked_at_ = clock_.now();
   if (taken_ == nullptr) return std::nullopt;
-  std::string piece;
-  if (!std::exchange(begun_, true)) write_head(piece);
-  for (size_t looks = 0; looks < kLooksMax && piece.size() < bytes; ++looks) {
-    if (!look_on(piece)) {
-      append_command(piece, {"ECHO", std::string(kDumpTail) + std::to_string(keys_)});
+  for (size_t looks = 0; looks < kLooksMax && text_->bytes() < bytes; ++looks) {
+    if (!look_on()) {
+      text_->tail();
       taken_.reset();
       break;
     }
     // One by one, as values may be large.
-    while (!found_.empty() && piece.size() < bytes) {
-      write_key(found_.back().first, found_.back().second, piece);
+    while (!found_.empty() && text_->bytes() < bytes) {
+      write_key(found_.back().first, found_.back().second);
       found_.pop_back();
     }
   }
-  return piece;
+  return text_->take();
 }
 
-bool DumpStream::look_on(std::string& piece) {
+bool DumpStream::look_on() {
   if (!found_.empty()) return true;
   if (cursor_ == 0) {
     tables_.pop_back();
@@ -98,7 +80,7 @@ bool DumpStream::look_on(std::string& piece) {
   }
   if (tables_.empty()) return false;
   const std::string& table = tables_.back();
-  if (!cursor_ && is_redis_table(table)) append_command(piece, {"SELECT", table});
+  if (!cursor_) text_->table(table);
   cursor_ = taken_->moment.scan(
       table, cursor_.value_or(0), kKeysAtOnce,
       [this](std::string_view key, const Found& found) { found_.emplace_back(key, found); });
@@ -113,35 +95,20 @@ bool DumpStream::is_owned(std::string_view key, const Found& found) const {
   });
 }
 
-void DumpStream::write_key(std::string_view key, const Found& found, std::string& piece) {
+void DumpStream::write_key(std::string_view key, const Found& found) {
   const std::string& table = tables_.back();
-  if (table == access::kUsersTable) return write_user(key, found.value, piece);
+  if (table == access::kUsersTable) return write_user(key, found.value);
   if (is_owned(key, found)) return;
-  std::vector<std::string_view> words;
-  if (!is_redis_table(table)) words = {"RAM.IN", table};
-  words.insert(words.end(), {"SET", key, found.value});
-  std::string end;
-  if (found.ends) {
-    end = end_of(*taken_->moment.ending(table, key), clock_.wall());
-    words.insert(words.end(), {"PXAT", end});
-  }
-  append_command(piece, words);
-  ++keys_;
+  DumpText::Deadline deadline;
+  if (found.ends) deadline = end_of(*taken_->moment.ending(table, key), clock_.wall());
+  text_->string(key, found.value, deadline);
 }
 
-void DumpStream::write_user(std::string_view name, std::string_view account,
-                            std::string& piece) const {
+void DumpStream::write_user(std::string_view name, std::string_view account) {
   access::Rules stored = access::Account::read(account).rules;
   // The file's passwords stay out: once restored as rules, editing the file would not revoke them.
   if (name == access::kDefaultUser && options_.has_password_file) stored.needs_no_password = false;
-  const std::string rules = stored.text();
-  // Every version of `ram load` looks behind RAM.IN. Redis refuses it, and so keeps its own users.
-  std::vector<std::string_view> words = {"RAM.IN", "0", "ACL", "SETUSER", name, "reset"};
-  for (std::string_view rest = rules; !rest.empty();) {
-    words.push_back(rest.substr(0, rest.find(' ')));
-    rest.remove_prefix(std::min(words.back().size() + 1, rest.size()));
-  }
-  append_command(piece, words);
+  text_->user(name, stored.text());
 }
 
 void DumpStream::give_up(std::string why) {

@@ -17,6 +17,7 @@
 
 #include "base/clock.h"
 #include "ram/node.h"
+#include "resp/rdb/dump_text.h"
 
 namespace ram::resp {
 
@@ -60,24 +61,21 @@ class DumpStream {
     std::atomic<uint64_t> bytes_max{0};
   };
 
-  void write_head(std::string& piece) const;
   // Scans for more keys. Returns false if none is left.
-  bool look_on(std::string& piece);
+  bool look_on();
   bool is_owned(std::string_view key, const Found& found) const;
-  void write_key(std::string_view key, const Found& found, std::string& piece);
-  void write_user(std::string_view name, std::string_view account, std::string& piece) const;
+  void write_key(std::string_view key, const Found& found);
+  void write_user(std::string_view name, std::string_view account);
 
   Node& node_;
   const Clock& clock_;
   const Options options_;
-  bool omits_users_ = false;         // the cluster has users, and the dump leaves them out
+  std::optional<DumpText> text_;
   std::unique_ptr<Taken> taken_;     // null: the dump is over
   std::vector<std::string> tables_;  // still to dump; back() is the current one
   std::vector<std::string> owned_;   // the tables that list the ephemeral keys
   std::optional<uint64_t> cursor_;   // in the current table; 0: at its end; empty: not begun
   std::vector<std::pair<std::string_view, Found>> found_;  // scanned, not yet written
-  uint64_t keys_ = 0;                                      // written
-  bool begun_ = false;
   std::string why_over_;
   Instant asked_at_;
   const std::shared_ptr<Memory> memory_ = std::make_shared<Memory>();

@@ -1,0 +1,122 @@
+#include "cli/backup/load_manifest.h"
+
+#include <algorithm>
+#include <fstream>
+#include <map>
+#include <sstream>
+#include <system_error>
+
+#include "base/text.h"
+#include "resp/protocol/parser.h"
+
+namespace ram::cli {
+namespace {
+
+namespace fs = std::filesystem;
+
+constexpr std::string_view kManifestSuffix = ".manifest";
+constexpr size_t kManifestBytesMax = size_t{1} << 20;
+
+// A part is called NAME.NUMBER.KIND.FORMAT, where NAME is the server's `appendfilename`.
+bool is_aof_part(const std::string& name) {
+  return name.ends_with(".incr.aof") || name.ends_with(".base.aof") || name.ends_with(".base.rdb");
+}
+
+Result<fs::path> manifest_in(const fs::path& directory) {
+  std::vector<fs::path> manifests;
+  std::error_code error;
+  for (fs::directory_iterator next(directory, error), end; next != end; next.increment(error)) {
+    if (next->path().extension() == kManifestSuffix) manifests.push_back(next->path());
+  }
+  if (error) return Status::invalid("it cannot be read: " + error.message());
+  // The server writes a new manifest under such a name first.
+  const auto is_temporary = [](const fs::path& path) {
+    return path.filename().string().starts_with("temp-");
+  };
+  if (!std::ranges::all_of(manifests, is_temporary)) std::erase_if(manifests, is_temporary);
+  if (manifests.size() == 1) return manifests.front();
+  return Status::invalid(manifests.empty()
+                             ? "this is a directory without a manifest; name a file in it"
+                             : "this directory has several append-only files; name one's manifest");
+}
+
+Result<std::vector<fs::path>> read_manifest(const fs::path& manifest) {
+  const std::string name = printable(manifest.filename().string());
+  std::ifstream file(manifest, std::ios::binary);
+  std::string text(kManifestBytesMax, '\0');
+  file.read(text.data(), static_cast<std::streamsize>(text.size()));
+  if (!file.eof()) return Status::invalid(name + " cannot be read, or is too large");
+  text.resize(static_cast<size_t>(file.gcount()));
+  const Result<std::vector<std::string>> names = parse_manifest(text);
+  if (!names.ok()) return Status::invalid(name + ": " + names.status().message());
+  std::vector<fs::path> parts;
+  for (const std::string& part : *names) parts.push_back(manifest.parent_path() / part);
+  return parts;
+}
+
+// A line is pairs of words, quoted as a command is: file NAME seq 1 type b
+std::map<std::string, std::string> parse_manifest_line(std::string line) {
+  line += '\n';
+  resp::Parser parser;
+  std::map<std::string, std::string> fields;
+  if (line[0] == '*' || parser.next(line) != resp::Parser::Progress::kRequest) return fields;
+  const auto word = [&](size_t i) {
+    return line.substr(parser.words()[i].offset, parser.words()[i].size);
+  };
+  for (size_t i = 0; i + 1 < parser.words().size(); i += 2) fields[word(i)] = word(i + 1);
+  return fields;
+}
+
+}  // namespace
+
+Result<std::vector<std::string>> parse_manifest(std::string_view text) {
+  std::vector<std::string> names;
+  bool has_base = false;
+  std::istringstream lines{std::string(text)};
+  size_t number = 0;
+  for (std::string line; std::getline(lines, line);) {
+    ++number;
+    if (line.find_first_not_of(" \t\r") == std::string::npos || line.starts_with('#')) continue;
+    std::map<std::string, std::string> fields = parse_manifest_line(line);
+    const std::string& name = fields["file"];
+    const std::string& type = fields["type"];
+    if (type == "h") continue;
+    const bool is_base = type == "b" && !has_base;
+    if (name.empty() || name.find('/') != std::string::npos || (!is_base && type != "i") ||
+        std::ranges::find(names, name) != names.end()) {
+      return Status::invalid("line " + std::to_string(number) + " is damaged");
+    }
+    names.insert(is_base ? names.begin() : names.end(), name);
+    has_base = has_base || is_base;
+  }
+  if (names.empty()) return Status::invalid("it lists no files");
+  return names;
+}
+
+Result<std::vector<fs::path>> find_aof_parts(const fs::path& path) {
+  std::error_code ignored;
+  if (!fs::exists(path, ignored)) return std::vector<fs::path>();
+  if (fs::is_directory(path, ignored)) {
+    const Result<fs::path> manifest = manifest_in(path);
+    if (!manifest.ok()) return manifest.status();
+    return read_manifest(*manifest);
+  }
+  if (path.extension() == kManifestSuffix) return read_manifest(path);
+  if (!is_aof_part(path.filename().string())) return std::vector<fs::path>();
+
+  const fs::path manifest = path.parent_path() / path.stem().stem().stem().concat(kManifestSuffix);
+  const auto refuse = [&manifest](std::string_view why) {
+    return Status::invalid("this is one part of a multi-part append-only file, and " +
+                           printable(manifest.filename().string()) + std::string(why) +
+                           "; name the directory that has all the parts, or copy this part to "
+                           "another name to load it alone");
+  };
+  if (!fs::exists(manifest, ignored)) return refuse(" is not beside it");
+  Result<std::vector<fs::path>> parts = read_manifest(manifest);
+  if (parts.ok() && std::ranges::find(*parts, path) == parts->end()) {
+    return refuse(" does not list it");
+  }
+  return parts;
+}
+
+}  // namespace ram::cli

@@ -1,0 +1,147 @@
+#include "cli/backup/load_newer.h"
+
+#include <algorithm>
+#include <cstddef>
+#include <initializer_list>
+
+#include "base/ascii.h"
+#include "resp/data/expiry_args.h"
+#include "resp/protocol/numbers.h"
+#include "resp/rdb/key_commands.h"
+
+namespace ram::cli {
+namespace {
+namespace newer {
+
+using resp::Words;
+using Command = std::vector<std::string>;
+
+constexpr std::string_view kAcked = "deletion of stream entries with ACKED (the entries stay)";
+constexpr std::string_view kDelRef =
+    "deletion of stream entries with DELREF (they stay pending in their groups)";
+
+bool is_any(std::string_view word, std::initializer_list<std::string_view> names) {
+  return std::ranges::any_of(names, [word](std::string_view name) { return is_word(word, name); });
+}
+
+Command join(std::initializer_list<std::string_view> head, Words rest) {
+  Command command(head.begin(), head.end());
+  command.insert(command.end(), rest.begin(), rest.end());
+  return command;
+}
+
+// The words from `from` on, split at "FIELDS n" or "IDS n". `items` is empty without those.
+struct Listed {
+  Words options;
+  Words items;
+
+  Listed(Words words, size_t from, std::string_view keyword) {
+    for (size_t at = from; at + 2 < words.size(); ++at) {
+      if (!is_word(words[at], keyword)) continue;
+      options = words.subspan(from, at - from);
+      items = words.subspan(at + 2);
+      return;
+    }
+  }
+  bool has(std::string_view option) const {
+    return std::ranges::any_of(options,
+                               [option](std::string_view word) { return is_word(word, option); });
+  }
+};
+
+// HSETEX key [options] FIELDS n field value ... [options]
+std::optional<Translation> set_fields(Words words) {
+  const Listed listed(words, 2, "FIELDS");
+  if (listed.items.empty()) return std::nullopt;
+  const uint64_t count = resp::parse_u64(words[listed.options.size() + 3]).value_or(0);
+  if (count == 0 || count > listed.items.size() / 2) return std::nullopt;
+  const auto is_unit = [](std::string_view word) { return resp::unit_of(word).has_value(); };
+  const bool has_ttl = std::ranges::any_of(listed.options, is_unit) ||
+                       std::ranges::any_of(listed.items.subspan(2 * count), is_unit);
+  return Translation{.commands = {join({"HSET", words[1]}, listed.items.first(2 * count))},
+                     .left_out = has_ttl ? kFieldTtl : "",
+                     .left_out_count = count};
+}
+
+// HPEXPIREAT key time [condition] FIELDS n field ...
+std::optional<Translation> expire_fields(Words words, int64_t final_ms) {
+  const Listed listed(words, 3, "FIELDS");
+  if (listed.items.empty()) return std::nullopt;
+  if (resp::parse_u64(words[2]).value_or(UINT64_MAX) < static_cast<uint64_t>(final_ms)) {
+    return Translation{.commands = {join({"HDEL", words[1]}, listed.items)}};
+  }
+  return Translation{.commands = {}, .left_out = kFieldTtl, .left_out_count = listed.items.size()};
+}
+
+// XDELEX key [policy] IDS n id ...; XACKDEL key group [policy] IDS n id ...
+std::optional<Translation> delete_entries(Words words, bool acknowledges) {
+  const Listed listed(words, acknowledges ? 3 : 2, "IDS");
+  if (listed.items.empty()) return std::nullopt;
+  Translation translation;
+  if (acknowledges)
+    translation.commands.push_back(join({"XACK", words[1], words[2]}, listed.items));
+  if (listed.has("ACKED")) {
+    translation.left_out = kAcked;
+    return translation;
+  }
+  translation.commands.push_back(join({"XDEL", words[1]}, listed.items));
+  if (listed.has("DELREF")) translation.left_out = kDelRef;
+  return translation;
+}
+
+// XADD and XTRIM, whose options follow the key in any order.
+std::optional<Translation> add_or_trim(Words words) {
+  Command command = {std::string(words[0]), std::string(words[1])};
+  Command trimming;
+  std::string_view left_out;
+  bool is_newer = false;
+  size_t at = 2;
+  for (size_t size = 1; at < words.size(); at += size) {
+    const std::string_view option = words[at];
+    const size_t rest = words.size() - at;
+    size = 1;
+    if (is_any(option, {"MAXLEN", "MINID", "LIMIT"}) && rest >= 2) {
+      size = rest >= 3 && is_any(words[at + 1], {"=", "~"}) ? 3 : 2;
+      for (const std::string_view word : words.subspan(at, size)) trimming.emplace_back(word);
+    } else if (is_word(option, "NOMKSTREAM")) {
+      command.emplace_back(option);
+    } else if (is_any(option, {"KEEPREF", "DELREF", "ACKED"})) {
+      is_newer = true;
+      if (!is_word(option, "KEEPREF")) left_out = is_word(option, "ACKED") ? kAcked : kDelRef;
+    } else if (is_any(option, {"IDMP", "IDMPAUTO"}) && rest > 3) {
+      is_newer = true;
+      size = is_word(option, "IDMP") ? 3 : 2;
+      if (left_out.empty()) left_out = resp::rdb::kProducerId;
+    } else {
+      break;
+    }
+  }
+  if (!is_newer) return std::nullopt;
+  if (left_out != kAcked) command.insert(command.end(), trimming.begin(), trimming.end());
+  for (const std::string_view word : words.subspan(at)) command.emplace_back(word);
+  Translation translation{.commands = {}, .left_out = left_out};
+  if (command.size() > 2) translation.commands.push_back(std::move(command));
+  return translation;
+}
+
+}  // namespace newer
+}  // namespace
+
+std::optional<Translation> translate_newer(resp::Words words, int64_t final_ms) {
+  if (words.size() < 2) return std::nullopt;
+  const auto is = [&words](std::string_view name) { return is_word(words[0], name); };
+  if (is("HSETEX")) return newer::set_fields(words);
+  if (is("HPEXPIREAT")) return newer::expire_fields(words, final_ms);
+  if (is("XADD") || is("XTRIM")) return newer::add_or_trim(words);
+  if (is("XDELEX") || is("XACKDEL")) return newer::delete_entries(words, is("XACKDEL"));
+  if (is("RESTORE-ASKING")) {
+    return Translation{.commands = {newer::join({"RESTORE"}, words.subspan(1))}};
+  }
+  if (is("XIDMPRECORD")) return Translation{.commands = {}, .left_out = resp::rdb::kProducerId};
+  // These change only what ram does not have: TTLs of fields, the cached count of a HyperLogLog,
+  // and the limits of XADD IDMP.
+  if (is("HPERSIST") || is("PFCOUNT") || is("XCFGSET")) return Translation();
+  return std::nullopt;
+}
+
+}  // namespace ram::cli

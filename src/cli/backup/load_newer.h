@@ -1,0 +1,33 @@
+// Translates the commands and options that Redis 7.4 and later, and Valkey, write into append-only
+// files and that ram lacks. A server logs a command only if it had an effect, so a condition in a
+// log has held, and can be dropped.
+//
+// Pure functions.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "resp/protocol/args.h"
+
+namespace ram::cli {
+
+inline constexpr std::string_view kFieldTtl =
+    "TTL of a hash field (the field itself is loaded, and does not expire)";
+
+struct Translation {
+  // Running any but the last of them twice does no harm.
+  std::vector<std::vector<std::string>> commands;
+  // The part of the effect that they lack, and how often.
+  std::string_view left_out = {};
+  uint64_t left_out_count = 1;
+};
+
+// Empty if `words` need no translation, or have none. Fields whose deadline is before `final_ms`
+// are deleted; pass 0 if a later command may still extend that deadline.
+std::optional<Translation> translate_newer(resp::Words words, int64_t final_ms);
+
+}  // namespace ram::cli

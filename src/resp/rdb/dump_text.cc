@@ -1,0 +1,90 @@
+#include "resp/rdb/dump_text.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "base/check.h"
+#include "resp/protocol/dump_format.h"
+
+namespace ram::resp {
+namespace {
+
+using TwoWords = std::array<std::string_view, 2>;
+
+}  // namespace
+
+DumpText::DumpText(const Head& head) : version_(head.has_more_than_strings ? 2 : 1) {
+  append(TwoWords{"ECHO", std::string(kDumpHead) + std::to_string(version_) +
+                              std::string(kDumpHeadTime) + dump_time(head.time_ms)});
+  if (head.omits_users) append(TwoWords{"ECHO", kDumpWithoutUsers});
+}
+
+void DumpText::table(std::string_view name, bool is_ordered) {
+  table_ = name;
+  if (is_ordered) {
+    RAM_CHECK(version_ > 1);
+    append(std::array<std::string_view, 3>{"RAM.CREATE", name, "ORDERED"});
+  }
+  if (is_redis_table(name)) append(TwoWords{"SELECT", name});
+}
+
+void DumpText::string(std::string_view key, std::string_view value, Deadline deadline) {
+  ++key_count_;
+  keys_.string(key, value, deadline);
+}
+
+rdb::ElementSink& DumpText::begin_collection(std::string_view key) {
+  RAM_CHECK(version_ > 1);
+  ++key_count_;
+  keys_.begin(key);
+  return keys_;
+}
+
+void DumpText::end_collection(Deadline deadline) {
+  keys_.end(deadline);
+}
+
+void DumpText::function_library(std::string_view source) {
+  RAM_CHECK(version_ > 1);
+  append(std::array<std::string_view, 4>{"FUNCTION", "LOAD", "REPLACE", source});
+}
+
+void DumpText::user(std::string_view name, std::string_view rules) {
+  // Every version of `ram load` looks behind RAM.IN. Redis refuses it, and so keeps its own users.
+  std::vector<std::string_view> words = {"RAM.IN", "0", "ACL", "SETUSER", name, "reset"};
+  while (!rules.empty()) {
+    words.push_back(rules.substr(0, rules.find(' ')));
+    rules.remove_prefix(std::min(words.back().size() + 1, rules.size()));
+  }
+  append(words);
+}
+
+void DumpText::tail() {
+  std::string counts = std::string(kDumpTail) + std::to_string(key_count_);
+  if (version_ > 1) counts.append(kDumpTailCommands).append(std::to_string(command_count_));
+  append(TwoWords{"ECHO", counts});
+}
+
+std::string DumpText::take() {
+  return std::exchange(text_, {});
+}
+
+void DumpText::command(std::span<const std::string_view> words) {
+  if (is_redis_table(table_)) return append(words);
+  std::vector<std::string_view> wrapped = {"RAM.IN", table_};
+  wrapped.insert(wrapped.end(), words.begin(), words.end());
+  append(wrapped);
+}
+
+void DumpText::left_out(std::string_view what) {
+  RAM_CHECK(what.empty());  // only readers of foreign data leave anything out
+}
+
+void DumpText::append(std::span<const std::string_view> words) {
+  append_command(text_, words);
+  ++command_count_;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,127 @@
+#include "resp/rdb/key_commands.h"
+
+#include <algorithm>
+#include <array>
+#include <charconv>
+
+namespace ram::resp::rdb {
+namespace {
+
+// SET refuses a time before 1.
+std::string deadline_text(int64_t deadline) {
+  return std::to_string(std::max<int64_t>(deadline, 1));
+}
+
+}  // namespace
+
+void KeyCommands::string(std::string_view key, std::string_view value, Deadline deadline) {
+  if (deadline) {
+    emit({"SET", key, value, "PXAT", deadline_text(*deadline)});
+  } else {
+    emit({"SET", key, value});
+  }
+}
+
+void KeyCommands::begin(std::string_view key) {
+  key_ = key;
+  has_entries_ = false;
+  emit({"DEL", key});
+}
+
+void KeyCommands::end(Deadline deadline) {
+  flush();
+  if (deadline) emit({"PEXPIREAT", key_, deadline_text(*deadline)});
+}
+
+void KeyCommands::field_deadline(std::string_view field, int64_t deadline) {
+  flush();
+  emit({"HPEXPIREAT", key_, deadline_text(deadline), "FIELDS", "1", field});
+}
+
+void KeyCommands::hash_field(std::string_view field, std::string_view value) {
+  add("HSET", {field, value});
+}
+
+void KeyCommands::set_member(std::string_view member) {
+  add("SADD", {member});
+}
+
+void KeyCommands::scored_member(std::string_view member, double score) {
+  std::array<char, 32> text{};  // the shortest that reads back as the same number
+  const char* const end = std::to_chars(text.data(), text.data() + text.size(), score).ptr;
+  add("ZADD", {std::string_view(text.data(), end), member});
+}
+
+void KeyCommands::list_element(std::string_view element) {
+  add("RPUSH", {element});
+}
+
+void KeyCommands::stream_entry(StreamId id, std::span<const std::string_view> fields_and_values) {
+  const std::string id_text = id.text();
+  std::vector<std::string_view> words = {"XADD", key_, id_text};
+  words.insert(words.end(), fields_and_values.begin(), fields_and_values.end());
+  sink_.command(words);
+  has_entries_ = true;
+}
+
+void KeyCommands::stream_counters(const StreamCounters& counters) {
+  // XSETID needs the key, and this creates an empty stream.
+  if (!has_entries_) emit({"XADD", key_, "MAXLEN", "0", "0-1", "x", "y"});
+  emit({"XSETID", key_, counters.last.text(), "ENTRIESADDED",
+        std::to_string(counters.entries_added), "MAXDELETEDID", counters.max_deleted.text()});
+}
+
+void KeyCommands::stream_group(std::string_view name, StreamId last_delivered,
+                               std::optional<uint64_t> entries_read) {
+  group_ = name;
+  emit({"XGROUP", "CREATE", key_, name, last_delivered.text(), "ENTRIESREAD",
+        entries_read ? std::to_string(*entries_read) : "-1"});
+}
+
+void KeyCommands::stream_consumer(std::string_view name) {
+  consumer_ = name;
+  emit({"XGROUP", "CREATECONSUMER", key_, group_, name});
+}
+
+void KeyCommands::stream_pending(const PendingEntry& pending) {
+  const std::string id = pending.id.text();
+  const std::string time = std::to_string(pending.delivered_ms);
+  const std::string count = std::to_string(pending.deliveries);
+  std::vector<std::string_view> words = {"XCLAIM",     key_,  group_,  consumer_,
+                                         "0",          id,    "TIME",  time,
+                                         "RETRYCOUNT", count, "FORCE", "JUSTID"};
+  if (pending.is_deleted) words.emplace_back("DELETED");
+  sink_.command(words);
+}
+
+void KeyCommands::add(std::string_view command, std::initializer_list<std::string_view> arguments) {
+  size_t bytes = arguments_.size();
+  for (const std::string_view argument : arguments) bytes += argument.size();
+  if (bytes > kBytesMax) flush();
+  command_ = command;
+  for (const std::string_view argument : arguments) {
+    arguments_.append(argument);
+    argument_sizes_.push_back(argument.size());
+  }
+  if (++elements_ == kElementsMax) flush();
+}
+
+void KeyCommands::flush() {
+  if (elements_ == 0) return;
+  std::vector<std::string_view> words = {command_, key_};
+  const char* next = arguments_.data();
+  for (const size_t size : argument_sizes_) {
+    words.emplace_back(next, size);
+    next += size;
+  }
+  sink_.command(words);
+  elements_ = 0;
+  arguments_.clear();
+  argument_sizes_.clear();
+}
+
+void KeyCommands::emit(std::initializer_list<std::string_view> words) {
+  sink_.command(std::span(words.begin(), words.size()));
+}
+
+}  // namespace ram::resp::rdb

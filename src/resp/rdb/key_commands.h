@@ -1,0 +1,84 @@
+// Turns keys into the ordinary commands that recreate them, as in docs/formats/dump.md. A
+// collection of any size becomes a DEL, commands of bounded size, and a PEXPIREAT.
+//
+// Not thread-safe.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <initializer_list>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "resp/rdb/element_sink.h"
+
+namespace ram::resp::rdb {
+
+class CommandSink {
+ public:
+  virtual void command(std::span<const std::string_view> words) = 0;
+  // The input has something that no command of ram can recreate. `what` is a noun phrase.
+  virtual void left_out(std::string_view what) = 0;
+
+ protected:
+  ~CommandSink() = default;
+};
+
+// For CommandSink::left_out().
+inline constexpr std::string_view kTooLarge = "too large (docs/reference/limits.md)";
+inline constexpr std::string_view kProducerId =
+    "deduplication id of XADD IDMP (the entry itself is loaded)";
+
+class KeyCommands final : public ElementSink {
+ public:
+  // Milliseconds since 1970; empty if the key has no TTL.
+  using Deadline = std::optional<int64_t>;
+
+  // A command is closed when it has so many elements, or before it would pass so many bytes.
+  static constexpr size_t kElementsMax = 1'000;
+  static constexpr size_t kBytesMax = size_t{256} << 10;
+
+  explicit KeyCommands(CommandSink& sink) : sink_(sink) {}
+
+  void string(std::string_view key, std::string_view value, Deadline deadline);
+  // The elements of a collection go between these two.
+  void begin(std::string_view key);
+  void end(Deadline deadline);
+  // An HPEXPIREAT for a field that was added before. ram lacks that command, and the receiver
+  // decides what becomes of it.
+  void field_deadline(std::string_view field, int64_t deadline);
+  void left_out(std::string_view what) { sink_.left_out(what); }
+
+  void hash_field(std::string_view field, std::string_view value) override;
+  void set_member(std::string_view member) override;
+  void scored_member(std::string_view member, double score) override;
+  void list_element(std::string_view element) override;
+  void stream_entry(StreamId id, std::span<const std::string_view> fields_and_values) override;
+  void stream_counters(const StreamCounters& counters) override;
+  void stream_group(std::string_view name, StreamId last_delivered,
+                    std::optional<uint64_t> entries_read) override;
+  void stream_consumer(std::string_view name) override;
+  void stream_pending(const PendingEntry& pending) override;
+
+ private:
+  void add(std::string_view command, std::initializer_list<std::string_view> arguments);
+  void flush();
+  void emit(std::initializer_list<std::string_view> words);
+
+  CommandSink& sink_;
+  std::string key_;
+  // The open command.
+  std::string_view command_;
+  size_t elements_ = 0;
+  std::string arguments_;
+  std::vector<size_t> argument_sizes_;
+  // The open stream.
+  bool has_entries_ = false;
+  std::string group_;
+  std::string consumer_;
+};
+
+}  // namespace ram::resp::rdb

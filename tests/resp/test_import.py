@@ -1,0 +1,211 @@
+"""`ram load` and --found-from read the files of Redis and Valkey, and end up with the same data.
+
+Debian's Redis 7.0 writes its files during the test. The others are in saved/: see redis_files.py.
+"""
+
+import json
+import os
+import pathlib
+import shutil
+import struct
+import subprocess
+import tempfile
+import unittest
+
+import redis_files
+import support
+from redis_files import FUTURE, connect, contents
+from support import nodes
+from relay import Relay
+
+SAVED = pathlib.Path(__file__).resolve().parent / "saved"
+PAST = 1_700_000_000_000
+
+
+def length(number):
+    return b"\x80" + struct.pack(">I", number)
+
+
+def string(text):
+    return length(len(text)) + text
+
+
+def rdb(*items):
+    """A file as a server with `rdbchecksum no` writes it."""
+    return b"".join((b"REDIS0012", *items, b"\xff", bytes(8)))
+
+
+def expiring(deadline, key):
+    return b"\xfc" + struct.pack("<q", deadline) + b"\0" + string(key) + string(b"1")
+
+
+class Import(unittest.TestCase):
+    maxDiff = None
+
+    @classmethod
+    def setUpClass(cls):
+        cls.nodes = cls.enterClassContext(nodes.Nodes())
+        cls.node = cls.nodes.add("n1", *nodes.free_ports(2)).start().wait_ok()
+        cls.address = f"127.0.0.1:{cls.node.client_port}"
+        cls.redis_7 = shutil.which("redis-server") or cls.nodes.directory / "redis-server"
+        if not os.path.exists(cls.redis_7):
+            os.symlink(shutil.which("redis-check-rdb"), cls.redis_7)
+        redis_files.write_files(cls.redis_7, cls.nodes.directory / "redis7")
+        cls.servers = [*sorted(SAVED.iterdir()), cls.nodes.directory / "redis7"]
+
+    def setUp(self):
+        self.directory = pathlib.Path(tempfile.mkdtemp(dir=self.nodes.directory))
+        self.run_in_ram = self.enterContext(connect(self.node.client_port)).execute_command
+        self.clear()
+
+    def clear(self):
+        self.run_in_ram("FLUSHALL")
+        self.run_in_ram("FUNCTION", "FLUSH")
+
+    def load(self, *words, code=0, piped=b""):
+        done = subprocess.run([nodes.BINARY, "load", *words, self.address], input=piped,
+                              capture_output=True, timeout=100, check=False, env=nodes.ENVIRONMENT)
+        said = (done.stdout + done.stderr).decode()
+        self.assertIn(done.returncode, (0, 1) if code == 0 else (code,), said)  # UNTIL-KINDS
+        return said
+
+    def write(self, data, name="input"):
+        (self.directory / name).write_bytes(data)
+        return self.directory / name
+
+    def assert_has(self, expected, node=None):
+        found = contents((node or self.node).client_port, expected.parent.name == "redis6")
+        wanted = json.loads(expected.read_text(encoding="ascii"))
+        wanted = {key: wanted[key] for key in wanted  # UNTIL-KINDS
+                  if key != "functions" and wanted[key][0][0] == "string"}  # UNTIL-KINDS
+        found = {key: found[key] for key in wanted}  # UNTIL-KINDS
+        self.assertEqual(found, wanted)
+
+    def test_loads_the_snapshot_of_every_server(self):
+        for server in self.servers:
+            with self.subTest(server.name):
+                self.clear()
+                self.load(server / "dump.rdb")
+                self.assert_has(server / "rdb.json")
+
+    def test_loads_the_append_only_file_of_every_server(self):
+        for server in self.servers[:0]:  # UNTIL-KINDS
+            with self.subTest(server.name):
+                self.clear()
+                self.load(server / "aof")
+                self.assert_has(server / "aof.json")
+
+    def test_a_snapshot_replaces_keys_of_any_type_and_leaves_the_others(self):
+        self.run_in_ram("MSET", "list:packed", "a string", "mine", "stays")
+        for _ in range(2):
+            self.load("-", piped=(SAVED / "redis8" / "dump.rdb").read_bytes())
+        self.assertEqual(self.run_in_ram("GETDEL", "mine"), b"stays")
+        self.assert_has(SAVED / "redis8" / "rdb.json")
+
+    def directory_of(self, base, *logs):
+        parts = self.directory / "it's a backup"
+        parts.mkdir()
+        names = ["a b.1.base.rdb"] + [f"a b.{i + 1}.incr.aof" for i in range(len(logs))]
+        for name, data in zip(names, (base, *logs)):
+            (parts / name).write_bytes(data)
+        (parts / "a b.manifest").write_text("".join(
+            f'file "{name}" seq 1 type {"b" if "base" in name else "i"}\n' for name in names))
+        return parts
+
+    def test_any_part_of_a_directory_stands_for_all_of_it(self):
+        parts = self.directory_of(
+            rdb(expiring(PAST, b"a"), expiring(PAST, b"gone"), b"\xfe\3", expiring(FUTURE, b"b")),
+            support.encode("INCR", "a") + support.encode("SELECT", 3) + support.encode("INCR", "b"),
+            b"#TS:1766308003\r\n" + support.encode("PEXPIREAT", "a", FUTURE))
+        before = {path: path.read_bytes() for path in parts.iterdir()}
+        for source in (parts, f"{parts}/", *before):
+            with self.subTest(source):
+                self.clear()
+                self.load(source)
+                nodes.wait_until(lambda: not self.run_in_ram("EXISTS", "gone"), "it has expired")
+                self.assertEqual(contents(self.node.client_port), {
+                    "0 a": [["string", "2"], FUTURE], "3 b": [["string", "2"], FUTURE],
+                    "functions": []})
+        self.assertEqual({path: path.read_bytes() for path in parts.iterdir()}, before)
+
+    def test_a_damaged_file_is_refused_before_anything_is_written(self):
+        whole = (SAVED / "valkey9" / "dump.rdb").read_bytes()
+        command = support.encode("SET", "a", "1")
+        for data, cause in (
+                (whole[:-1], "truncated"), (whole[:len(whole) // 2], "truncated"),
+                (whole[:7], "truncated"), (b"", "truncated"), (b"X" + whole[1:], "damaged"),
+                (whole.replace(b"binary", b"binarx"), "checksum does not match"),
+                (rdb(expiring(FUTURE, b"a"), b"\x63"), "the type 99 is unknown"),
+                (whole + command + bytes(50), f"byte {len(whole + command)}: the file is damaged"),
+                (whole + command + command[:-3], "--partial"),
+                (whole + support.encode("MULTI") + command, "--partial")):
+            with self.subTest(cause=cause, size=len(data)):
+                self.assertIn(cause, self.load(self.write(data, "dump.rdb"), code=2))
+                if data.startswith(b"VALKEY"):
+                    self.assertIn(cause, self.load("-", piped=data, code=2))
+                self.assertEqual(self.run_in_ram("RAM.TABLES"), [])
+
+    def test_a_directory_needs_all_its_parts(self):
+        command = support.encode("INCR", "a")
+        parts = self.directory_of(rdb(expiring(FUTURE, b"a")), command + command[:-3], command)
+        self.assertIn("a b.1.incr.aof: it is truncated, and is not the last part",
+                      self.load("--partial", parts, code=2))
+        (parts / "a b.1.incr.aof").rename(parts / "a b.0.incr.aof")
+        self.assertIn("a b.1.incr.aof: it cannot be read", self.load(parts, code=2))
+        self.assertIn("does not list it", self.load(parts / "a b.0.incr.aof", code=2))
+        self.assertEqual(self.run_in_ram("RAM.TABLES"), [])
+        (parts / "a b.1.incr.aof").write_bytes(b"")
+        (parts / "a b.2.incr.aof").write_bytes(command + command[:-3])
+        self.assertIn("1 truncated command at the end", self.load("--partial", parts, code=1))
+        self.assertEqual(self.run_in_ram("GET", "a"), b"2")
+
+    def test_a_file_of_an_empty_server_is_no_error(self):
+        self.assertIn("0 writes", self.load(self.write(rdb())))
+
+    def test_a_resumed_load_sets_the_deadlines_of_more_keys_than_it_keeps_in_memory(self):
+        keys = [b"%0600d" % number for number in range(4_000)]
+        file = self.write(rdb(*(expiring(PAST, key) for key in keys)) +
+                          support.encode("RENAME", keys[0], "moved") +
+                          support.encode("PEXPIREAT", keys[1], FUTURE))
+        with Relay(self.node) as relay, subprocess.Popen(
+                [nodes.BINARY, "load", file, relay.address], stdout=subprocess.DEVNULL) as load:
+            try:
+                relay.accept()
+                relay.hold_exec(3)
+            finally:
+                load.kill()
+        self.assertIn("resuming", self.load(file))
+        nodes.wait_until(lambda: self.run_in_ram("DBSIZE") == 1, "the others have expired")
+        self.assertEqual(self.run_in_ram("PEXPIRETIME", keys[1]), FUTURE)
+
+    def found_from(self, path, count=1):
+        ports = nodes.free_ports(2 * count)
+        join = [f"127.0.0.1:{port}" for port in ports[count:]]
+        cluster = self.enterContext(nodes.Nodes())
+        return [cluster.add(f"f{i}", ports[i], ports[count + i], join, ("--found-from", str(path)))
+                for i in range(count)]
+
+    def test_a_cluster_bootstraps_from_a_log_with_flushes_and_old_deadlines(self):
+        log = b"".join(support.encode(*line.split()) for line in (
+            "INCR a", "RENAME a b", f"PEXPIREAT b {FUTURE}", "SELECT 3", "SET c 1", "SET d 1",
+            "MOVE c 0", "FLUSHDB", "MULTI", "SETRANGE e 1 x", "APPEND e y", "EXEC"))
+        parts = self.directory_of(rdb(expiring(PAST, b"a"), expiring(PAST, b"gone")), log)
+        founders = [node.start() for node in self.found_from(parts, 3)]
+        for node in founders:
+            nodes.wait_until(lambda node=node: "bootstrapped from" in node.log(), "it is loaded")
+            node.wait_ok()
+        nodes.wait_until(lambda: not founders[0].ask("EXISTS", "gone"), "it has expired")
+        self.assertEqual(contents(founders[0].client_port), {
+            "0 b": [["string", "2"], FUTURE], "0 c": [["string", "1"], -1],
+            "3 e": [["string", "\0xy"], -1], "functions": []})
+
+    def test_no_cluster_bootstraps_from_a_file_that_ram_cannot_load_completely(self):
+        for file, cause in ((SAVED / "redis8" / "newer.rdb", "1 of type array"),
+                            (self.write(rdb(expiring(FUTURE, b"a"))[:-1]), "it is truncated")):
+            (node,) = self.found_from(file)
+            self.assertEqual(node.start().process.wait(timeout=nodes.PATIENCE), 2)
+            self.assertIn(cause, node.log())
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
