@@ -22,8 +22,8 @@ import sys
 COLUMNS = 100
 
 # What each layer may include of ours. `status` is the vocabulary: ram/status.h, ram/severity.h and
-# ram/version.h; `public` is all of include/ram. `node` is what the simulator runs, `runtime` what
-# puts it on real sockets.
+# ram/version.h, and ram/view.h; `public` is all of include/ram.
+# `node` is what the simulator runs, `runtime` what puts it on real sockets.
 LAYERS = {
     "include": {"public"},
     "base": {"base", "status"},
@@ -245,7 +245,7 @@ def check_includes(path, text, files):
             yield from check_folders(path, number, ours)
             other = layer_of(ours)
             if other == "include":
-                is_vocabulary = ours.endswith(("/status.h", "/severity.h", "/version.h"))
+                is_vocabulary = ours.endswith(("/status.h", "/severity.h", "/version.h", "/view.h"))
                 fine = "public" in allowed or (is_vocabulary and "status" in allowed)
             else:
                 fine = other in allowed or (other == "resp_fake" and is_test(path))

@@ -75,8 +75,9 @@ class RAM_EXPORT Attempt : public Moment {
   // Returns whether the key existed.
   bool erase(std::string_view table, std::string_view key);
 
-  // Applies any Batch on top of the edits so far. Returns the answers that it will have when the
-  // attempt commits. Error: kInvalid if a limit is exceeded; `step` is then not applied.
+  // Applies any Batch on top of the edits so far, also one that edits collections, which find()
+  // reads. Returns the answers that it will have when the attempt commits. Error: kInvalid if a
+  // limit is exceeded, or get() has met a collection; `step` is then not applied.
   Result<BatchResult> apply(Batch step);
 
   // Discards all edits. Earlier reads are still checked for conflicts.
@@ -103,6 +104,7 @@ class RAM_EXPORT Attempt : public Moment {
   Batch batch() const;
 
  private:
+  friend class Detail;
   friend class Node;
   friend class Table;
   struct Edits;

@@ -33,7 +33,11 @@
 
 namespace ram {
 
+class HashEdits;
+class ListEdits;
 class Owner;
+class SetEdits;
+class SortedSetEdits;
 
 class RAM_EXPORT Batch {
  public:
@@ -94,6 +98,13 @@ class RAM_EXPORT Batch {
   // The same for all tables. Answer: nothing.
   Batch& clear_all();
 
+  // Edits of a collection: batch.hash("users", "bob").set("name", "Bob"). Each edit returns the
+  // batch. They need version 0.3 on all members. See ram/hash.h, set.h, sorted_set.h and list.h.
+  HashEdits hash(std::string_view table, std::string_view key);
+  SetEdits set(std::string_view table, std::string_view key);
+  SortedSetEdits sorted_set(std::string_view table, std::string_view key);
+  ListEdits list(std::string_view table, std::string_view key);
+
   // Publishes `text` on `channel` (ram/message.h), or on one of those apart that are sharded; in
   // its place among all that is written, if the batch, or its step, has an effect. Answer: number,
   // how many subscribers it reaches in the whole cluster, as far as this node has heard.
@@ -133,6 +144,7 @@ class RAM_EXPORT Batch {
   std::vector<Step> steps_;
   std::vector<Published> published_;
   std::vector<uint64_t> writers_;  // owners, by portion
+  uint32_t element_parts_ = 0;     // what the elements in its edits count towards the limit
   uint8_t level_ = 0;              // that all members need, to understand it
   bool too_large_ = false;         // a key, value or table name was beyond its limit
   bool misplaced_ = false;         // a condition of the whole batch stands in a step
@@ -146,6 +158,12 @@ enum class Outcome : uint8_t {
   // add() or append() would leave the range of their results, or an end is beyond 64 bits; no
   // effect
   kOverflow,
+  // The rest have no effect either, and occur only where a key holds a collection or should.
+  kWrongKind,   // the key holds another kind of value than the edit needs
+  kNoKey,       // the edit needs a key that is absent
+  kOutOfRange,  // an index or an id is not in the range that the edit needs
+  kNoGroup,     // the consumer group does not exist
+  kExists,      // what the edit is to create exists already
 };
 
 struct Answer {
@@ -162,5 +180,8 @@ struct BatchResult {
   // One per step, as if it had been a batch of its own; empty unless kApplied.
   std::vector<BatchResult> steps;
 };
+
+// The elements of an answer that is a list, such as the values that an edit took from a collection.
+RAM_EXPORT std::vector<Answer> elements_of(const Answer& list);
 
 }  // namespace ram

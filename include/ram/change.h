@@ -35,8 +35,11 @@ enum class Cause : uint8_t {
   kEvicted,    // it was removed to free memory (NodeOptions::when_full)
   kOwnerGone,  // it was an ephemeral key, removed with its Owner
   kCleared,    // the whole table was cleared; reported once, not for each key
+  // The key holds a collection, which was created or edited, or whose TTL changed. It is reported
+  // once for each transaction, without a value.
+  kEdited,
 };
-// Returns "put", "erased", "expired", "evicted", "owner-gone" or "cleared".
+// Returns "put", "erased", "expired", "evicted", "owner-gone", "cleared" or "edited".
 RAM_EXPORT std::string_view cause_name(Cause cause);
 
 // A watch position: a point between two changes. It means the same on all nodes.
@@ -57,7 +60,7 @@ struct Place {
 struct Change {
   std::string_view table;
   std::string_view key;                   // empty if the table was cleared
-  std::optional<std::string_view> value;  // nullopt if the key was removed
+  std::optional<std::string_view> value;  // nullopt if the key was removed or holds a collection
   Cause cause = Cause::kPut;
   Place place;  // the position just after this change
 };

@@ -24,7 +24,9 @@
 
 namespace ram {
 
-// What a key holds; the views are valid while the Moment lives.
+class View;
+
+// The string that a key holds; the views are valid while the Moment lives.
 struct Found {
   std::string_view value;
   uint64_t revision = 0;  // that last changed the key
@@ -37,8 +39,11 @@ class RAM_EXPORT Moment {
   Moment& operator=(const Moment&) = delete;
   ~Moment();
 
-  // Cost: a lookup.
+  // Sees only strings: a key that holds a collection gives nullopt. In an Attempt, such a key also
+  // makes the attempt fail with kInvalid. Cost: a lookup.
   std::optional<Found> get(std::string_view table, std::string_view key) const;
+  // Sees keys of every kind. Include ram/view.h for the result. Cost: a lookup.
+  View find(std::string_view table, std::string_view key) const;
 
   // These keys are about to be looked up: has their memory fetched, for all of them at once, where
   // each lookup would wait for its own. Of use for 2 to some hundred keys of a table that is larger
@@ -57,9 +62,12 @@ class RAM_EXPORT Moment {
 
   // Hands out about `count` keys of `table` from `cursor` on (0: from the start), and returns the
   // cursor to go on from; 0: that was all. A key that exists throughout a sequence of scans, in
-  // whatever Moments, is handed out at least once.
+  // whatever Moments, is handed out at least once. Keys that hold collections are skipped.
   uint64_t scan(std::string_view table, uint64_t cursor, size_t count,
                 const std::function<void(std::string_view key, Found found)>& each) const;
+  // The same for keys of every kind.
+  uint64_t scan_all(std::string_view table, uint64_t cursor, size_t count,
+                    const std::function<void(std::string_view key, const View& view)>& each) const;
 
   // Hands out the name of each table that has keys, and perhaps of some that have none. Cost: grows
   // with their number.
@@ -70,6 +78,7 @@ class RAM_EXPORT Moment {
 
  private:
   friend class Attempt;
+  friend class Detail;
   friend class Node;
   struct Inside;
   explicit Moment(const void* node);

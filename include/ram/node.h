@@ -192,6 +192,10 @@ struct TableInfo {
   uint64_t ending = 0;  // and how many of them have an end
 };
 
+struct TableOptions {
+  bool ordered = false;  // keeps its keys in order, for range reads
+};
+
 class RAM_EXPORT Node {
  public:
   // Starts a member and its thread. Returns once it listens; it joins, or founds, its cluster
@@ -226,6 +230,10 @@ class RAM_EXPORT Node {
 
   // A handle to the table `name` (at most 255 bytes).
   Table table(std::string_view name);
+  // Declares a table, and returns its handle. Only an ordered table needs that. It may be repeated.
+  //
+  // Blocks. Errors: as a write; kInvalid, the table has keys and is not ordered.
+  Result<Table> create_table(std::string_view name, TableOptions table, WriteOptions options = {});
 
   // Applies `batch` as one transaction.
   //

@@ -22,6 +22,9 @@
 // kInvalid, kUnavailable, kJoining, kOverloaded, kOutOfMemory, and, perhaps applied, with
 // kUnknownOutcome.
 //
+// A key holds a string or a collection. get, fetch, take, update and add fail with kInvalid if it
+// holds a collection. put replaces a collection, and the other calls work on every kind.
+//
 // Thread-safe; a handle, cheap to copy, valid while its Node lives.
 #pragma once
 
@@ -44,7 +47,11 @@
 
 namespace ram {
 
+class Hash;
+class List;
 class Node;
+class Set;
+class SortedSet;
 
 template <class T>
 using Callback = std::function<void(T)>;
@@ -62,7 +69,7 @@ class RAM_EXPORT Table {
   void get(std::string_view key, ReadOptions options,
            Callback<Result<std::optional<std::string>>> callback) const;
 
-  // The values of all `keys`, as of one moment, in their order.
+  // The values of all `keys`, as of one moment, in their order. A collection gives nullopt.
   Result<std::vector<std::optional<std::string>>> get(std::span<const std::string_view> keys,
                                                       ReadOptions options = {}) const;
   void get(std::vector<std::string> keys, ReadOptions options,
@@ -80,7 +87,7 @@ class RAM_EXPORT Table {
   Result<uint64_t> size(ReadOptions options = {}) const;
   void size(ReadOptions options, Callback<Result<uint64_t>> callback) const;
 
-  // A copy of the keys that begin with `prefix`, with their values, to iterate over.
+  // A copy of the strings whose keys begin with `prefix`, to iterate over.
   //
   // Cost: visits every key of the table, whatever the prefix. So it has no callback form, which
   // would hold up the node. Moment::scan reads a large table without a copy.
@@ -167,6 +174,12 @@ class RAM_EXPORT Table {
   // after it have left the history.
   Result<SnapshotWatch> follow(std::string_view prefix, SnapshotListener listener,
                                WatchOptions options = {}) const;
+
+  // A handle to the collection in `key`. See ram/hash.h, set.h, sorted_set.h and list.h.
+  Hash hash(std::string_view key) const;
+  Set set(std::string_view key) const;
+  SortedSet sorted_set(std::string_view key) const;
+  List list(std::string_view key) const;
 
   const std::string& name() const { return name_; }
   // A Table can stand for its name in the calls of Batch, Attempt and Moment.

@@ -10,6 +10,7 @@
 #include "api/batch_access.h"
 #include "base/limits.h"
 #include "owners/owners.h"
+#include "ram/detail.h"
 #include "value/answer.h"
 #include "value/now.h"
 #include "value/operation_table.h"
@@ -67,20 +68,24 @@ std::optional<uint64_t> Attempt::known_size(std::string_view table) {
 }
 
 void Attempt::put(std::string_view table, std::string_view key, std::string_view value) {
+  if (edits_->attempt.wrong_kind) return;
   edits_->too_large |= !apply(Batch().put(table, key, value)).ok();
 }
 void Attempt::put(std::string_view table, std::string_view key, std::string_view value, Until end) {
+  if (edits_->attempt.wrong_kind) return;
   const Result<BatchResult> done = apply(Batch().put(table, key, value, end));
   edits_->too_large |= !done.ok() || done->outcome != Outcome::kApplied;
 }
 
 bool Attempt::erase(std::string_view table, std::string_view key) {
+  if (edits_->attempt.wrong_kind) return false;
   const Result<BatchResult> done = apply(Batch().erase(table, key));
   edits_->too_large |= !done.ok();
   return done.ok() && done->answers.at(0).number != 0;
 }
 
 Result<BatchResult> Attempt::apply(Batch step) {
+  if (edits_->attempt.wrong_kind) return attempt_met_collection();
   const BatchAccess::Expected expected = BatchAccess::expected_of(step, edits_->audience);
   Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(step));
   if (!transaction.ok()) return transaction.status();
@@ -96,6 +101,7 @@ void Attempt::let_go() {
 
 void Attempt::undo() {
   edits_->attempt.undo();
+  edits_->attempt.wrong_kind.reset();
   edits_->too_large = false;
   edits_->writers.clear();
 }
@@ -130,12 +136,13 @@ std::optional<Batch> Attempt::prepare(CallTime& call) {
 }
 
 bool Attempt::changes() const {
-  return edits_->too_large || !edits_->attempt.edits().empty();
+  const machine::Attempt& attempt = edits_->attempt;
+  return edits_->too_large || attempt.is_broken() || attempt.wrong_kind || !attempt.edits().empty();
 }
 
 Batch Attempt::batch() const {
   Batch batch;
-  if (edits_->too_large) BatchAccess::refuse(batch);
+  if (edits_->too_large || edits_->attempt.is_broken()) BatchAccess::refuse(batch);
   edits_->attempt.for_each_guard(
       [&batch](const value::Condition& guard) { BatchAccess::condition(batch, guard); });
   const std::vector<value::Operation>& edits = edits_->attempt.edits();
@@ -151,7 +158,17 @@ Batch Attempt::batch() const {
                                                                                : writer->second);
     }
   }
+  // The snapshot may be stale, so the log decides: either a guard fails, or this does.
+  if (const auto& wrong = edits_->attempt.wrong_kind) batch.get(wrong->table, wrong->key);
   return batch;
+}
+
+void Detail::fail_for_kind(Attempt& attempt) {
+  attempt.edits_->attempt.wrong_kind = machine::Attempt::WrongKind();
+}
+
+bool Detail::take_wrong_kind(Attempt& attempt) {
+  return std::exchange(attempt.edits_->attempt.wrong_kind, std::nullopt).has_value();
 }
 
 }  // namespace ram

@@ -14,6 +14,11 @@
 
 namespace ram {
 
+inline Status attempt_met_collection() {
+  return Status::invalid(
+      "Attempt::get() has met a key that holds a collection; not applied; read it with find()");
+}
+
 struct Attempt::Edits {
   Edits(const store::Reading& reading, const value::Now& now, const channels::Subscriptions& all)
       : attempt(reading, now), audience(all) {}

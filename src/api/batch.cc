@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "base/table_name.h"
 #include "owners/owners.h"
+#include "ram/detail.h"
 #include "value/operation.h"
 #include "value/operation_table.h"
 #include "value/transaction_codec.h"
@@ -28,6 +29,17 @@ bool within_limits(const Part& part) {
 // Checked before a part is added: a batch never grows much beyond what a transaction may be.
 bool has_room(const std::string& section) {
   return section.size() <= HeadroomBuffer::kRoom + kTransactionBytesMax;
+}
+
+Status too_many_parts(bool has_elements) {
+  std::string message =
+      "the batch has more than " + std::to_string(kTransactionParts) + " conditions and edits";
+  if (has_elements) {
+    message +=
+        ", where an element of a list counts as 1, of a hash or set as 2, and of a sorted set as "
+        "6; split it";
+  }
+  return Status::invalid(std::move(message));
 }
 
 value::Until until(const Until& end) {
@@ -81,7 +93,9 @@ Batch& BatchAccess::edit(Batch& batch, const Operation& part) {
 }
 
 bool BatchAccess::add(Batch& batch, Operation part) {
-  if (!within_limits(part) || part.value.size() > kValueBytesMax || !has_room(batch.edit_bytes_)) {
+  const bool is_valid = value::is_of_family(part.kind) ? count_arguments(batch, part)
+                                                       : part.value.size() <= kValueBytesMax;
+  if (!within_limits(part) || !is_valid || !has_room(batch.edit_bytes_)) {
     batch.too_large_ = true;
     return false;
   }
@@ -97,6 +111,18 @@ bool BatchAccess::add(Batch& batch, Operation part) {
   }
   ++batch.edits_;
   return true;
+}
+
+bool BatchAccess::count_arguments(Batch& batch, const Operation& part) {
+  const bool has_arguments = value::has_arguments(value::row_of(part.kind));
+  if (part.value.size() > (has_arguments ? kTransactionBytesMax : kValueBytesMax)) return false;
+  const uint64_t parts = batch.element_parts_ + value::argument_parts(part);
+  batch.element_parts_ = static_cast<uint32_t>(std::min<uint64_t>(parts, UINT32_MAX));
+  return value::has_valid_arguments(part);
+}
+
+Batch& Detail::add(Batch& batch, const Operation& operation) {
+  return BatchAccess::edit(batch, operation);
 }
 
 Batch& BatchAccess::step_condition(Batch& batch, const Condition& part) {
@@ -293,9 +319,8 @@ Result<HeadroomBuffer> BatchAccess::take(Batch batch) {
                            std::to_string(kValueBytesMax) + ", all of it " +
                            std::to_string(kTransactionBytesMax));
   }
-  if (batch.conditions_ + batch.edits_ > kTransactionParts) {
-    return Status::invalid("the batch has more than " + std::to_string(kTransactionParts) +
-                           " conditions and edits");
+  if (batch.conditions_ + batch.edits_ + batch.element_parts_ > kTransactionParts) {
+    return too_many_parts(/*has_elements=*/batch.element_parts_ > 0);
   }
   const size_t room = std::min(HeadroomBuffer::kRoom, batch.edit_bytes_.size());
   HeadroomBuffer transaction(std::move(batch.edit_bytes_), room);
@@ -318,6 +343,16 @@ Outcome public_outcome(value::Outcome outcome) {
       return Outcome::kNotANumber;
     case value::Outcome::kOverflow:
       return Outcome::kOverflow;
+    case value::Outcome::kWrongKind:
+      return Outcome::kWrongKind;
+    case value::Outcome::kNoKey:
+      return Outcome::kNoKey;
+    case value::Outcome::kOutOfRange:
+      return Outcome::kOutOfRange;
+    case value::Outcome::kNoGroup:
+      return Outcome::kNoGroup;
+    case value::Outcome::kExists:
+      return Outcome::kExists;
     case value::Outcome::kApplied:
       return Outcome::kApplied;
     case value::Outcome::kTooManyTables:
@@ -336,7 +371,9 @@ Status failure_of(value::Outcome outcome) {
                              " tables, which is the limit; put the data into existing ones");
     case value::Outcome::kTooLarge:
       return Status::invalid("the batch's replies exceed " + std::to_string(kTransactionBytesMax) +
-                             " bytes together; split it");
+                             " bytes together, or it handles more than " +
+                             std::to_string(kTransactionBytesMax / value::Work::kElementBytes) +
+                             " elements of collections; split it");
     case value::Outcome::kOverloaded:
       return Status::overloaded(
           "other transactions used up the shared budget for replies and rewritten values; try "
@@ -345,12 +382,26 @@ Status failure_of(value::Outcome outcome) {
     case value::Outcome::kConditionFailed:
     case value::Outcome::kNotANumber:
     case value::Outcome::kOverflow:
+    case value::Outcome::kWrongKind:
+    case value::Outcome::kNoKey:
+    case value::Outcome::kOutOfRange:
+    case value::Outcome::kNoGroup:
+    case value::Outcome::kExists:
       break;
   }
   return {};
 }
 
 }  // namespace
+
+std::vector<Answer> elements_of(const Answer& list) {
+  std::vector<Answer> elements;
+  value::AnswerReader reader = value::AnswerReader::of_list(list);
+  for (value::Answer one; reader.next(one);) {
+    elements.push_back({.value = std::optional<std::string>(one.value), .number = one.number});
+  }
+  return elements;
+}
 
 Result<BatchResult> BatchAccess::result_of(const value::Reply& reply, const Expected& expected) {
   if (Status failure = failure_of(reply.outcome); !failure.ok()) return failure;

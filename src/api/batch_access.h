@@ -61,6 +61,8 @@ class BatchAccess {
  private:
   static void require(Batch& batch, Level level);
   static bool add(Batch& batch, value::Operation part);
+  // For an operation of a family. False: it is beyond a limit, or malformed.
+  static bool count_arguments(Batch& batch, const value::Operation& part);
   static Batch& step_condition(Batch& batch, const value::Condition& part);
 };
 

@@ -11,12 +11,24 @@
 #include "api/batch_access.h"
 #include "api/moment_inside.h"
 #include "machine/attempt.h"
+#include "ram/detail.h"
 #include "store/reading.h"
 #include "store/store_slot.h"
 #include "value/cell.h"
+#include "value/views.h"
 
 namespace ram {
 namespace {
+
+bool is_string(const store::Entry& entry) {
+  return value::kind_of(entry.type()) == Kind::kString;
+}
+
+View view_of(const store::Entry& entry) {
+  const Kind kind = value::kind_of(entry.type());
+  if (entry.is_tree()) return value::Views::of(kind, entry.tree(), entry.revision(), entry.ends());
+  return value::Views::of(kind, entry.value(), entry.revision(), entry.ends());
+}
 
 Found found_in(const store::Entry& entry) {
   return {.value = entry.value(), .revision = entry.revision().value, .ends = entry.ends()};
@@ -51,11 +63,20 @@ std::optional<Found> Moment::get(std::string_view table, std::string_view key) c
   const Inside& inside = Inside::of(*this);
   if (inside.attempt != nullptr) {
     const value::Cell& cell = inside.attempt->look(table, key);
-    return cell.exists() ? std::optional(found_in(cell)) : std::nullopt;
+    if (!cell.is_collection()) return cell.exists() ? std::optional(found_in(cell)) : std::nullopt;
+    inside.attempt->wrong_kind = {std::string(table), std::string(key)};
+    return std::nullopt;
   }
   const store::Entry* const entry = inside.find(table, key);
-  if (entry == nullptr) return std::nullopt;
+  if (entry == nullptr || !is_string(*entry)) return std::nullopt;
   return found_in(*entry);
+}
+
+View Moment::find(std::string_view table, std::string_view key) const {
+  const Inside& inside = Inside::of(*this);
+  if (inside.attempt != nullptr) return value::Views::of(inside.attempt->look(table, key));
+  const store::Entry* const entry = inside.find(table, key);
+  return entry == nullptr ? View() : view_of(*entry);
 }
 
 void Moment::prefetch(std::string_view table, std::span<const std::string_view> keys) const {
@@ -83,9 +104,7 @@ std::optional<Ending> Moment::ending(std::string_view table, std::string_view ke
   const machine::Asked asked =
       inside.attempt == nullptr ? machine::Asked::kBefore : inside.attempt->asked(table, key);
   if (inside.attempt != nullptr) inside.attempt->note_ttl_read(table, key);
-  const auto now = static_cast<int64_t>(inside.attempt == nullptr ? inside.slot.time_now()
-                                                                  : inside.attempt->now().elapsed);
-  const int64_t left = at - now;
+  const int64_t left = at - Detail::cluster_time_ms(*this);
   if (asked == machine::Asked::kBefore) return ending_of(left, wall, std::chrono::milliseconds(at));
   if (asked == machine::Asked::kAfterRead) return ending_of(left, wall, kEndsAfterLeft);
   // What was asked for is exact; the other is for answers, by this machine's clock.
@@ -97,17 +116,27 @@ std::optional<Ending> Moment::ending(std::string_view table, std::string_view ke
 
 uint64_t Moment::scan(std::string_view table, uint64_t cursor, size_t count,
                       const std::function<void(std::string_view key, Found found)>& each) const {
+  return scan_all(table, cursor, count, [&each](std::string_view key, const View& view) {
+    if (view.kind() != Kind::kString) return;
+    each(key, {.value = view.string(), .revision = view.revision(), .ends = view.has_ttl()});
+  });
+}
+
+uint64_t Moment::scan_all(
+    std::string_view table, uint64_t cursor, size_t count,
+    const std::function<void(std::string_view key, const View& view)>& each) const {
   const Inside& inside = Inside::of(*this);
   if (inside.attempt != nullptr) {
-    return inside.attempt->scan(
-        table, cursor, count,
-        [&each](std::string_view key, const value::Cell& cell) { each(key, found_in(cell)); });
+    return inside.attempt->scan(table, cursor, count,
+                                [&each](std::string_view key, const value::Cell& cell) {
+                                  each(key, value::Views::of(cell));
+                                });
   }
   const store::Reading& reading = *inside.reading;
   const store::Table* const at = reading.table(table);
   if (at == nullptr) return 0;
   return reading.scan(*at, cursor, count,
-                      [&each](const store::Entry& entry) { each(entry.key(), found_in(entry)); });
+                      [&each](const store::Entry& entry) { each(entry.key(), view_of(entry)); });
 }
 
 void Moment::tables(const std::function<void(std::string_view name)>& each) const {
@@ -123,6 +152,20 @@ uint64_t Moment::last_change(std::string_view table) const {
 
 uint64_t Moment::revision() const {
   return Inside::of(*this).reading->revision().value;
+}
+
+uint8_t Detail::level(const Moment& moment) {
+  return static_cast<uint8_t>(Moment::Inside::of(moment).reading->store().level());
+}
+
+int64_t Detail::cluster_time_ms(const Moment& moment) {
+  const Moment::Inside& inside = Moment::Inside::of(moment);
+  return static_cast<int64_t>(inside.attempt == nullptr ? inside.slot.time_now()
+                                                        : inside.attempt->now().elapsed);
+}
+
+void Detail::keep_long(Moment& moment) {
+  Moment::Inside::of(moment).reading->keep_long();
 }
 
 }  // namespace ram

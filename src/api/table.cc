@@ -28,13 +28,19 @@ Result<bool> did_exist(Result<BatchResult>&& done) {
   return done->answers.at(0).number != 0;
 }
 
+Status not_a_string() {
+  return Status::invalid("the key holds a collection, not a string; not applied");
+}
+
 Result<std::optional<std::string>> value_before(Result<BatchResult>&& done) {
   if (!done.ok()) return done.status();
+  if (done->outcome == Outcome::kWrongKind) return not_a_string();
   return std::move(done->answers.at(0).value);
 }
 
 Result<int64_t> sum_of(Result<BatchResult>&& done) {
   if (!done.ok()) return done.status();
+  if (done->outcome == Outcome::kWrongKind) return not_a_string();
   if (done->outcome == Outcome::kNotANumber) {
     return Status::invalid("the value is not a decimal 64-bit integer; not applied");
   }
@@ -117,8 +123,23 @@ std::optional<std::string> value_in(const Moment& moment, std::string_view table
   return std::string(found->value);
 }
 
-bool is_in(const Moment& moment, std::string_view table, std::string_view key) {
-  return moment.get(table, key).has_value();
+Result<std::optional<std::string>> string_in(const Moment& moment, std::string_view table,
+                                             std::string_view key) {
+  const View found = moment.find(table, key);
+  if (found.kind() != Kind::kString) return check_kind(found, Kind::kString);
+  return found.exists() ? std::optional<std::string>(found.string()) : std::nullopt;
+}
+
+Result<std::optional<Entry>> string_entry_in(const Moment& moment, std::string_view table,
+                                             std::string_view key) {
+  const View found = moment.find(table, key);
+  if (found.kind() != Kind::kString) return check_kind(found, Kind::kString);
+  if (!found.exists()) return std::optional<Entry>();
+  return std::optional(Entry{.value = std::string(found.string()), .revision = found.revision()});
+}
+
+Result<bool> is_in(const Moment& moment, std::string_view table, std::string_view key) {
+  return moment.find(table, key).exists();
 }
 
 Values values_in(const Moment& moment, std::string_view table,
@@ -140,12 +161,12 @@ Values values_in(const Moment& moment, std::string_view table,
 // ---- reads ----
 
 Result<std::optional<std::string>> Table::get(std::string_view key, ReadOptions options) const {
-  return read(*node_->inside_, *node_, name_, key, options, value_in);
+  return read(*node_->inside_, *node_, name_, key, options, string_in);
 }
 void Table::get(std::string_view key, ReadOptions options,
                 Callback<Result<std::optional<std::string>>> callback) const {
   if (!node_->inside_->admits(callback)) return;
-  read(*node_->inside_, *node_, name_, key, options, value_in, std::move(callback));
+  read(*node_->inside_, *node_, name_, key, options, string_in, std::move(callback));
 }
 
 Result<Values> Table::get(std::span<const std::string_view> keys, ReadOptions options) const {
@@ -177,12 +198,12 @@ void Table::get(std::vector<std::string> keys, ReadOptions options,
 }
 
 Result<std::optional<Entry>> Table::fetch(std::string_view key, ReadOptions options) const {
-  return read(*node_->inside_, *node_, name_, key, options, entry_in);
+  return read(*node_->inside_, *node_, name_, key, options, string_entry_in);
 }
 void Table::fetch(std::string_view key, ReadOptions options,
                   Callback<Result<std::optional<Entry>>> callback) const {
   if (!node_->inside_->admits(callback)) return;
-  read(*node_->inside_, *node_, name_, key, options, entry_in, std::move(callback));
+  read(*node_->inside_, *node_, name_, key, options, string_entry_in, std::move(callback));
 }
 
 Result<bool> Table::contains(std::string_view key, ReadOptions options) const {

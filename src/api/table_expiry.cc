@@ -28,12 +28,11 @@ Batch expire_batch(std::string_view table, std::string_view key, Until end) {
   return batch;
 }
 
-Time time_left(const Moment& moment, std::string_view table, std::string_view key) {
+Result<Time> time_left(const Moment& moment, std::string_view table, std::string_view key) {
   if (const std::optional<Ending> ending = moment.ending(table, key)) {
-    return std::min(ending->left, std::chrono::floor<std::chrono::milliseconds>(kForever));
+    return Time(std::min(ending->left, std::chrono::floor<std::chrono::milliseconds>(kForever)));
   }
-  if (!moment.get(table, key)) return std::nullopt;
-  return kForever;
+  return moment.find(table, key).exists() ? Time(kForever) : Time();
 }
 
 }  // namespace

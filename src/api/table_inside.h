@@ -16,6 +16,7 @@
 #include "base/limits.h"
 #include "ram/node.h"
 #include "ram/table.h"
+#include "ram/view.h"
 
 namespace ram {
 
@@ -49,6 +50,14 @@ inline Status check_write(std::string_view table, std::string_view key, std::str
 
 // ---- reads ----
 
+// Fails with kInvalid unless `view` is absent or of the kind `wanted`.
+inline Status check_kind(const View& view, Kind wanted) {
+  if (!view.exists() || view.kind() == wanted) return {};
+  return Status::invalid("the key holds a " + std::string(kind_name(view.kind())) + ", not a " +
+                         std::string(kind_name(wanted)));
+}
+
+// Nothing for a collection, too.
 inline std::optional<Entry> entry_in(const Moment& moment, std::string_view table,
                                      std::string_view key) {
   const std::optional<Found> found = moment.get(table, key);
@@ -57,7 +66,7 @@ inline std::optional<Entry> entry_in(const Moment& moment, std::string_view tabl
 }
 
 template <class T>
-using Lookup = T (*)(const Moment& moment, std::string_view table, std::string_view key);
+using Lookup = Result<T> (*)(const Moment& moment, std::string_view table, std::string_view key);
 
 // Blocks until what `key` must show is here, then looks it up.
 template <class T, class Inside>

@@ -27,9 +27,11 @@ struct Update {
   // The Moment ends before the caller's code runs, however long that takes.
   template <class LetGo>
   void run(Attempt& attempt, const std::string& table, LetGo let_go) {
-    const std::optional<Found> found = attempt.get(table, key);
-    const std::string old(found ? found->value : absent);
-    const bool ends = found && found->ends;
+    const View found = attempt.find(table, key);
+    wrong = check_kind(found, Kind::kString);
+    if (!wrong.ok()) return;
+    const std::string old(found.exists() ? found.string() : absent);
+    const bool ends = found.has_ttl();
     let_go();
     value = change(old);
     wrong = check_size("value", value.size(), kValueBytesMax);

@@ -124,6 +124,7 @@ class Trials {
     if (std::exchange(is_preparing_, false)) return on_prepared(done.status());
     if (!done.ok()) return End(done.status());
     if (done->outcome == Outcome::kApplied) return End(done->revision);
+    if (done->outcome == Outcome::kWrongKind) return End(attempt_met_collection());
     if (done->outcome != Outcome::kConditionFailed) {
       return End(Status::invalid(
           "an expiry time is beyond 64 bits of milliseconds by the leader's clock"));

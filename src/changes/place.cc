@@ -41,6 +41,8 @@ std::string_view cause_name(Cause cause) {
       return "owner-gone";
     case Cause::kCleared:
       return "cleared";
+    case Cause::kEdited:
+      return "edited";
   }
   return "unknown";
 }

@@ -8,6 +8,7 @@
 #include "base/table_name.h"
 #include "machine/digest.h"
 #include "machine/steps.h"
+#include "value/generic.h"
 
 namespace ram::machine {
 namespace {
@@ -35,9 +36,14 @@ const store::Entry* find(const store::Reading& reading, std::string_view table,
   return found == nullptr ? nullptr : reading.find(*found, reading.store().key(key));
 }
 
-value::Cell cell_of(const store::Entry* entry) {
-  if (entry == nullptr) return {};
-  return value::Cell(entry->value(), entry->revision(), entry->end());
+// Requires: `entry` is no tree.
+value::Cell plain_cell(const store::Entry& entry) {
+  return value::Cell(entry.value(), entry.revision(), entry.end(), nullptr,
+                     value::kind_of(entry.type()));
+}
+
+value::Cell tree_cell(const store::Entry& entry, const tree::Version& tree) {
+  return {value::kind_of(entry.type()), tree, entry.revision(), entry.end()};
 }
 
 Revision found_in(const store::Reading& reading, const Condition& condition, About about) {
@@ -88,12 +94,18 @@ Attempt::Table& Attempt::look_at(std::string_view name) {
   return table;
 }
 
+value::Cell Attempt::cell_of(std::string_view table, std::string_view key) {
+  const store::Entry* const entry = find(*reading_, table, key);
+  if (entry == nullptr) return {};
+  return entry->is_tree() ? tree_cell(*entry, work_.keep(entry->tree())) : plain_cell(*entry);
+}
+
 Attempt::Item& Attempt::item_of(Table& table, std::string_view name, std::string_view key) {
   const auto found = table.items.find(key);
   if (found != table.items.end()) return found->second;
   RAM_CHECK(reading_ != nullptr);
   Item& item = table.items[std::string(key)];
-  item.cell = cell_of(find(*reading_, name, key));
+  item.cell = cell_of(name, key);
   item.base = item.cell.revision();
   item.base_end = item.cell.end();
   return item;
@@ -160,7 +172,7 @@ uint64_t Attempt::scan(std::string_view name, uint64_t cursor, size_t count,
     cursor = reading_->scan(*stored, cursor, count, [&](const store::Entry& entry) {
       const auto item = table.items.find(entry.key());
       if (item == table.items.end()) {
-        each(entry.key(), cell_of(&entry));
+        each(entry.key(), entry.is_tree() ? tree_cell(entry, entry.tree()) : plain_cell(entry));
       } else if (item->second.cell.exists()) {
         each(entry.key(), item->second.cell);
       }
@@ -179,7 +191,8 @@ uint64_t Attempt::scan(std::string_view name, uint64_t cursor, size_t count,
 void Attempt::run(HeadroomBuffer transaction, value::Reply& reply) {
   reply = value::Reply();
   saved_.clear();
-  if (work_.bytes() > kTransactionBytesMax) {  // what was refused has spent the rest
+  work_.forget_saved();
+  if (is_broken_ || work_.bytes() > kTransactionBytesMax) {  // what was refused has spent the rest
     reply.outcome = Outcome::kTooLarge;
     return;
   }
@@ -191,10 +204,14 @@ void Attempt::run(HeadroomBuffer transaction, value::Reply& reply) {
   }
 
   const Point begin = point();
+  begin_step(0);
   value::AnswerWriter answers(reply.answer_bytes);
   reply.outcome = run_steps(reader, answers, *this);
   if (reply.outcome != Outcome::kApplied) {
+    // Trees can return only to the start of the last step.
+    is_broken_ = step_.saved > begin.saved && work_.has_edited_trees();
     back_to(begin);
+    work_.keep_superseded();
     reply.answer_bytes.clear();
     return;
   }
@@ -261,7 +278,11 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
   refresh(table, item);
   if (row.tells == Tells::kMuch) item.looked |= item.is_based;
   item.cell.settle();
-  const Outcome outcome = row.run(item.cell, operation, answers, work_);
+  // What nothing is known of may matter there, though it changes nothing here.
+  bool is_edit = row.tells != Tells::kMuch;
+  const Outcome outcome = value::is_of_family(operation.kind)
+                              ? operate_on(item, operation, answers, edit, is_edit)
+                              : row.run(item.cell, operation, answers, work_);
   if (row.tells == Tells::kNothing) item.is_based = false;
   item.at = operations_;
   item.is_written |= item.cell.is_touched();
@@ -272,13 +293,29 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
       note_deadline(item, saved_.back().cell.end());
     }
   }
-  // What nothing is known of may matter there, though it changes nothing here.
-  const bool is_edit = item.cell.is_touched() || row.tells != Tells::kMuch;
+  is_edit |= item.cell.is_touched();
   // An end that is past here is so in the log, too.
   if (edit.until.is_wall && !item.cell.exists()) {
     edit = {.kind = value::OperationKind::kErase, .table = operation.table, .key = operation.key};
   }
   if (outcome == Outcome::kApplied && is_edit) add(edit);
+  return outcome;
+}
+
+// For an operation of a family. The log has neither the steps nor the operations that changed
+// nothing. So that its hand holds the same as here, an operation that fills the hand is an edit,
+// and one that found it empty says so.
+Outcome Attempt::operate_on(Item& item, const Operation& operation, value::AnswerWriter& answers,
+                            Operation& edit, bool& is_edit) {
+  const bool was_empty = work_.is_hand_empty() || (operation.flags & value::kEmptiesHand) != 0;
+  const uint64_t fills = work_.hand_fills();
+  const Outcome outcome = work_.run(item.cell, operation, answers);
+  is_edit |= work_.hand_fills() != fills;
+  if (const Operation* const instead = work_.sent_instead()) edit = *instead;
+  if (was_empty && value::has_arguments(value::row_of(edit.kind)))
+    edit.flags |= value::kEmptiesHand;
+  if (operation.kind == value::kLift) lifted_ = item.asked;
+  if (operation.kind == value::kPlace) item.asked = lifted_;
   return outcome;
 }
 
@@ -324,6 +361,7 @@ void Attempt::back_to(const Point& point) {
       saved.item->asked = saved.asked;
     }
   }
+  work_.undo();
   edits_.resize(point.edits);
   while (!deadlines_.empty() && deadlines_.back().first >= point.edits) deadlines_.pop_back();
 }
@@ -332,12 +370,13 @@ void Attempt::undo() {
   edits_.clear();
   deadlines_.clear();
   portion_at_ = 0;
+  is_broken_ = false;
   work_.reset(value::Now(work_.now()));
   all_cleared_at_ = 0;
   for (auto& [name, table] : tables_) {
     table.cleared_at = 0;
     for (auto& [key, item] : table.items) {
-      item.cell = cell_of(find(*reading_, name, key));
+      item.cell = cell_of(name, key);
       item.is_based = true;
       item.is_written = false;
       item.at = 0;

@@ -86,6 +86,14 @@ class Attempt {
   // Works out `transaction`, which comes next, on top of those before it: its conditions see them,
   // too. Sets the outcome and the answers of `reply`. Requires: it is whole.
   void run(HeadroomBuffer transaction, value::Reply& reply);
+  // A key that the caller wanted as a string holds a collection, so the attempt must not commit.
+  struct WrongKind {
+    std::string table;
+    std::string key;
+  };
+  std::optional<WrongKind> wrong_kind;
+  // A run has failed, and its edits of trees could not be undone. The attempt must not commit.
+  bool is_broken() const { return is_broken_; }
   // As if nothing had been run. What was looked at stays so.
   void undo();
 
@@ -171,7 +179,13 @@ class Attempt {
   void note_ttl_read(const Item& item);
   void note_deadline(Item& item, const std::optional<End>& before);
   value::Outcome room(size_t answered) const;
-  void begin_step(uint32_t) { step_ = point(); }
+  value::Outcome operate_on(Item& item, const value::Operation& operation,
+                            value::AnswerWriter& answers, value::Operation& edit, bool& is_edit);
+  value::Cell cell_of(std::string_view table, std::string_view key);
+  void begin_step(uint32_t) {
+    step_ = point();
+    work_.save();
+  }
   void undo_step(size_t) { back_to(step_); }
   Point point() const { return {saved_.size(), edits_.size()}; }
   void back_to(const Point& point);
@@ -190,6 +204,8 @@ class Attempt {
   std::vector<std::pair<size_t, End>> deadlines_;  // for fix_deadlines(), by the edit's number
   std::vector<Saved> saved_;                       // of the transaction at hand
   Point step_{};                                   // where its step at hand began
+  Asked lifted_ = Asked::kBefore;                  // of the value in the hand
+  bool is_broken_ = false;
 };
 
 }  // namespace ram::machine

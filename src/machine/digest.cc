@@ -1,5 +1,8 @@
 #include "machine/digest.h"
 
+#include <array>
+#include <bit>
+
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -29,6 +32,12 @@ uint64_t entry_digest(uint64_t table_hash, std::string_view key, Revision revisi
     of_value = mix64(of_version ^ *hash);
   }
   return mix64(mix64(of_value ^ static_cast<uint64_t>(end->at)) ^ static_cast<uint64_t>(end->wall));
+}
+
+uint64_t tree_digest(uint64_t table_hash, std::string_view key, Revision revision, uint8_t type,
+                     uint64_t count, uint64_t sum, const std::optional<End>& end) {
+  const auto value = std::bit_cast<std::array<char, 16>>(std::array{count, sum});
+  return entry_digest(table_hash, key, revision, type, {value.data(), value.size()}, end);
 }
 
 }  // namespace ram::machine

@@ -41,5 +41,8 @@ inline uint64_t mark_hash(uint64_t table_hash, std::string_view key) {
 uint64_t entry_digest(uint64_t table_hash, std::string_view key, Revision revision, uint8_t type,
                       std::string_view value, const std::optional<End>& end = std::nullopt,
                       std::optional<uint64_t>* value_hash = nullptr);
+// The same for a tree: its count and the sum over its elements stand for the value.
+uint64_t tree_digest(uint64_t table_hash, std::string_view key, Revision revision, uint8_t type,
+                     uint64_t count, uint64_t sum, const std::optional<End>& end);
 
 }  // namespace ram::machine

@@ -67,11 +67,13 @@ void Machine::apply_checked(LogIndex index, std::string_view record, ReplySink* 
 
 void Machine::set_parameters(const Parameters& parameters) {
   parameters_ = parameters;
+  tables_.store().set_level(level());
   if (level() != kLevelZero) tables_.let_empty_go();
 }
 
 void Machine::rise_to(Level level) {
   if (level <= parameters_.level) return;
+  tables_.store().set_level(level);
   if (std::exchange(parameters_.level, level) != kLevelZero) return;
   // Until now each node had marks of its own.
   tables_.mark_all(revision_);
@@ -124,6 +126,7 @@ void Machine::apply_transactions(LogIndex index, RecordReader& record, ReplySink
   session.acknowledge(header.floor);
 
   staging_.note_deeds(changes != nullptr && changes->hears_deeds());
+  staging_.keep_captures(sink != nullptr);
   const value::Now now = now_of(header);
   size_t work_left = kRecordWorkBytesMax;
   const Sequence first_new = session.last().next();
@@ -135,6 +138,11 @@ void Machine::apply_transactions(LogIndex index, RecordReader& record, ReplySink
     if (repeat && !faults_.apply_repeats) continue;
     value::Reply reply;
     apply_transaction(bytes, now, header.origin, work_left, reply, changes);
+    if (staging_.work().has_captures() && !repeat && reply.answers > 0) {
+      with_captures_.emplace_back(sequence, reply).second.answer_bytes =
+          staging_.work().with_captures(reply.answer_bytes);
+    }
+    staging_.finish();
     if (!repeat) session.add(std::move(reply));
   }
 
@@ -143,9 +151,12 @@ void Machine::apply_transactions(LogIndex index, RecordReader& record, ReplySink
     if (header.first < first_new) {
       sink->on_repeat(header.first, std::min(header.last(), first_new.previous()));
     }
+    auto own = with_captures_.begin();
     for (Sequence sequence = first_new; sequence <= header.last(); ++sequence) {
-      sink->on_reply(sequence, *session.reply(sequence));
+      const bool has_captures = own != with_captures_.end() && own->first == sequence;
+      sink->on_reply(sequence, has_captures ? own++->second : *session.reply(sequence));
     }
+    with_captures_.clear();
   }
   session.trim();
 }
@@ -172,6 +183,7 @@ void Machine::apply_transaction(std::string_view bytes, const value::Now& now, N
     if (changes != nullptr) changes->on_portion(number++);
     take_effect(reply, changes);
   }
+  staging_.finish();  // what a portion captures belongs to no answer of `reply`
   if (changes != nullptr) changes->on_portion(0);
 }
 

@@ -15,6 +15,8 @@
 #include <cstdint>
 #include <memory>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/ids.h"
@@ -150,6 +152,9 @@ class Machine {
   LogIndex applied_;
   WallMs time_{0};
   ElapsedMs elapsed_{0};
+  // For the sink, in the place of the session's replies: those of the record at hand that have
+  // captured trees, with references to them. They are not part of the state.
+  std::vector<std::pair<Sequence, value::Reply>> with_captures_;
 };
 
 }  // namespace ram::machine

@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/table_name.h"
 #include "machine/steps.h"
+#include "tree/draft.h"
 #include "value/key_events.h"
 #include "value/operation_table.h"
 #include "value/owned_rows.h"
@@ -19,10 +20,12 @@ constexpr size_t kFew = 8;
 // What a large transaction needed beyond this is given back.
 constexpr size_t kItemsKept = 4096;
 
-value::Cell cell_of(const store::Entry& entry) {
+value::Cell cell_of(const store::Entry& entry, value::Work& work) {
+  const Kind kind = value::kind_of(entry.type());
+  if (entry.is_tree()) return {kind, work.keep(entry.tree()), entry.revision(), entry.end()};
   const store::LargeValue* const large = entry.large();
   return value::Cell(entry.value(), entry.revision(), entry.end(),
-                     large == nullptr ? nullptr : &large->bytes);
+                     large == nullptr ? nullptr : &large->bytes, kind);
 }
 
 }  // namespace
@@ -115,7 +118,7 @@ value::Outcome Staging::operate(value::Operation& operation, value::AnswerWriter
   if (operation.step == value::Step::kPortion) portion_at_ = operation_;
   operation.revision = meant_by(operation.revision);
   const value::OperationRow& row = value::row_of(operation.kind);
-  if (row.run != nullptr) return operate_on(item_of(operation).cell, operation, answers);
+  if (row.run != nullptr) return operate_on(row, item_of(operation).cell, operation, answers);
   if (value::is_message(operation.kind)) {
     if (operation.key == value::kCalledChannel) {
       called_ = operation.value;
@@ -133,14 +136,16 @@ value::Outcome Staging::operate(value::Operation& operation, value::AnswerWriter
   return value::Outcome::kApplied;
 }
 
-value::Outcome Staging::operate_on(value::Cell& cell, const value::Operation& operation,
+value::Outcome Staging::operate_on(const value::OperationRow& row, value::Cell& cell,
+                                   const value::Operation& operation,
                                    value::AnswerWriter& answers) {
-  const auto run = value::row_of(operation.kind).run;
-  if (!notes_deeds_) return run(cell, operation, answers, work_);
+  if (step_at_ == 0) work_.forget_saved();
+  if (!notes_deeds_) return value::run_operation(row, cell, operation, answers, work_);
   const bool was_there = cell.exists();
   const uint32_t touches = cell.touches();
-  const value::Outcome outcome = run(cell, operation, answers, work_);
+  const value::Outcome outcome = value::run_operation(row, cell, operation, answers, work_);
   if (cell.touches() != touches) {
+    if (called_.empty() && value::is_of_family(operation.kind)) called_ = work_.named_event();
     deeds_.push_back({.operation = operation,
                       .called = std::exchange(called_, {}),
                       .was_there = was_there,
@@ -158,6 +163,8 @@ void Staging::begin_step(uint32_t alone) {
   deeds_before_ = deeds_.size();
   saved_.clear();
   saved_clears_.clear();
+  work_.save();
+  work_.forget_saved();
 }
 
 void Staging::save(Item& item, bool is_new) {
@@ -169,6 +176,7 @@ void Staging::save(Item& item, bool is_new) {
 
 void Staging::undo_step(size_t answered) {
   for (const Saved& saved : saved_) items_[saved.number] = saved.item;
+  work_.undo();
   // The last first: a table may have been cleared twice.
   for (auto saved = saved_clears_.rbegin(); saved != saved_clears_.rend(); ++saved) {
     uses_[saved->use].cleared_at = saved->cleared_at;
@@ -239,7 +247,7 @@ void Staging::apply(Revision revision, ChangeSink* sink) {
     if (!item.cell.is_touched() || is_void(item)) continue;
     Tables::Table* const table = uses_[item.use].table;
     if (item.cell.exists()) {
-      tables_.put(*table, item.key, item.base, item.cell.value(), revision, 0, item.cell.end());
+      put(*table, item, revision);
       if (item.cell.owner() != 0) note_owner(item, revision);
     } else if (item.base != nullptr) {
       if (item.cell.why_gone() == value::Gone::kExpired) ++expired_;
@@ -252,6 +260,15 @@ void Staging::apply(Revision revision, ChangeSink* sink) {
     }
   }
   if (!tables_.empty_stay()) drop_emptied();
+}
+
+void Staging::put(Tables::Table& table, const Item& item, Revision revision) {
+  const value::Cell& cell = item.cell;
+  if (!cell.is_tree()) {
+    return tables_.put(table, item.key, item.base, cell.value(), revision, cell.type(), cell.end());
+  }
+  tree::Draft& draft = cell.draft() != nullptr ? *cell.draft() : work_.drafts().open(cell.tree());
+  tables_.put(table, item.key, item.base, draft, revision, cell.type(), cell.end());
 }
 
 void Staging::note_owner(const Item& item, Revision revision) {
@@ -327,10 +344,10 @@ Staging::Item& Staging::item_of(const value::Operation& operation) {
     item->is_stale = false;
     const Tables::Table* table = uses_[use].table;
     item->base = cleared != 0 || table == nullptr ? nullptr : tables_.find(*table, name.key);
-    item->cell = item->base == nullptr ? value::Cell() : cell_of(*item->base);
+    item->cell = item->base == nullptr ? value::Cell() : cell_of(*item->base, work_);
   }
   // Each portion leaves a version of its own.
-  if (item->at < portion_at_ && item->cell.is_touched()) work_.spend(item->cell.value().size());
+  if (item->at < portion_at_ && item->cell.is_touched()) work_.spend(item->cell.value_bytes());
   item->at = operation_;
   return *item;
 }

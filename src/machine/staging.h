@@ -34,7 +34,10 @@ namespace ram::machine {
 
 class Staging {
  public:
-  explicit Staging(Tables& tables) : tables_(tables), use_of_name_(0, NameHash{&tables}) {}
+  explicit Staging(Tables& tables)
+      : tables_(tables),
+        work_(&tables.store().tree_allocator()),
+        use_of_name_(0, NameHash{&tables}) {}
 
   // Conditions mean by a revision above `last` the one that is kRevisionsLostMax further; none:
   // every revision is itself.
@@ -58,6 +61,13 @@ class Staging {
   // Writes what run() worked out, and tells `sink` of each key, if there is one. Requires:
   // changes(), once.
   void apply(Revision revision, ChangeSink* sink = nullptr);
+  // Discards the edits of trees that apply() has not written. Call it after each transaction,
+  // before the store publishes.
+  void finish() { work_.finish(); }
+
+  // Whether this node is the origin, which keeps the trees that a transaction captures.
+  void keep_captures(bool keeps) { work_.keeps_trees = keeps; }
+  const value::Work& work() const { return work_; }
 
   // Keys that were ever removed because they were due.
   uint64_t expired() const { return expired_; }
@@ -118,8 +128,8 @@ class Staging {
   friend value::Outcome run_steps(value::TransactionReader& transaction,
                                   value::AnswerWriter& answers, Worker& worker);
   value::Outcome operate(value::Operation& operation, value::AnswerWriter& answers);
-  value::Outcome operate_on(value::Cell& cell, const value::Operation& operation,
-                            value::AnswerWriter& answers);
+  value::Outcome operate_on(const value::OperationRow& row, value::Cell& cell,
+                            const value::Operation& operation, value::AnswerWriter& answers);
   value::Outcome room(size_t answered) const;
   void begin_step(uint32_t alone);
   void undo_step(size_t answered);
@@ -127,6 +137,7 @@ class Staging {
   value::Outcome survey();  // sets changes_
   void clear_all(Revision revision, ChangeSink* sink);
   void clear(Tables::Table& table, Revision revision, ChangeSink* sink);
+  void put(Tables::Table& table, const Item& item, Revision revision);
   void note_owner(const Item& item, Revision revision);
   void drop_emptied();
 

@@ -8,12 +8,18 @@
 #include "base/random.h"
 #include "base/table_name.h"
 #include "machine/digest.h"
+#include "tree/draft.h"
 
 namespace ram::machine {
 namespace {
 
 // The share of `entry`, which was just written.
 uint64_t sum_up(const Tables::Table& table, const store::Entry& entry) {
+  if (entry.is_tree()) {
+    const tree::Version tree = entry.tree();
+    return tree_digest(table.name_hash, entry.key(), entry.revision(), entry.type(), tree.count(),
+                       tree.digest(), entry.end());
+  }
   store::LargeValue* const large = entry.large();
   const uint64_t share =
       entry_digest(table.name_hash, entry.key(), entry.revision(), entry.type(), entry.value(),
@@ -28,7 +34,7 @@ uint64_t share_of(const Tables::Table& table, const store::Entry& entry) {
 }
 
 uint64_t bytes_of(const store::Entry& entry) {
-  return entry.key().size() + entry.value().size();
+  return entry.key().size() + (entry.is_tree() ? entry.tree().bytes() : entry.value().size());
 }
 
 uint64_t mark_digest(size_t mark, Revision revision) {
@@ -61,34 +67,41 @@ Tables::Table& Tables::make(std::string_view name) {
   return table;
 }
 
-void Tables::put(Table& table, store::Key key, const store::Entry* old, std::string_view value,
-                 Revision revision, uint8_t type, const std::optional<End>& end) {
-  uint64_t more = key.bytes.size() + value.size();
-  uint64_t gone = 0;
-  if (old != nullptr) {
-    gone = share_of(table, *old);
-    more -= bytes_of(*old);
-  } else {
-    ++entries_;
-  }
-  mark(table.name_hash, revision);
-  const uint64_t change =
-      sum_up(table, store_.put(*table.stored, key, value, revision, type, end)) - gone;
+template <class Value>
+void Tables::write(Table& table, store::Key key, const store::Entry* old, Value& value,
+                   Revision revision, uint8_t type, const std::optional<End>& end) {
+  const uint64_t gone = old == nullptr ? 0 : share_of(table, *old);
+  const uint64_t less = old == nullptr ? 0 : bytes_of(*old);
+  if (old == nullptr) ++entries_;
+  const store::Entry& entry = store_.put(*table.stored, key, value, revision, type, end);
+  const uint64_t change = sum_up(table, entry) - gone;
+  const uint64_t more = bytes_of(entry) - less;
   table.sum += change;
   entries_sum_ += change;
   table.bytes += more;
   bytes_ += more;
 }
 
+void Tables::put(Table& table, store::Key key, const store::Entry* old, std::string_view value,
+                 Revision revision, uint8_t type, const std::optional<End>& end) {
+  mark(table.name_hash, revision);
+  write(table, key, old, value, revision, type, end);
+}
+
+void Tables::put(Table& table, store::Key key, const store::Entry* old, tree::Draft& draft,
+                 Revision revision, uint8_t type, const std::optional<End>& end) {
+  mark(table.name_hash, revision);
+  write(table, key, old, draft, revision, type, end);
+}
+
 void Tables::restore(Table& table, store::Key key, std::string_view value, Revision revision,
                      uint8_t type, const std::optional<End>& end) {
-  const uint64_t share = sum_up(table, store_.put(*table.stored, key, value, revision, type, end));
-  const uint64_t bytes = key.bytes.size() + value.size();
-  ++entries_;
-  table.sum += share;
-  entries_sum_ += share;
-  table.bytes += bytes;
-  bytes_ += bytes;
+  write(table, key, nullptr, value, revision, type, end);
+}
+
+void Tables::restore(Table& table, store::Key key, tree::Draft& draft, Revision revision,
+                     uint8_t type, const std::optional<End>& end) {
+  write(table, key, nullptr, draft, revision, type, end);
 }
 
 void Tables::erase(Table& table, store::Key key, const store::Entry& old, Revision revision) {

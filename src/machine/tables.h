@@ -57,9 +57,14 @@ class Tables {
   // `old`: what find() says of `key` now.
   void put(Table& table, store::Key key, const store::Entry* old, std::string_view value,
            Revision revision, uint8_t type = 0, const std::optional<End>& end = std::nullopt);
+  // The same for a tree, whose draft is committed.
+  void put(Table& table, store::Key key, const store::Entry* old, tree::Draft& draft,
+           Revision revision, uint8_t type, const std::optional<End>& end);
   // From a state, which brings its marks itself. There is no such key yet.
   void restore(Table& table, store::Key key, std::string_view value, Revision revision,
                uint8_t type, const std::optional<End>& end);
+  void restore(Table& table, store::Key key, tree::Draft& draft, Revision revision, uint8_t type,
+               const std::optional<End>& end);
   void erase(Table& table, store::Key key, const store::Entry& old, Revision revision);
   void clear(Table& table, Revision revision);
 
@@ -112,6 +117,10 @@ class Tables {
   };
 
   Table* find_other(std::string_view name);
+  // `value`: a string or a draft.
+  template <class Value>
+  void write(Table& table, store::Key key, const store::Entry* old, Value& value, Revision revision,
+             uint8_t type, const std::optional<End>& end);
   void mark(uint64_t hash, Revision revision);
 
   store::Store& store_;

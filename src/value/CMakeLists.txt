@@ -1,6 +1,8 @@
 ram_layer(NAME value
   SOURCES answer.cc cell.cc key.cc key_events.cc now.cc owned_rows.cc string.cc transaction_codec.cc
-  DEPENDS base)
+          editor.cc generic.cc inline_collection.cc operation_families.cc views.cc work.cc
+          hash.cc
+  DEPENDS tree base)
 
 ram_test(NAME value
   SOURCES answer_test.cc decimal_test.cc key_events_test.cc key_test.cc operation_table_test.cc

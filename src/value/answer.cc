@@ -23,6 +23,18 @@ void AnswerWriter::value(std::string_view value) {
   writer.bytes(value);
 }
 
+void AnswerWriter::number_and_value(int64_t number, std::string_view value) {
+  write_nothings();
+  Writer writer(out_);
+  writer.u8(4);
+  writer.varint(zigzag(number));
+  writer.bytes(value);
+}
+
+void AnswerWriter::list(const AnswerList& list) {
+  number_and_value(list.size_, list.bytes_);
+}
+
 void AnswerWriter::failed(Outcome outcome) {
   write_nothings();
   Writer writer(out_);
@@ -50,6 +62,10 @@ bool AnswerReader::next(Answer& answer) {
           static_cast<uint8_t>(answer.outcome) >= kOutcomes) {
         reader_.fail();
       }
+      break;
+    case 4:
+      answer.number = unzigzag(reader_.varint());
+      answer.value = reader_.bytes();
       break;
     default:
       reader_.fail();

@@ -4,6 +4,8 @@
 //
 //   answers = answer*, where answer = 0:u8 (nothing) | 1:u8 number:zigzag | 2:u8 value:bytes
 //                                    | 3:u8 outcome:u8 (from level 1 on)
+//                                    | 4:u8 number:zigzag value:bytes (from level 2 on)
+//   a list is the last form: the number of its answers, and those answers
 //   trailing "nothing" is not written
 //
 // Decoders are total and allocate nothing: they hand out views into their input. Not thread-safe.
@@ -17,6 +19,7 @@
 
 #include "base/codec.h"
 #include "base/ids.h"
+#include "base/limits.h"
 
 namespace ram::value {
 
@@ -29,8 +32,14 @@ enum class Outcome : uint8_t {
   kTooManyTables = 4,  // it would make more than kTablesMax
   kTooLarge = 5,       // its answers and appended values exceed kTransactionBytesMax
   kOverloaded = 6,     // those of its record exceed kRecordWorkBytesMax; the same call may succeed
+  // From level 2 on.
+  kWrongKind = 7,   // the key holds another kind of value
+  kNoKey = 8,       // the operation needs a key that is absent
+  kOutOfRange = 9,  // an index or an id is not in the range that the operation needs
+  kNoGroup = 10,    // the consumer group does not exist
+  kExists = 11,     // what the operation is to create exists already
 };
-inline constexpr uint8_t kOutcomes = 7;
+inline constexpr uint8_t kOutcomes = 12;
 
 // The answer to one operation: a value, a number, or nothing.
 struct Answer {
@@ -52,6 +61,8 @@ struct Reply {
   bool operator==(const Reply&) const = default;
 };
 
+class AnswerList;
+
 // Appends answers to Reply::answer_bytes.
 class AnswerWriter {
  public:
@@ -60,6 +71,8 @@ class AnswerWriter {
   void nothing() { ++nothings_; }
   void number(int64_t number);
   void value(std::string_view value);
+  void number_and_value(int64_t number, std::string_view value);
+  void list(const AnswerList& list);
   void failed(Outcome outcome);
 
   // Takes back what was answered since.
@@ -80,11 +93,47 @@ class AnswerWriter {
   size_t nothings_ = 0;  // not written yet: perhaps all that follow are nothing, too
 };
 
+// One answer that consists of several. Lists can nest.
+class AnswerList {
+ public:
+  AnswerList() = default;
+  AnswerList(const AnswerList&) = delete;
+  AnswerList& operator=(const AnswerList&) = delete;
+
+  void nothing() { next().nothing(); }
+  void number(int64_t number) { next().number(number); }
+  void value(std::string_view value) { next().value(value); }
+  void list(const AnswerList& list) { next().list(list); }
+
+  uint32_t size() const { return size_; }
+  // Whether no transaction could answer it. The operation should stop, and fail with kTooLarge.
+  bool is_too_large() const { return bytes_.size() > kTransactionBytesMax; }
+
+ private:
+  friend class AnswerWriter;
+  AnswerWriter& next() {
+    ++size_;
+    return writer_;
+  }
+
+  std::string bytes_;
+  AnswerWriter writer_{bytes_};
+  uint32_t size_ = 0;
+};
+
 // Reads the answers of a reply, which it borrows.
 class AnswerReader {
  public:
   explicit AnswerReader(const Reply& reply) : AnswerReader(reply.answers, reply.answer_bytes) {}
   AnswerReader(uint32_t count, std::string_view bytes) : reader_(bytes), left_(count) {}
+
+  // Reads the answers of a list, given as an Answer or a ram::Answer. Any other answer has none.
+  template <class ListAnswer>
+  static AnswerReader of_list(const ListAnswer& list) {
+    if (!list.value) return {0, {}};
+    return {static_cast<uint32_t>(list.number), *list.value};
+  }
+  uint32_t left() const { return left_; }
 
   // False: there is no further one, or the bytes are bad.
   bool next(Answer& answer);

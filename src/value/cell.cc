@@ -1,36 +1,15 @@
 #include "value/cell.h"
 
-#include <algorithm>
-
+#include "tree/draft.h"
 #include "value/decimal.h"
 
 namespace ram::value {
-namespace {
-
-// What a large transaction needed beyond this is given back.
-constexpr size_t kTextsKept = 4096;
-constexpr size_t kTextBytesKept = 4096;
-
-}  // namespace
-
-std::string& Work::new_text() {
-  if (texts_used_ == texts_.size()) texts_.emplace_back();
-  return texts_[texts_used_++];
-}
-
-void Work::reset_texts() {
-  if (texts_.size() > kTextsKept) texts_.clear();
-  for (size_t i = 0; i < std::min(texts_used_, texts_.size()); ++i) {
-    if (texts_[i].capacity() > kTextBytesKept) texts_[i] = {};
-    texts_[i].clear();
-  }
-  texts_used_ = 0;
-}
 
 void Cell::change(int64_t number) {
   const Decimal decimal(number);
   touch();
   form_ = Form::kNumber;
+  kind_ = Kind::kString;
   size_ = decimal.text().copy(number_, sizeof number_);
 }
 
@@ -48,6 +27,31 @@ void Cell::append(std::string_view suffix, Work& work) {
   text_->append(suffix);
   size_ = text_->size();
   work.spend(suffix.size());
+  touch();
+}
+
+void Cell::change(Kind kind, std::string& text, Work& work) {
+  if (has_text() && text_ != &text) work.supersede(*text_);
+  touch();
+  form_ = Form::kText;
+  kind_ = kind;
+  text_ = &text;
+  size_ = text.size();
+}
+
+void Cell::change(Kind kind, tree::Draft& draft, Work& work) {
+  if (has_text()) work.supersede(*text_);
+  touch();
+  form_ = Form::kTree;
+  kind_ = kind;
+  tree_ = {&draft.version(), &draft};
+  size_ = 0;
+}
+
+void Cell::take_over(const Cell& other) {
+  const uint32_t touches = touches_;
+  *this = other;
+  touches_ = touches;
   touch();
 }
 

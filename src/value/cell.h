@@ -2,52 +2,40 @@
 // it is to hold. The state itself is not touched.
 //
 // A cell is a few plain words and may be copied: a copy stays good whatever is done to the cell
-// afterwards, since text only ever grows at its end. Not thread-safe.
+// afterwards, since a string only ever grows at its end. The copy of a collection's cell is good
+// again after Work::undo(), and until the next Work::save(). Not thread-safe.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "base/cluster_time.h"
 #include "base/ids.h"
 #include "base/limits.h"
+#include "value/answer.h"
+#include "value/kind.h"
 #include "value/now.h"
 #include "value/operation.h"
 
+namespace ram::tree {
+class Allocator;
+class Draft;
+class Drafts;
+struct Version;
+}  // namespace ram::tree
+
 namespace ram::value {
 
-// What the operations of a transaction have at hand: the time, and text that values are lengthened
-// in; and how much they copied. Reused from transaction to transaction.
-class Work {
- public:
-  const Now& now() const { return now_; }
-  // Bytes of values that were copied or lengthened.
-  size_t bytes() const { return bytes_; }
-  void spend(size_t bytes) { bytes_ += bytes; }
-  // A key is written again whose value, of `bytes`, stays as it is: then a large one is not copied.
-  void spend_on_key(size_t bytes) { spend(bytes < kLargeValueBytes ? bytes : 0); }
-
-  // An empty one, which lives until reset().
-  std::string& new_text();
-  void reset(const Now& now = {}) {
-    now_ = now;
-    bytes_ = 0;
-    if (texts_used_ > 0) reset_texts();
-  }
-
- private:
-  void reset_texts();
-
-  Now now_;
-  size_t bytes_ = 0;
-  std::deque<std::string> texts_;  // the first texts_used_; the rest keep their space
-  size_t texts_used_ = 0;
-};
+class Work;
 
 class Cell {
  public:
@@ -56,16 +44,33 @@ class Cell {
   // It holds `value`, which lives until the transaction is applied. Who wants it for longer finds
   // it in `whole`, if that is not null.
   explicit Cell(std::string_view value, Revision revision = Revision(),
-                const std::optional<End>& end = std::nullopt, const SharedBytes* whole = nullptr)
+                const std::optional<End>& end = std::nullopt, const SharedBytes* whole = nullptr,
+                Kind kind = Kind::kString)
       : form_(Form::kBorrowed),
+        kind_(kind),
         size_(value.size()),
         borrowed_(value.data()),
         whole_(whole),
         revision_(revision),
         end_(end) {}
+  // It holds `tree`, which lives as long.
+  Cell(Kind kind, const tree::Version& tree, Revision revision, const std::optional<End>& end)
+      : form_(Form::kTree), kind_(kind), tree_{&tree, nullptr}, revision_(revision), end_(end) {}
 
   bool exists() const { return form_ != Form::kAbsent; }
-  // Empty if it does not exist. Valid until the cell changes.
+  // kString if it does not exist.
+  Kind kind() const { return kind_; }
+  bool is_collection() const { return kind_ != Kind::kString; }
+  bool is_tree() const { return form_ == Form::kTree; }
+  // As the store's entry has it.
+  uint8_t type() const { return type_of(kind_, is_tree()); }
+  // These require is_tree(). The draft is null until the tree is edited.
+  const tree::Version& tree() const { return *tree_.version; }
+  tree::Draft* draft() const { return tree_.draft; }
+  // The size of value(); 0 for a tree, which a new version of the key does not copy.
+  size_t value_bytes() const { return size_; }
+  // The string, or the bytes of an inline collection. Empty if it does not exist. Valid until the
+  // cell changes. Requires: it is no tree.
   std::string_view value() const {
     switch (form_) {
       case Form::kBorrowed:
@@ -74,6 +79,9 @@ class Cell {
         return {number_, size_};
       case Form::kText:
         return {text_->data(), size_};
+      case Form::kTree:
+        RAM_CHECK(form_ != Form::kTree);
+        break;
       case Form::kAbsent:
         break;
     }
@@ -81,7 +89,7 @@ class Cell {
   }
   // The same, to be kept; null: a copy is needed for that.
   const SharedBytes* whole() const {
-    const bool is_it = whole_ != nullptr && whole_->view().data() == value().data();
+    const bool is_it = whole_ != nullptr && !is_tree() && whole_->view().data() == value().data();
     return is_it ? whole_ : nullptr;
   }
   const std::optional<End>& end() const { return end_; }
@@ -102,12 +110,29 @@ class Cell {
   void change(std::string_view value) {
     touch();
     form_ = Form::kBorrowed;
+    kind_ = Kind::kString;
     size_ = value.size();
     borrowed_ = value.data();
   }
   // To the decimal form of `number`.
   void change(int64_t number);
+  // Requires: it is no collection.
   void append(std::string_view suffix, Work& work);
+  // To the inline collection in `text`, one of `work`, or to the tree of `draft`. Again after each
+  // edit of these.
+  void change(Kind kind, std::string& text, Work& work);
+  void change(Kind kind, tree::Draft& draft, Work& work);
+  // To the value and the end of `other`, which is not used afterwards.
+  void take_over(const Cell& other);
+  // It counts as written.
+  void touch() {
+    ++touches_;
+    why_gone_ = Gone::kErased;
+    owner_ = 0;
+    revision_ = Revision();
+  }
+  // Whether value() lies in a text of Work.
+  bool has_text() const { return form_ == Form::kText; }
 
   // Requires: it exists, unless `end` is none.
   void set_end(const std::optional<End>& end) {
@@ -123,22 +148,21 @@ class Cell {
   void erase(Gone why = Gone::kErased) {
     touch();
     form_ = Form::kAbsent;
+    kind_ = Kind::kString;
     why_gone_ = why;
     size_ = 0;
     end_.reset();
   }
 
  private:
-  enum class Form : uint8_t { kAbsent, kBorrowed, kNumber, kText };
-
-  void touch() {
-    ++touches_;
-    why_gone_ = Gone::kErased;
-    owner_ = 0;
-    revision_ = Revision();
-  }
+  enum class Form : uint8_t { kAbsent, kBorrowed, kNumber, kText, kTree };
+  struct Tree {
+    const tree::Version* version;  // that of the draft, if there is one
+    tree::Draft* draft;
+  };
 
   Form form_ = Form::kAbsent;
+  Kind kind_ = Kind::kString;
   Gone why_gone_ = Gone::kErased;
   uint32_t touches_ = 0;
   size_t size_ = 0;
@@ -146,11 +170,166 @@ class Cell {
     const char* borrowed_ = nullptr;
     std::string* text_;  // whose first size_ bytes these are
     char number_[20];
+    Tree tree_;
   };
   const SharedBytes* whole_ = nullptr;  // of the value that it began with
   Revision revision_;
   std::optional<End> end_;
   uint64_t owner_ = 0;
+};
+
+// A register that carries an element, or a whole value, from one operation of a command to the
+// next. So a move is two operations, each of which names one key. It is empty at the start of a
+// step, and before an operation with kEmptiesHand.
+class Hand {
+ public:
+  bool is_empty() const { return !has_element_ && !value_.exists(); }
+  void clear() {
+    has_element_ = false;
+    value_ = Cell();
+  }
+
+  // Keeps a copy.
+  void put(std::string_view element) {
+    clear();
+    element_.assign(element);
+    has_element_ = true;
+    ++fills_;
+  }
+  // Valid until the next put(), also after clear().
+  std::string_view element() const { return has_element_ ? element_ : std::string_view(); }
+
+  void put(const Cell& value) {
+    clear();
+    value_ = value;
+    ++fills_;
+  }
+  // Absent if the hand has no whole value.
+  const Cell& value() const { return value_; }
+
+  uint64_t fills() const { return fills_; }
+  size_t capacity() const { return element_.capacity(); }
+
+ private:
+  std::string element_;
+  bool has_element_ = false;
+  Cell value_;
+  uint64_t fills_ = 0;
+};
+
+// What the operations of a transaction have at hand: the time, and text that values are lengthened
+// in; and how much they copied. Reused from transaction to transaction.
+class Work {
+ public:
+  // What an element costs at least, if an operation examines or answers it.
+  static constexpr size_t kElementBytes = 128;
+
+  // Trees are edited in the blocks of `allocator`. Null: this is the work of an attempt, whose
+  // edits are never committed to a store.
+  explicit Work(tree::Allocator* allocator = nullptr);
+  Work(const Work&) = delete;
+  Work& operator=(const Work&) = delete;
+  ~Work();
+
+  const Now& now() const { return now_; }
+  // Bytes of values that were copied or lengthened.
+  size_t bytes() const { return bytes_; }
+  void spend(size_t bytes) { bytes_ += bytes; }
+  // A key is written again whose value, of `bytes`, stays as it is: then a large one is not copied.
+  void spend_on_key(size_t bytes) { spend(bytes < kLargeValueBytes ? bytes : 0); }
+
+  // An empty one, which lives until reset().
+  std::string& new_text();
+  void reset(const Now& now = {}) {
+    now_ = now;
+    bytes_ = 0;
+    if (texts_used_ > 0) reset_texts();
+    finish();
+  }
+
+  // ---- for the operations of families ----
+
+  // These return false if the transaction is over its limit. The operation then stops, and fails
+  // with kTooLarge.
+  //
+  // `elements` are examined or answered. `bytes`: what is read of them; answers count anyway.
+  [[nodiscard]] bool examine(uint64_t elements, size_t bytes = 0);
+  // Elements are added or removed one by one, other than those that the row counts as arguments.
+  [[nodiscard]] bool spend_parts(uint64_t parts);
+
+  Hand& hand();
+  // Replaces the keyspace event of the row, for this operation. `event` is a literal.
+  void name_event(std::string_view event);
+
+  bool on_attempt() const { return allocator_ == nullptr; }
+  // On an attempt, `edit` goes into the log in the place of this operation. It must have the same
+  // effect on the same key. Its strings live until reset(). Does nothing elsewhere.
+  void send_instead(const Operation& edit);
+
+  // ---- for cells and editors ----
+
+  tree::Drafts& drafts();
+  // A copy that lives until finish().
+  const tree::Version& keep(const tree::Version& tree);
+  // No cell has `text` any more, except for saved copies.
+  void supersede(std::string& text);
+  // The tree that the answer ending at `answer_end` stands for (value/generic.h), if keeps_trees.
+  void capture(const Cell& cell, size_t answer_end);
+
+  // ---- for the machine ----
+
+  // Runs an operation of a family.
+  Outcome run(Cell& cell, const Operation& operation, AnswerWriter& answers);
+  // Of the operation that was run last. Empty or null: it has not called that function.
+  std::string_view named_event() const;
+  const Operation* sent_instead() const;
+
+  // Sets the point to which undo() returns the collections. Both empty the hand.
+  void save() {
+    if (is_in_use_) save_collections();
+  }
+  void undo() {
+    if (is_in_use_) undo_collections();
+  }
+  // No copy of a cell will be restored, so what only such copies need is freed.
+  void forget_saved() {
+    if (is_in_use_) recycle_texts();
+  }
+  // Copies of cells from before the last save() were restored, and need their texts again.
+  void keep_superseded();
+  // Discards the drafts that were not committed. Cells of trees are invalid from then on.
+  void finish() {
+    if (is_in_use_) finish_collections();
+  }
+  bool has_edited_trees() const;
+  // Whether there is anything in the hand; and a number that grows with each put().
+  bool is_hand_empty() const;
+  uint64_t hand_fills() const;
+
+  // Only the origin of a transaction keeps the trees that it captures.
+  bool keeps_trees = false;
+  bool has_captures() const { return is_in_use_ && any_captures(); }
+  // `answers`, with the captured trees in the places of their empty values.
+  std::string with_captures(std::string_view answers) const;
+
+ private:
+  struct Collections;
+
+  Collections& collections();
+  void reset_texts();
+  void save_collections();
+  void undo_collections();
+  void recycle_texts();
+  void finish_collections();
+  bool any_captures() const;
+
+  Now now_;
+  size_t bytes_ = 0;
+  std::deque<std::string> texts_;  // the first texts_used_; the rest keep their space
+  size_t texts_used_ = 0;
+  tree::Allocator* const allocator_;
+  std::unique_ptr<Collections> collections_;  // made on first use, so that strings pay nothing
+  bool is_in_use_ = false;                    // since the last finish()
 };
 
 }  // namespace ram::value

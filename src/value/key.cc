@@ -63,7 +63,7 @@ Outcome remove(Cell& cell, const Operation& operation, AnswerWriter& answers, Wo
 Outcome own(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
   if (!cell.exists()) return answer(answers, 0);
   cell.own(operation.owner);
-  work.spend_on_key(cell.value().size());
+  work.spend_on_key(cell.value_bytes());
   return answer(answers, 1);
 }
 
@@ -75,7 +75,7 @@ Outcome set_end(Cell& cell, const Operation& operation, AnswerWriter& answers, W
     cell.erase();
   } else {
     cell.set_end(end);
-    work.spend_on_key(cell.value().size());
+    work.spend_on_key(cell.value_bytes());
   }
   return answer(answers, 1);
 }
@@ -83,7 +83,7 @@ Outcome set_end(Cell& cell, const Operation& operation, AnswerWriter& answers, W
 Outcome drop_end(Cell& cell, const Operation&, AnswerWriter& answers, Work& work) {
   if (!cell.end()) return answer(answers, 0);
   cell.set_end(std::nullopt);
-  work.spend(cell.value().size());  // which is hashed anew
+  work.spend(cell.value_bytes());  // which is hashed anew
   return answer(answers, 1);
 }
 

@@ -75,6 +75,8 @@ void KeyEvents::tell(const KeyEffect& deed, Publish publish) const {
   const auto say_it = [&](std::string_view event) { say(event, done.table, done.key, publish); };
   if (!deed.was_there && deed.is_there) say_it("n new");
   say_it(event_of(deed));
+  const bool edits_elements = static_cast<size_t>(done.kind) > kLongHead;
+  if (edits_elements && deed.was_there && !deed.is_there) say_it("g del");
   if (done.kind != OperationKind::kPutUntil || !deed.called.empty()) return;
   say_it("g expire");
   if (!deed.is_there) say_it("x expired");

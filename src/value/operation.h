@@ -61,8 +61,17 @@ enum class OperationKind : uint8_t {
   kPublishSharded = 21,
   kRemove = 22,
   kOwn = 23,
-  // 31 is kept for a head that goes on: more kinds than five bits can name.
+  // The higher numbers belong to families, which name them in their own headers, such as hash.h.
 };
+// The number of the first operation of a family.
+inline constexpr size_t kBasicOperations = 24;
+// No operation: in a head, it says that the number follows.
+inline constexpr size_t kLongHead = 31;
+
+// Operation::flags. The first operation of a command that uses the hand (cell.h) has this one.
+inline constexpr uint32_t kEmptiesHand = 1;
+// From this bit on, each operation defines its own flags.
+inline constexpr uint32_t kFirstOwnFlag = 2;
 
 // Where an operation stands. What comes before any step takes all with it if it fails.
 enum class Step : uint8_t {
@@ -114,10 +123,13 @@ struct Operation {
   Step step = Step::kSame;
   EndRule rule = EndRule::kAlways;
   Gone why = Gone::kErased;
+  uint32_t flags = 0;
   std::string_view table;  // empty if it names everything
   std::string_view key;
-  std::string_view value;
-  int64_t delta = 0;
+  std::string_view value;  // or the encoded arguments (arguments.h)
+  int64_t delta = 0;       // with arguments, a number that the operation interprets,
+  int64_t second = 0;      // and another one
+  uint32_t count = 0;      // of the strings in the arguments
   Until until;
   Revision revision;
   uint64_t owner = 0;

@@ -1,4 +1,5 @@
-// Every operation there is, a row each; and every condition.
+// Every operation there is, a row each; and every condition. The rows of levels 0 and 1 are here,
+// and the others are in the source files of their families (operation_families.cc).
 //
 // Nothing else lists them: the codec, the machine, the memory check, what readers wait for and the
 // table in docs/formats/record.md follow these rows. A row, once released, is never changed.
@@ -32,7 +33,8 @@ enum class Operand : uint8_t {
   kUntil,
   kRule,
   kWhy,
-  kOwner
+  kOwner,
+  kArguments,  // Operation::flags, delta, second, count and value
 };
 using Operands = std::array<Operand, 3>;
 
@@ -57,6 +59,16 @@ enum class Tells : uint8_t {
   kNoWord,   // but leaves some of it
 };
 
+// What the operand kArguments of an operation must look like.
+struct ArgumentRules {
+  uint8_t words = 0;        // strings in one argument, such as 2 for a field and its value; 0: none
+  uint8_t parts = 0;        // what one argument counts towards kTransactionParts
+  bool is_repeated = true;  // there may be any number of arguments; otherwise exactly one
+  uint32_t flags = 0;       // that it may have, besides kEmptiesHand
+  // Further checks, such as that a score is a number. An operation that fails them is malformed.
+  bool (*is_valid)(const Operation& operation) = nullptr;
+};
+
 struct OperationRow {
   OperationKind kind{};
   std::string_view name;  // empty: there is no such operation
@@ -70,7 +82,29 @@ struct OperationRow {
                  Work& work) = nullptr;
   Tells tells = Tells::kMuch;
   std::string_view event = {};  // that Redis calls it: the letter of its class, a blank, its name
+  ArgumentRules arguments = {};
 };
+// An operation can replace its `event` with Work::name_event(). This one is never published.
+inline constexpr std::string_view kNoEvent = "-";
+
+// The row of an operation of level 2 with the operands kKey and kArguments. An operation that only
+// removes elements, or moves them between keys, has the effect kChanges: it runs when memory is
+// full.
+constexpr OperationRow family_operation(OperationKind kind, std::string_view name, Effect effect,
+                                        decltype(OperationRow::run) run, std::string_view event,
+                                        std::string_view answer, ArgumentRules arguments = {},
+                                        Tells tells = Tells::kMuch) {
+  return {.kind = kind,
+          .name = name,
+          .operands = {Operand::kKey, Operand::kArguments},
+          .effect = effect,
+          .since = kLevelTwo,
+          .answer = answer,
+          .run = run,
+          .tells = tells,
+          .event = event,
+          .arguments = arguments};
+}
 
 // What a condition is about: the revision that it compares with.
 enum class About : uint8_t {
@@ -178,22 +212,52 @@ constexpr bool in_order(const Rows& rows) {
   return true;
 }
 static_assert(in_order(kOperations) && in_order(kConditions));
+static_assert(std::size(kOperations) == kBasicOperations);
 
 }  // namespace rows
 
-// Requires: `kind` is one of the enumerators.
+constexpr bool is_of_family(OperationKind kind) {
+  return static_cast<size_t>(kind) >= kBasicOperations;
+}
+constexpr bool has_arguments(const OperationRow& row) {
+  return row.operands[1] == Operand::kArguments || row.operands[2] == Operand::kArguments;
+}
+
+// The slow path of row_of().
+[[gnu::const]] const OperationRow& family_row(OperationKind kind);
+
+// The row of an unknown operation has no name.
 constexpr const OperationRow& row_of(OperationKind kind) {
+  if (is_of_family(kind)) [[unlikely]]
+    return family_row(kind);
   return rows::kOperations[static_cast<size_t>(kind)];
 }
+// Requires: `kind` is one of the enumerators.
 constexpr const ConditionRow& row_of(ConditionKind kind) {
   return rows::kConditions[static_cast<size_t>(kind)];
 }
 // For numbers that come from elsewhere: whether there is such a row.
 constexpr bool is_known(OperationKind kind) {
-  return static_cast<size_t>(kind) < std::size(rows::kOperations) && !row_of(kind).name.empty();
+  return !row_of(kind).name.empty();
 }
 constexpr bool is_known(ConditionKind kind) {
   return static_cast<size_t>(kind) < std::size(rows::kConditions) && !row_of(kind).name.empty();
+}
+
+// What an operation counts towards kTransactionParts for its arguments.
+constexpr uint64_t argument_parts(const Operation& operation) {
+  if (operation.count == 0) return 0;
+  const ArgumentRules& rules = row_of(operation.kind).arguments;
+  if (rules.words == 0) return 0;
+  return uint64_t{operation.count} / rules.words * rules.parts;
+}
+
+// Requires: `row` is that of `operation`, and has a `run`.
+inline Outcome run_operation(const OperationRow& row, Cell& cell, const Operation& operation,
+                             AnswerWriter& answers, Work& work) {
+  if (is_of_family(operation.kind)) [[unlikely]]
+    return work.run(cell, operation, answers);
+  return row.run(cell, operation, answers, work);
 }
 
 // Whether an operation of this kind can change something: readers of what it names wait for it.

@@ -37,6 +37,9 @@ std::string text_of(const Operands& operands) {
       case Operand::kOwner:
         text += " owner:varint";
         break;
+      case Operand::kArguments:
+        text += " arguments";
+        break;
       case Operand::kNone:
         break;
     }
@@ -84,9 +87,13 @@ TEST(OperationTable, ConditionsAreDocumentedAsTheyAre) {
 
 TEST(OperationTable, WhatIsNoRowIsNotKnown) {
   for (int number = 0; number < 256; ++number) {
-    EXPECT_EQ(is_known(static_cast<OperationKind>(number)),
-              number >= 1 && static_cast<size_t>(number) < std::size(rows::kOperations))
-        << number;
+    const auto kind = static_cast<OperationKind>(number);
+    if (!is_of_family(kind)) {
+      EXPECT_EQ(is_known(kind), number >= 1) << number;
+    } else if (is_known(kind)) {
+      EXPECT_EQ(row_of(kind).kind, kind);
+      EXPECT_EQ(row_of(kind).since, kLevelTwo) << number;
+    }
     EXPECT_EQ(is_known(static_cast<ConditionKind>(number)), number >= 1 && number <= 5) << number;
   }
 }

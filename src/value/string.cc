@@ -50,12 +50,14 @@ Outcome put_keeping(Cell& cell, const Operation& operation, AnswerWriter& answer
 }
 
 Outcome exchange(Cell& cell, const Operation& operation, AnswerWriter& answers, Work&) {
+  if (cell.is_collection()) return Outcome::kWrongKind;
   answer_value(cell, answers);
   set(cell, operation.value);
   return Outcome::kApplied;
 }
 
 Outcome append(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
+  if (cell.is_collection()) return Outcome::kWrongKind;
   const size_t bytes = cell.value().size() + operation.value.size();
   if (bytes > kValueBytesMax) return Outcome::kOverflow;
   cell.append(operation.value, work);
@@ -64,6 +66,7 @@ Outcome append(Cell& cell, const Operation& operation, AnswerWriter& answers, Wo
 }
 
 Outcome add(Cell& cell, const Operation& operation, AnswerWriter& answers, Work&) {
+  if (cell.is_collection()) return Outcome::kWrongKind;
   int64_t sum = 0;
   if (cell.exists()) {
     const std::optional<int64_t> number = parse_decimal(cell.value());
@@ -77,11 +80,13 @@ Outcome add(Cell& cell, const Operation& operation, AnswerWriter& answers, Work&
 }
 
 Outcome get(Cell& cell, const Operation&, AnswerWriter& answers, Work&) {
+  if (cell.is_collection()) return Outcome::kWrongKind;
   answer_value(cell, answers);
   return Outcome::kApplied;
 }
 
 Outcome take(Cell& cell, const Operation&, AnswerWriter& answers, Work&) {
+  if (cell.is_collection()) return Outcome::kWrongKind;
   answer_value(cell, answers);
   if (cell.exists()) cell.erase();
   return Outcome::kApplied;

@@ -2,7 +2,7 @@
 //
 // Each function is what one row of the table of operations does (operation_table.h): it finds what
 // its key holds in the cell, leaves there what it makes of it, and answers once. One that fails
-// leaves its cell as it was.
+// leaves its cell as it was. A put replaces a collection; the others fail on it with kWrongKind.
 //
 // Deterministic; not thread-safe.
 #pragma once

@@ -98,6 +98,28 @@ Status bad(const char* what) {
   return key;
 }
 
+// By value, so that the caller's Reader can stay in registers.
+[[gnu::noinline]] Reader read_arguments(Reader in, Operation& operation) {
+  const uint64_t flags = in.varint();
+  operation.delta = unzigzag(in.varint());
+  operation.second = unzigzag(in.varint());
+  const uint64_t count = in.varint();
+  operation.value = in.bytes();
+  if (flags > UINT32_MAX || count > operation.value.size()) in.fail();
+  operation.flags = static_cast<uint32_t>(flags);
+  operation.count = static_cast<uint32_t>(count);
+  return in;
+}
+
+[[gnu::noinline]] void put_arguments(std::string& section, const Operation& operation) {
+  Writer writer(section);
+  writer.varint(operation.flags);
+  writer.varint(zigzag(operation.delta));
+  writer.varint(zigzag(operation.second));
+  writer.varint(operation.count);
+  writer.bytes(operation.value);
+}
+
 [[gnu::always_inline]] inline void read_number(Reader& in, Operand operand, Operation& operation) {
   switch (operand) {
     case Operand::kDelta:
@@ -132,6 +154,9 @@ Status bad(const char* what) {
       operation.owner = in.varint();
       if (operation.table.size() + operation.key.size() > kOwnedNamesBytesMax) in.fail();
       break;
+    case Operand::kArguments:
+      in = read_arguments(in, operation);
+      break;
     case Operand::kKey:
     case Operand::kValue:
     case Operand::kNone:
@@ -162,12 +187,14 @@ Level encode(std::string& section, const Operation& operation, size_t room) {
   }
   if (section.empty()) section.resize(room);
   const auto step = static_cast<uint8_t>(operation.step);
+  const auto kind = static_cast<size_t>(operation.kind);
   put_head(section, room,
-           static_cast<uint8_t>(static_cast<uint8_t>(operation.kind) | step << kStepShift),
+           static_cast<uint8_t>(std::min(kind, kLongHead) | size_t{step} << kStepShift),
            operation.table);
   const Level level =
       std::max({row.since, level_of_table(operation.table), step == 0 ? kLevelZero : Level{1}});
   Writer writer(section);
+  if (kind > kLongHead) writer.varint(kind);
   for (const Operand operand : row.operands) {
     switch (operand) {
       case Operand::kKey:
@@ -197,6 +224,9 @@ Level encode(std::string& section, const Operation& operation, size_t room) {
       case Operand::kOwner:
         RAM_CHECK(operation.table.size() + operation.key.size() <= kOwnedNamesBytesMax);
         writer.varint(operation.owner);
+        break;
+      case Operand::kArguments:
+        put_arguments(section, operation);
         break;
       case Operand::kNone:
         return level;
@@ -275,27 +305,35 @@ bool TransactionReader::read(Operation& operation) {
   const bool is_first = operations_left_-- == operations_;
   std::string_view table;
   const uint8_t head = read_head(in, level_, operation_table_, is_first, table);
-  const auto kind = static_cast<OperationKind>(head & kKindMask);
+  uint64_t number = head & kKindMask;
+  if (number == kLongHead) [[unlikely]] {
+    number = in.varint();
+    if (number <= kLongHead || number > UINT8_MAX) number = 0;
+  }
+  const auto kind = static_cast<OperationKind>(number);
   const auto step = static_cast<Step>(head >> kStepShift);
   // One by one: to assign a whole one takes longer than all the rest.
   operation.kind = kind;
   operation.step = step;
   operation.rule = EndRule::kAlways;
   operation.why = Gone::kErased;
+  operation.flags = 0;
   operation.table = table;
   operation.key = {};
   operation.value = {};
   operation.delta = 0;
+  operation.second = 0;
+  operation.count = 0;
   operation.until = {};
   operation.revision = Revision();
   operation.owner = 0;
-  if (!is_known(kind)) {
+  const OperationRow& row = row_of(kind);
+  if (row.name.empty()) {
     reader_.fail();
     return false;
   }
-  const OperationRow& row = row_of(kind);
   if (row.since > level_ || (step != Step::kSame && level_ == kLevelZero)) in.fail();
-  if (!names_table(kind) && !table.empty()) in.fail();
+  if (row.names != Names::kOneKey && row.names != Names::kTable && !table.empty()) in.fail();
   for (const Operand operand : row.operands) {
     if (operand == Operand::kNone) break;
     if (operand == Operand::kKey) {
@@ -322,6 +360,20 @@ std::optional<TransactionReader> TransactionReader::next_portion() {
   return portion;
 }
 
+bool has_valid_arguments(const Operation& operation) {
+  const OperationRow& row = row_of(operation.kind);
+  if (!has_arguments(row)) return true;
+  const ArgumentRules& rules = row.arguments;
+  const bool repeats = rules.is_repeated && rules.words > 0;
+  if (repeats ? operation.count % rules.words != 0 : operation.count != rules.words) return false;
+  if ((operation.flags & ~(rules.flags | kEmptiesHand)) != 0) return false;
+  Reader in(operation.value);
+  for (uint32_t i = 0; i < operation.count; ++i) {
+    if (in.bytes().size() > kValueBytesMax) return false;
+  }
+  return in.finished() && (rules.is_valid == nullptr || rules.is_valid(operation));
+}
+
 Status check_transaction(std::string_view bytes, Level highest) {
   if (bytes.size() > kTransactionBytesMax) return bad("transaction: larger than its limit");
   TransactionReader reader(bytes);
@@ -331,6 +383,9 @@ Status check_transaction(std::string_view bytes, Level highest) {
   }
   if (!reader.ok()) return bad("transaction: bad condition");
   for (Operation operation; reader.next(operation);) {
+    if (is_of_family(operation.kind) && !has_valid_arguments(operation)) {
+      return bad("transaction: bad arguments");
+    }
   }
   if (!reader.ok()) return bad("transaction: bad operation");
   if (!reader.finished()) return bad("transaction: bytes after its end");

@@ -6,9 +6,12 @@
 //                 condition*  operation*
 //                 it begins with its level, unless that is 0: no varint begins with these two bytes
 //   condition   = head:u8  [table:bytes]  operand*
-//   operation   = head:u8  [table:bytes]  operand*
+//   operation   = head:u8  [table:bytes]  [kind:varint]  operand*
+//                 the kind follows if it is above 31, and the head then has 31 (kLongHead)
 //   operand     = key:bytes | value:bytes | delta:zigzag | revision:varint | until
-//                 | rule:u8 | why:u8 | owner:varint, those of its row (operation_table.h)
+//                 | rule:u8 | why:u8 | owner:varint | arguments, those of its row
+//                 (operation_table.h)
+//   arguments   = flags:varint delta:zigzag second:zigzag count:varint strings:bytes
 //   until       = form:u8 ms:zigzag [wall_ms:zigzag]
 //   head        = kind in bits 0-4; bit 5 (kSameTable): no table follows, it is that of the first
 //                 condition, or of the first operation; bits 6 and 7: the step of an operation
@@ -105,6 +108,10 @@ class TransactionReader {
   std::string_view condition_table_;
   std::string_view operation_table_;
 };
+
+// Whether the arguments of an operation are as its row says. TransactionReader leaves that to
+// check_transaction(), because it takes a walk through them.
+bool has_valid_arguments(const Operation& operation);
 
 // kInvalid, saying why, unless `bytes` are one whole transaction, and need no higher level.
 Status check_transaction(std::string_view bytes, Level highest = kLevelOfThis);

@@ -56,6 +56,16 @@ inline std::string text_of(value::Outcome outcome) {
       return "too large";
     case value::Outcome::kOverloaded:
       return "overloaded";
+    case value::Outcome::kWrongKind:
+      return "wrong kind";
+    case value::Outcome::kNoKey:
+      return "no key";
+    case value::Outcome::kOutOfRange:
+      return "out of range";
+    case value::Outcome::kNoGroup:
+      return "no group";
+    case value::Outcome::kExists:
+      return "exists";
   }
   return "applied";
 }

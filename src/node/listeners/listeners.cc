@@ -16,7 +16,7 @@ channels::TopicView channel_of(const value::Operation& message) {
 }
 
 Cause cause_of(const value::Cell& cell) {
-  if (cell.exists()) return Cause::kPut;
+  if (cell.exists()) return cell.is_collection() ? Cause::kEdited : Cause::kPut;
   switch (cell.why_gone()) {
     case value::Gone::kErased:
       break;
@@ -114,7 +114,7 @@ void Listeners::on_changed(Revision revision, std::string_view table, std::strin
                            const value::Cell& cell) {
   if (is_system_table(table)) return;
   const std::optional<std::string_view> value =
-      cell.exists() ? std::optional(cell.value()) : std::nullopt;
+      cell.exists() && !cell.is_collection() ? std::optional(cell.value()) : std::nullopt;
   watches_.history().note(revision, table, key, value, cause_of(cell), cell.whole());
   if (mistakes_.changes_early) {
     watches_.history().add(revision);

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/table_name.h"
+#include "value/editor.h"
 #include "value/once_table.h"
 #include "value/transaction_codec.h"
 
@@ -16,6 +17,16 @@ using value::OperationKind;
 
 // The longest decimal number of 64 bits.
 constexpr int64_t kNumberBytes = 20;
+
+// What the elements in an operation's arguments take besides their bytes, at most. A sorted set
+// keeps its members twice.
+int64_t overhead_of(const value::Operation& operation) {
+  constexpr int64_t kArgumentOverheadBytes = 24;
+  if (operation.count == 0) return 0;
+  const bool has_index =
+      value::row_of(operation.kind).arguments.parts == value::parts_of_element(Kind::kSortedSet);
+  return operation.count * kArgumentOverheadBytes + (has_index ? std::ssize(operation.value) : 0);
+}
 
 // The sizes of the values that a transaction leaves, on top of the store.
 class SizeOverlay {
@@ -61,7 +72,9 @@ class SizeOverlay {
       return written->second;
     }
     const store::Entry* const entry = stored(use, key);
-    return entry == nullptr ? Size() : Size(std::ssize(entry->value()));
+    if (entry == nullptr) return std::nullopt;
+    return static_cast<int64_t>(entry->is_tree() ? entry->tree().memory_bytes()
+                                                 : entry->value().size());
   }
   static void resize(TableUse& use, std::string_view key, Size before, Size after) {
     const int64_t keys = (after ? 1 : 0) - (before ? 1 : 0);
@@ -114,7 +127,8 @@ bool SizeOverlay::apply_to_key(const value::Operation& operation) {
       break;
     default:
       if (value::may_grow(operation.kind)) {
-        resize(use, key, before, before.value_or(0) + std::ssize(operation.value));
+        resize(use, key, before,
+               before.value_or(0) + std::ssize(operation.value) + overhead_of(operation));
       }
   }
   return true;
@@ -181,8 +195,11 @@ Growth growth_of(const store::Store& store, std::string_view transaction) {
 
 // Every operation that stores a value carries that value.
 int64_t growth_bound_of(std::string_view transaction) {
-  return std::ssize(transaction) +
-         value::TransactionReader(transaction).operations() * kKeyOverheadBytes;
+  value::TransactionReader reader(transaction);
+  int64_t bound = std::ssize(transaction) + reader.operations() * kKeyOverheadBytes;
+  if (reader.level() < kLevelTwo) return bound;
+  for (value::Operation operation; reader.next(operation);) bound += overhead_of(operation);
+  return bound;
 }
 
 int64_t table_bytes(const store::Store& store, std::string_view table) {

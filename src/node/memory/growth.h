@@ -29,7 +29,8 @@ struct Growth {
 // Cost: a lookup for each key. Requires: `transaction` is well formed.
 Growth growth_of(const store::Store& store, std::string_view transaction);
 
-// An upper bound of the growth, whatever the store holds. Cost: O(1).
+// An upper bound of the growth, whatever the store holds. Cost: O(1), or with collections
+// O(operations).
 int64_t growth_bound_of(std::string_view transaction);
 
 // The bytes that a table takes; 0 if it has no keys.

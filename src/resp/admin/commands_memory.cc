@@ -26,8 +26,9 @@ void usage(ReadCall& call, Reply& reply) {
   while (args.option("SAMPLES")) args.integer_in(0, INT64_MAX, kSyntaxError);
   if (!args.finish()) return;
   const std::string_view key = call.words[2];
-  const std::optional<Found> found = call.get(key);
-  found ? reply.integer(kBytesPerKey + key.size() + found->value.size()) : reply.null();
+  const View found = call.find(key);
+  call.count_lookup(found.exists());
+  found.exists() ? reply.integer(kBytesPerKey + key.size() + found.memory_bytes()) : reply.null();
 }
 
 void stats(ControlCall& call, Reply&) {

@@ -92,11 +92,12 @@ void tables(ControlCall& call, Reply&) {
 }
 
 void getrev(ReadCall& call, Reply& reply) {
-  const std::optional<Found> found = call.moment->get(call.table, call.words[1]);
-  if (!found) return reply.null();
+  const View found = call.find(call.words[1]);
+  if (!found.exists()) return reply.null();
+  if (found.kind() != Kind::kString) return reply.error(kWrongType);
   reply.map(2);
-  reply.field("value", found->value);
-  reply.field("revision", found->revision);
+  reply.field("value", found.string());
+  reply.field("revision", found.revision());
 }
 
 void answer_revision(const BatchResult& result, Reply& reply) {

@@ -127,6 +127,18 @@ GroupPage page_of(Group group) {
       return {"Strings and counters"};
     case Group::kBitmap:
       return {"Bitmaps"};
+    case Group::kHash:
+      return {"Hashes"};
+    case Group::kList:
+      return {"Lists"};
+    case Group::kSet:
+      return {"Sets"};
+    case Group::kSortedSet:
+      return {"Sorted sets"};
+    case Group::kStream:
+      return {"Streams"};
+    case Group::kHyperLogLog:
+      return {"HyperLogLog"};
     case Group::kGeneric:
       return {"Keys and TTLs"};
     case Group::kTransactions:

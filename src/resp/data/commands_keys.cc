@@ -1,6 +1,5 @@
 // DEL UNLINK EXISTS TOUCH TYPE KEYS SCAN RANDOMKEY DBSIZE FLUSHDB FLUSHALL.
 #include <algorithm>
-#include <charconv>
 #include <optional>
 #include <random>
 
@@ -10,14 +9,13 @@
 #include "ram/attempt.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/key_type.h"
+#include "resp/data/scan_args.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
 
 namespace ram::resp {
 namespace {
 namespace keys_family {
-
-constexpr size_t kScanCount = 10;
 
 // ---- writes ----
 
@@ -48,7 +46,7 @@ void exists(ReadCall& call, Reply& reply) {
 }
 
 void type(ReadCall& call, Reply& reply) {
-  reply.simple(type_name(call.contains(call.words[1])));
+  reply.simple(type_name(call.find(call.words[1])));
 }
 
 void keys(ReadCall& call, Reply& reply) {
@@ -78,57 +76,31 @@ void dbsize_from_node(ControlCall& call, Reply&) {
             answer_with(call.later(), [](uint64_t size, Reply& reply) { reply.integer(size); }));
 }
 
-// As Redis reads it, which is more lenient than with other numbers: "00" is a cursor, and "".
-std::optional<uint64_t> parse_cursor(std::string_view word) {
-  if (word.empty()) return 0;
-  const bool negative = word.starts_with('-');
-  if (negative || word.starts_with('+')) word.remove_prefix(1);
-  uint64_t cursor = 0;
-  const char* end = word.data() + word.size();
-  const auto [stopped, error] = std::from_chars(word.data(), end, cursor);
-  if (stopped != end || error != std::errc()) return std::nullopt;
-  return negative ? -cursor : cursor;
-}
-
-struct ScanOptions {
-  std::optional<std::string_view> match;
-  size_t count = kScanCount;
-  bool strings = true;  // what is looked for includes strings, all there is
-};
-
-ScanOptions take_scan_options(Args& args) {
-  ScanOptions scan;
-  while (args.more()) {
-    if (args.option("MATCH")) {
-      scan.match = args.next();
-    } else if (args.option("COUNT")) {
-      scan.count = static_cast<size_t>(args.integer_in(1, INT64_MAX, kSyntaxError));
-    } else if (args.option("TYPE")) {
-      scan.strings = is_word(args.next(), type_name(/*exists=*/true));
-    } else {
-      args.fail();
-    }
-  }
-  return scan;
-}
-
 void scan(ReadCall& call, Reply& reply) {
   const std::optional<uint64_t> cursor = parse_cursor(call.words[1]);
-  if (!cursor) return reply.error("ERR invalid cursor");
+  if (!cursor) return reply.error(kInvalidCursor);
   Args args(call.words, reply, 2);
-  const ScanOptions options = take_scan_options(args);
+  ScanArgs options;
+  std::optional<std::string_view> type;
+  while (args.more()) {
+    if (args.option("TYPE")) {
+      type = args.next();
+    } else {
+      options.take(args);
+    }
+  }
   if (!args.finish()) return;
   std::string encoded;
   Reply found(encoded, reply.version());
   size_t count = 0;
   const uint64_t next =
-      call.moment->scan(call.table, *cursor, std::min(options.count, call.keys_per_turn),
-                        [&](std::string_view key, const Found&) {
-                          if (!options.strings) return;
-                          if (options.match && !glob_match(*options.match, key)) return;
-                          found.bulk(key);
-                          ++count;
-                        });
+      call.moment->scan_all(call.table, *cursor, std::min(options.count, call.keys_per_turn),
+                            [&](std::string_view key, const View& view) {
+                              if (type && !is_word(*type, type_name(view))) return;
+                              if (options.match && !glob_match(*options.match, key)) return;
+                              found.bulk(key);
+                              ++count;
+                            });
   reply.array(2);
   reply.bulk(std::to_string(next));
   reply.array(count);
@@ -140,14 +112,14 @@ void randomkey(ReadCall& call, Reply& reply) {
   thread_local Random random(std::random_device{}());  // tidy: chance: any key will do
   std::string_view chosen;
   uint64_t seen = 0;
-  const auto see = [&](std::string_view key, const Found&) {
+  const auto see = [&](std::string_view key, const View&) {
     if (random.below(++seen) == 0) chosen = key;
   };
   constexpr uint64_t kEnough = 16;
   // The place may be behind the last one: then also from the first on.
   for (uint64_t cursor : {random.next(), uint64_t{0}}) {
     do {
-      cursor = call.moment->scan(call.table, cursor, kEnough, see);
+      cursor = call.moment->scan_all(call.table, cursor, kEnough, see);
     } while (cursor != 0 && seen < kEnough);
   }
   seen == 0 ? reply.null() : reply.bulk(chosen);
@@ -186,8 +158,9 @@ const Command kRows[] = {
         "0.2.0")
         .capturing(Capture::kTtl),
     row("type", "key", 2, kReadonly | kFast, one_key(use::kMetadata), "O(1)",
-        "The type of a key's value.", "`string`, or `none` if the key is absent", type)
-        .capturing(Capture::kTtl),
+        "The type of a key's value.",
+        "`string`, `hash`, `list`, `set`, `zset` or `stream`; `none` if the key is absent", type)
+        .capturing(Capture::kKind),
     row("unlink", "key [key ...]", -2, kWrite | kFast, all_keys(use::kRemove), "O(n), n: keys",
         "The same as DEL.", "integer: how many keys existed", del),
 };

@@ -142,6 +142,10 @@ void write_places(std::vector<Run> runs, uint64_t length, const Wanted& wanted, 
 }
 
 void lcs(ReadCall& call, Reply& reply) {
+  if (call.find(call.words[1]).kind() != Kind::kString ||
+      call.find(call.words[2]).kind() != Kind::kString) {
+    return reply.error("ERR The specified keys must contain string values");
+  }
   Args args(call.words, reply, 3);
   const Wanted wanted = parse_options(args);
   if (!args.finish()) return;

@@ -16,17 +16,54 @@ std::string_view encoding_of(std::string_view value) {
   return value.size() <= kEmbeddedBytesMax ? "embstr" : "raw";
 }
 
+template <class Fits>
+bool is_compact(const View& view, uint64_t elements_max, Fits fits) {
+  bool all = view.size() <= elements_max;
+  if (all) view.for_each([&](const Element& element) { return all = fits(element); });
+  return all;
+}
+
+// How Redis 7.0, with its default configuration, keeps a value that was written at once.
+std::string_view encoding_of(const View& view) {
+  const auto is_short = [](const Element& element) {
+    return element.key.size() <= 64 && element.value.size() <= 64;
+  };
+  const auto is_integer = [](const Element& element) { return parse_i64(element.key).has_value(); };
+  switch (view.kind()) {
+    case Kind::kString:
+      return encoding_of(view.string());
+    case Kind::kHash:
+      return is_compact(view, 128, is_short) ? "listpack" : "hashtable";
+    case Kind::kSet:
+      return is_compact(view, 512, is_integer) ? "intset" : "hashtable";
+    case Kind::kSortedSet:
+      return is_compact(view, 128, is_short) ? "listpack" : "skiplist";
+    case Kind::kList:
+      return "quicklist";
+    case Kind::kKeyOrder:
+    case Kind::kStream:
+      break;
+  }
+  return kind_name(view.kind());
+}
+
+View look_up(const ReadCall& call) {
+  const View found = call.find(call.words[2]);
+  call.count_lookup(found.exists());
+  return found;
+}
+
 void encoding(ReadCall& call, Reply& reply) {
-  const std::optional<Found> found = call.get(call.words[2]);
-  found ? reply.bulk(encoding_of(found->value)) : reply.null();
+  const View found = look_up(call);
+  found.exists() ? reply.bulk(encoding_of(found)) : reply.null();
 }
 
 void refcount(ReadCall& call, Reply& reply) {
-  call.get(call.words[2]) ? reply.integer(int64_t{1}) : reply.null();
+  look_up(call).exists() ? reply.integer(int64_t{1}) : reply.null();
 }
 
 void freq(ReadCall& call, Reply& reply) {
-  call.get(call.words[2])
+  look_up(call).exists()
       ? reply.error(
             "ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please "
             "note that when switching between policies at runtime LRU and LFU data will take some "
@@ -35,7 +72,7 @@ void freq(ReadCall& call, Reply& reply) {
 }
 
 void idletime(ReadCall& call, Reply& reply) {
-  call.get(call.words[2])
+  look_up(call).exists()
       ? reply.error("ERR idle time not tracked: ram does not record when a key was read")
       : reply.null();
 }
@@ -51,8 +88,8 @@ constexpr Command subcommand(std::string_view name, std::string_view summary,
 const Command kRows[] = {
     row("object", "subcommand ...", -2, kContainer, "", "How a value is stored.", "", {}, "0.2.0"),
     subcommand("object|encoding",
-               "The encoding that Redis would choose for this value: `int`, `embstr` or `raw`. Ram "
-               "stores all strings in the same way.",
+               "The encoding that Redis 7.0 would choose for this value, such as `embstr` or "
+               "`listpack`. It says nothing about how ram stores the value.",
                "bulk; null if the key is absent", encoding),
     subcommand("object|freq", "Fails, as it does in Redis without an LFU eviction policy.",
                "error; null if the key is absent", freq),

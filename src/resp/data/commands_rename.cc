@@ -3,9 +3,14 @@
 #include <string>
 
 #include "base/ascii.h"
+#include "base/level.h"
+#include "ram/detail.h"
+#include "resp/data/collections.h"
 #include "resp/data/edits.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
+#include "value/generic.h"
+#include "value/key_events.h"
 
 namespace ram::resp {
 namespace {
@@ -14,30 +19,64 @@ namespace rename_family {
 constexpr std::string_view kSameKey = "ERR source and destination objects are the same";
 
 bool exists(const UpdateCall& call, std::string_view table, std::string_view key) {
-  return call.attempt.get(table, key).has_value();
+  return call.attempt.find(table, key).exists();
 }
 
-struct Held {
+// A key in any table, and its keyspace event.
+struct Target {
+  std::string_view table;
+  std::string_view key;
+  std::string_view event;
+};
+
+struct HeldString {
   std::string value;
   std::optional<Ending> end;
 };
 
-Held held_by(const UpdateCall& call, std::string_view key) {
+HeldString string_in(const UpdateCall& call, std::string_view key) {
   return {std::string(value_of(call, key)), call.attempt.ending(call.table, key)};
 }
 
-Held take(UpdateCall& call, std::string_view key, std::string_view event) {
-  Held held = held_by(call, key);
-  call_it(call, event);
-  call.attempt.erase(call.table, key);
-  return held;
+void put(UpdateCall& call, const Target& to, const HeldString& held) {
+  call_it(call, to.event);
+  held.end ? call.attempt.put(to.table, to.key, held.value, *held.end)
+           : call.attempt.put(to.table, to.key, held.value);
 }
 
-void put(UpdateCall& call, std::string_view table, std::string_view key, const Held& held,
-         std::string_view event) {
-  call_it(call, event);
-  held.end ? call.attempt.put(table, key, held.value, *held.end)
-           : call.attempt.put(table, key, held.value);
+// These two return false if the handler must not reply. Requires: the key `from` exists.
+
+bool move_value(UpdateCall& call, std::string_view from, std::string_view event, const Target& to,
+                Reply& error) {
+  // Below level 2 there are only strings, and they go through the log.
+  if (Level{Detail::level(call.attempt)} < kLevelTwo &&
+      call.attempt.find(call.table, from).kind() == Kind::kString) {
+    const HeldString held = string_in(call, from);
+    call_it(call, event);
+    call.attempt.erase(call.table, from);
+    put(call, to, held);
+    return true;
+  }
+  Batch batch;
+  if (call.names_events) batch.publish(value::kCalledChannel, event);
+  Detail::add(batch, {.kind = value::kLift, .table = call.table, .key = from});
+  if (call.names_events) batch.publish(value::kCalledChannel, to.event);
+  Detail::add(batch, {.kind = value::kPlace, .table = to.table, .key = to.key});
+  const Result<BatchResult> done = call.attempt.apply(std::move(batch));
+  if (!done.ok()) error.error(done.status());
+  return done.ok();
+}
+
+bool copy_value(UpdateCall& call, std::string_view from, const Target& to, Reply& error) {
+  const View source = call.attempt.find(call.table, from);
+  if (source.kind() == Kind::kString) {
+    put(call, to, string_in(call, from));
+    return true;
+  }
+  if (call.moves_to_worker(source.size() + source.bytes() / 1024)) return false;
+  Replacement copy(call, to.table, to.key, source.kind());
+  source.for_each([&copy](const Element& element) { return copy.add(element); });
+  return copy.store(to.event, error, call.attempt.ending(call.table, from));
 }
 
 // ---- RENAME, RENAMENX ----
@@ -54,9 +93,8 @@ bool rename_to_free(UpdateCall& call, bool only_if_free, Reply& reply) {
     reply.integer(int64_t{0});
     return false;
   }
-  if (from == to) return true;
-  put(call, call.table, to, take(call, from, "g rename_from"), "g rename_to");
-  return true;
+  return from == to ||
+         move_value(call, from, "g rename_from", {call.table, to, "g rename_to"}, reply);
 }
 
 void rename(UpdateCall& call, Reply& reply) {
@@ -88,7 +126,7 @@ void copy(UpdateCall& call, Reply& reply) {
   const std::string_view to = call.words[2];
   if (from == to && table == call.table) return reply.error(kSameKey);
   const bool copies = exists(call, call.table, from) && (replaces || !exists(call, table, to));
-  if (copies) put(call, table, to, held_by(call, from), "g copy_to");
+  if (copies && !copy_value(call, from, {table, to, "g copy_to"}, reply)) return;
   reply.integer(int64_t{copies});
 }
 
@@ -98,7 +136,7 @@ void move(UpdateCall& call, Reply& reply) {
   if (!is_clients_table(table)) return reply.error(kNoTable);
   if (table == call.table) return reply.error(kSameKey);
   const bool moves = exists(call, call.table, key) && !exists(call, table, key);
-  if (moves) put(call, table, key, take(call, key, "g move_from"), "g move_to");
+  if (moves && !move_value(call, key, "g move_from", {table, key, "g move_to"}, reply)) return;
   reply.integer(int64_t{moves});
 }
 
@@ -115,13 +153,13 @@ AccessNeeds needs_of_move(Words words) {
   return {.destination_table = words[2]};
 }
 
-constexpr std::string_view kCost = "O(n), n: the length of the value";
+constexpr std::string_view kCost = "O(1) for a collection; O(n) for a string of length n";
 
 const Command kRows[] = {
     row("copy", "source destination [DB table] [REPLACE]", -3, kWrite | kDenyOom,
-        {key_at(1, use::kRead), key_at(2, use::kOverwrite)}, kCost,
+        {key_at(1, use::kRead), key_at(2, use::kOverwrite)}, "O(n), n: the size of the value",
         "Copies a value and its TTL to another key. DB names the destination table. An existing "
-        "key is overwritten only with REPLACE.",
+        "key is overwritten only with REPLACE. A collection must fit into one transaction.",
         "integer: 1 if the key was copied, otherwise 0", copy, "0.2.0")
         .inspected_by(needs_of_copy),
     row("move", "key table", 3, kWrite | kFast, one_key(use::kModify), kCost,

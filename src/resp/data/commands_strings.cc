@@ -28,7 +28,9 @@ void mget(ReadCall& call, Reply& reply) {
     call.moment->prefetch(call.table, keys);
   }
   const auto element = [&call](Reply& out, std::string_view key) {
-    value_or_null(call.get(key), out);
+    const View found = call.find(key);
+    call.count_lookup(found.exists());
+    found.exists() && found.kind() == Kind::kString ? out.bulk(found.string()) : out.null();
     return true;
   };
   stream(call, reply, each_of(keys), element, array_of_count, "ask for fewer keys at once");
@@ -133,7 +135,8 @@ const Command kRows[] = {
         "Adds a number to a 64-bit integer. An absent key counts as 0.", "integer: the new value",
         incrby),
     row("mget", "key [key ...]", -2, kReadonly | kFast, all_keys(use::kRead), "O(n), n: keys",
-        "The values of several keys, from one snapshot.", "array of bulks and nulls", mget),
+        "The values of several keys, from one snapshot. A key of another type gives null.",
+        "array of bulks and nulls", mget),
     row("mset", "key value [key value ...]", -3, kGrows, {key_range(1, -1, use::kOverwrite, 2)},
         "O(n), n: keys", "Sets several keys atomically.", "OK", mset<false>),
     row("msetnx", "key value [key value ...]", -3, kGrows, {key_range(1, -1, use::kCreate, 2)},

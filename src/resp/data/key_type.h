@@ -5,11 +5,13 @@
 
 #include <string_view>
 
+#include "ram/view.h"
+
 namespace ram::resp {
 
-// Strings are all there is.
-constexpr std::string_view type_name(bool exists) {
-  return exists ? "string" : "none";
+inline std::string_view type_name(const View& view) {
+  if (!view.exists()) return "none";
+  return view.kind() == Kind::kSortedSet ? "zset" : kind_name(view.kind());
 }
 
 }  // namespace ram::resp

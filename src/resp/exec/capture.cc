@@ -1,10 +1,15 @@
 #include "resp/exec/capture.h"
 
+#include <algorithm>
 #include <optional>
 #include <vector>
 
 #include "base/check.h"
+#include "base/level.h"
+#include "ram/detail.h"
 #include "resp/registry/key_words.h"
+#include "value/generic.h"
+#include "value/views.h"
 
 namespace ram::resp {
 namespace {
@@ -12,26 +17,47 @@ namespace {
 // Every node copies a captured value. That is too much for one bit of a large bitmap.
 constexpr size_t kSmallCaptureBytesMax = 4'096;
 
+Batch& add_capture(Batch& batch, std::string_view table, std::string_view key, uint32_t flags) {
+  return Detail::add(batch, {.kind = value::kCapture, .flags = flags, .table = table, .key = key});
+}
+
+// False if a tree was captured, and this node has received a snapshot instead of the log entry.
+bool is_readable(const BatchResult& step) {
+  return step.outcome == Outcome::kApplied &&
+         std::ranges::all_of(step.answers, [](const Answer& answer) {
+           return !answer.value || value::Views::of_capture(answer.number, *answer.value);
+         });
+}
+
 }  // namespace
 
-bool is_worth_capturing(const Deferred& read, const Node& node) {
+bool is_worth_capturing(const Deferred& read, const Moment& now) {
   const Command& command = read.command();
   if (!command.keys.any() || command.capture == Capture::kNothing) return false;
-  if (command.capture != Capture::kSmallValue) return true;
-  const Moment now = node.moment();
+  const bool copies_for_kind =
+      command.capture == Capture::kKind && Level{Detail::level(now)} < kLevelTwo;
+  if (command.capture != Capture::kSmallValue && !copies_for_kind) return true;
   size_t bytes = 0;
   for_each_key(command, read.words(), [&](std::string_view key) {
-    if (const std::optional<Found> found = now.get(read.table(), key)) bytes += found->value.size();
+    const View found = now.find(read.table(), key);
+    if (found.kind() == Kind::kString) bytes += found.bytes();
   });
   return bytes <= kSmallCaptureBytesMax;
 }
 
-void capture(const Deferred& read, Batch& batch) {
+void capture(const Deferred& read, const Moment& now, Batch& batch) {
+  // `get` answers like a capture of a string. It fails on a collection, which can only happen if
+  // the level rises before the entry is applied.
+  const bool has_kinds = Level{Detail::level(now)} >= kLevelTwo;
   for_each_key(read.command(), read.words(), [&](std::string_view key) {
     switch (read.command().capture) {
       case Capture::kValue:
       case Capture::kSmallValue:
-        batch.get(read.table(), key);
+        has_kinds ? add_capture(batch, read.table(), key, 0) : batch.get(read.table(), key);
+        break;
+      case Capture::kKind:
+        has_kinds ? add_capture(batch, read.table(), key, value::kCaptureOnlyKind)
+                  : batch.get(read.table(), key);
         break;
       case Capture::kTtl:
         batch.time_left(read.table(), key);
@@ -45,8 +71,14 @@ void capture(const Deferred& read, Batch& batch) {
   });
 }
 
-void reply_from_capture(const Deferred& read, const BatchResult& step, Lookups& lookups,
-                        Reply& reply) {
+bool reply_from_capture(const Deferred& read, const BatchResult& step, const AttemptLimits& limits,
+                        Progress& progress, Lookups& lookups, Reply& reply) {
+  if (progress.position == 0 && !is_readable(step)) {
+    reply.error(
+        "ERR the transaction was applied, but this node could not keep the collection that this "
+        "command reads, because it was catching up; read the key again");
+    return true;
+  }
   const Command& command = read.command();
   std::vector<std::string_view> storage;
   Captured captured{.what = command.capture,
@@ -57,8 +89,13 @@ void reply_from_capture(const Deferred& read, const BatchResult& step, Lookups& 
                 .captured = &captured,
                 .table = read.table(),
                 .words = read.words(),
-                .lookups = lookups};
-  std::get<ReadHandler>(command.handler)(call, reply);
+                .lookups = lookups,
+                .progress = &progress,
+                .reply_bytes_max = limits.reply_bytes_max,
+                .keys_per_turn = limits.keys_per_turn,
+                .turn_bytes_max = limits.turn_bytes_max};
+  run_read(command, call, reply);
+  return !call.is_paused;
 }
 
 }  // namespace ram::resp

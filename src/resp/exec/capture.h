@@ -1,27 +1,32 @@
 // Reads inside a logged transaction. The log entry captures what the read needs of its keys, and
 // the command's ordinary handler then runs on that.
 //
+// A large collection is not copied: its origin gets a reference to the version that the step saw.
+// That stays valid while the caller keeps a Moment which it took before the commit.
+//
 // Any thread.
 #pragma once
 
 #include <string_view>
 
 #include "ram/batch.h"
-#include "ram/node.h"
+#include "ram/moment.h"
+#include "resp/exec/on_attempt.h"
 #include "resp/exec/transaction.h"
 #include "resp/protocol/reply.h"
 #include "resp/registry/command.h"
 
 namespace ram::resp {
 
-// Whether a Read can be captured, and should be. `node` tells how large its values are now.
-bool is_worth_capturing(const Deferred& read, const Node& node);
+// Whether a Read can be captured, and should be. `now` tells how large its strings are.
+bool is_worth_capturing(const Deferred& read, const Moment& now);
 
-// Adds an operation for each key to the current step of `batch`.
-void capture(const Deferred& read, Batch& batch);
+// Adds an operation for each key to the current step of `batch`. `now` tells the cluster level.
+void capture(const Deferred& read, const Moment& now, Batch& batch);
 
-// Runs the handler on the result of that step.
-void reply_from_capture(const Deferred& read, const BatchResult& step, Lookups& lookups,
-                        Reply& reply);
+// Runs the handler on the result of that step. Returns false after a slice of a long read; call it
+// again with the same `progress`. The reply is `reply`, followed by the pieces of `progress`.
+bool reply_from_capture(const Deferred& read, const BatchResult& step, const AttemptLimits& limits,
+                        Progress& progress, Lookups& lookups, Reply& reply);
 
 }  // namespace ram::resp

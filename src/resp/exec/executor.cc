@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "ram/detail.h"
 #include "resp/exec/capture.h"
 #include "resp/exec/script_commands.h"
 #include "resp/exec/script_runner.h"
@@ -38,7 +39,7 @@ bool Executor::run(Budget budget) {
   for (bool goes_on = true; goes_on;) {
     switch (stage_) {
       case Stage::kLogged:
-        goes_on = await_logged();
+        goes_on = await_logged(budget);
         break;
       case Stage::kFence:
         goes_on = await_fence();
@@ -89,9 +90,11 @@ void Executor::on_watch_failed() {
 // Returns false if a command does not fit this plan, or if there is nothing to commit.
 bool Executor::try_logged() {
   const std::vector<Deferred>& commands = transaction_->commands;
-  const bool fits = std::ranges::all_of(commands, [this](const Deferred& one) {
-    if (one.command().is<ReadHandler>()) return is_worth_capturing(one, context_.node);
-    return !one.command().is<UpdateHandler>();
+  std::unique_ptr<Moment> now;
+  const bool fits = std::ranges::all_of(commands, [&](const Deferred& one) {
+    if (!one.command().is<ReadHandler>()) return !one.command().is<UpdateHandler>();
+    if (now == nullptr) now.reset(new Moment(context_.node.moment()));  // it cannot be moved
+    return is_worth_capturing(one, *now);
   });
   if (!fits) return false;
   replies_.reset(commands.size());
@@ -105,7 +108,7 @@ bool Executor::try_logged() {
     const size_t step = batch.steps();
     batch.step();
     if (one.command().is<ReadHandler>()) {
-      capture(one, batch);
+      capture(one, *now, batch);
       steps_.push_back({.command = i, .step = step, .answer = nullptr});
       continue;
     }
@@ -114,22 +117,30 @@ bool Executor::try_logged() {
                    .batch = batch,
                    .clock = context_.clock,
                    .names_events = context_.names_events,
-                   .owner = one.command().has(kOwns) ? context_.owner : nullptr};
+                   .owner = one.command().has(kOwns) ? context_.owner : nullptr,
+                   .node = &context_.node};
     Reply error(replies_.each[i], context_.version);
-    std::get<WriteHandler>(one.command().handler)(call, error);
+    run_write(one.command(), call, error);
+    if (call.needs_attempt) {
+      start_worker();
+      return true;
+    }
     if (call.answer != nullptr)
       steps_.push_back({.command = i, .step = step, .answer = call.answer});
   }
   if (batch.edits() == 0) return false;
+  if (now != nullptr) Detail::keep_long(*now);
+  before_commit_ = std::move(now);
   port_.commit(std::move(batch), transaction_->bytes);
   stage_ = Stage::kLogged;
   return true;
 }
 
-bool Executor::await_logged() {
+bool Executor::await_logged(Budget budget) {
   Result<BatchResult>* const done = port_.commit_result();
   if (done == nullptr) return false;
   Result<BatchResult>& result = *done;
+  if (!result.ok() || result->outcome != Outcome::kApplied) before_commit_.reset();
   if (!result.ok() && result.status().code() != Code::kInvalid) {
     refuse(error_line(result.status()));
     return true;
@@ -143,21 +154,47 @@ bool Executor::await_logged() {
     on_watch_failed();
     return stage_ == Stage::kFinished;
   }
-  Lookups lookups;
-  for (const Step& step : steps_) {
-    BatchResult& its = result->steps.at(step.step);
-    its.revision = result->revision;
-    Reply reply(replies_.each[step.command], context_.version);
-    if (step.answer != nullptr) {
-      reply_to_write(step.answer, its, reply);
-    } else {
-      reply_from_capture(transaction_->commands[step.command], its, lookups, reply);
-    }
+  if (!answer_steps(*result, budget)) {
+    port_.yield();
+    return false;
   }
-  port_.note_reads(lookups, {});
+  before_commit_.reset();
   port_.release();
   stage_ = Stage::kControl;
   return true;
+}
+
+// Returns false if the rest has to wait for the next turn.
+bool Executor::answer_steps(BatchResult& result, Budget budget) {
+  Lookups lookups;
+  const size_t bytes_before = captured_bytes_;
+  for (; next_step_ < steps_.size(); ++next_step_) {
+    const Step& step = steps_[next_step_];
+    BatchResult& its = result.steps.at(step.step);
+    its.revision = result.revision;
+    Reply reply(replies_.each[step.command], context_.version);
+    if (step.answer != nullptr) {
+      reply_to_write(step.answer, its, reply);
+      continue;
+    }
+    if (captured_bytes_ - bytes_before > budget.bytes) break;
+    const Deferred& read = transaction_->commands[step.command];
+    // The reads share one limit. The transaction is applied, so only those beyond it fail.
+    const AttemptLimits& limits = context_.limits;
+    if (captured_bytes_ > limits.reply_bytes_max) {
+      reply.error("ERR the transaction was applied, but the replies to its reads are larger than " +
+                  std::to_string(limits.reply_bytes_max) + " bytes: read less in one transaction");
+      continue;
+    }
+    if (!reply_from_capture(read, its, limits, progress_, lookups, reply)) break;
+    captured_bytes_ += reply.output().size() + progress_.bytes;
+    if (!progress_.pieces.empty()) {
+      replies_.pieces.emplace_back(step.command, std::move(progress_.pieces));
+    }
+    progress_ = {};
+  }
+  port_.note_reads(lookups, {});
+  return next_step_ == steps_.size();
 }
 
 // ---- optimistic ----
@@ -193,7 +230,8 @@ bool Executor::run_attempt(Budget budget) {
     }
   }
   const Instant slice_end = context_.clock.now() + kScriptSlice;
-  switch (run_commands(budget, slice_end)) {
+  bool needs_worker = false;
+  switch (run_commands(budget, slice_end, needs_worker)) {
     case AttemptRun::End::kDone:
       break;
     case AttemptRun::End::kTooLarge:
@@ -201,8 +239,9 @@ bool Executor::run_attempt(Budget budget) {
       return true;
     case AttemptRun::End::kStopped:
     case AttemptRun::End::kPaused:
+      Detail::keep_long(*attempt_);
       // Other clients wait while it runs here.
-      context_.clock.now() < slice_end ? port_.yield() : start_worker();
+      context_.clock.now() < slice_end && !needs_worker ? port_.yield() : start_worker();
       return false;
   }
   const std::unique_ptr<Attempt> attempt = std::move(attempt_);
@@ -223,12 +262,13 @@ bool Executor::run_attempt(Budget budget) {
   return true;
 }
 
-AttemptRun::End Executor::run_commands(Budget budget, Instant slice_end) {
+AttemptRun::End Executor::run_commands(Budget budget, Instant slice_end, bool& needs_worker) {
   UpdateCall call{.attempt = *attempt_,
                   .clock = context_.clock,
                   .names_events = context_.names_events,
                   .looked = context_.reports_misses ? &looked_ : nullptr,
-                  .user = context_.user};
+                  .user = context_.user,
+                  .is_on_loop = true};
   const size_t bytes_before = run_->bytes();
   const auto may_run = [&](const Deferred& one) {
     if (!one.command().is_data_command()) return true;
@@ -240,6 +280,7 @@ AttemptRun::End Executor::run_commands(Budget budget, Instant slice_end) {
   const AttemptRun::End end = run_->run(call, may_run, [](const Deferred&, std::string&) {});
   budget.bytes -= std::min(budget.bytes, run_->bytes() - bytes_before);
   port_.note_reads(call.lookups, {});
+  needs_worker = call.needs_worker;
   return end;
 }
 

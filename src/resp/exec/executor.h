@@ -97,8 +97,8 @@ class Executor {
   const std::optional<std::string>& refusal() const { return refusal_; }
   CommandReplies& replies() { return replies_; }
   const Transaction& transaction() const { return *transaction_; }
-  // The size of the replies that an optimistic run has gathered.
-  size_t bytes() const { return run_ ? run_->bytes() : 0; }
+  // The size of the replies that its reads have gathered.
+  size_t bytes() const { return run_ ? run_->bytes() : captured_bytes_ + progress_.bytes; }
 
  private:
   enum class Stage : uint8_t { kLogged, kFence, kAttempt, kCommit, kWorker, kControl, kFinished };
@@ -111,11 +111,12 @@ class Executor {
 
   // The await and run functions return false if they have to wait, and true if they changed stage.
   bool try_logged();
-  bool await_logged();
+  bool await_logged(Budget budget);
+  bool answer_steps(BatchResult& result, Budget budget);
   void start_optimistic(bool writes);
   bool await_fence();
   bool run_attempt(Budget budget);
-  AttemptRun::End run_commands(Budget budget, Instant slice_end);
+  AttemptRun::End run_commands(Budget budget, Instant slice_end, bool& needs_worker);
   bool await_commit();
   void finish_attempt(uint64_t revision);
   void start_worker();
@@ -133,6 +134,10 @@ class Executor {
   std::optional<std::string> refusal_;
 
   std::vector<Step> steps_;
+  std::unique_ptr<Moment> before_commit_;  // keeps the collections that the steps capture
+  size_t next_step_ = 0;                   // to be answered
+  Progress progress_;                      // of that step
+  size_t captured_bytes_ = 0;              // of the replies to earlier reads
 
   std::unique_ptr<Attempt> attempt_;  // while commands run on it
   std::optional<AttemptRun> run_;

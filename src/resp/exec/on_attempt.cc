@@ -7,6 +7,7 @@
 #include "base/ascii.h"
 #include "base/check.h"
 #include "ram/attempt.h"
+#include "ram/detail.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
 
@@ -39,10 +40,16 @@ bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimit
                     Progress& progress, Written& written, Reply& reply) {
   written.answer = nullptr;
   if (const auto* const update = std::get_if<UpdateHandler>(&command.handler)) {
-    (*update)(call, reply);
-    return true;
+    const size_t start = reply.output().size();
+    if (check_numkeys(command, call.words, reply)) (*update)(call, reply);
+    if (Detail::take_wrong_kind(call.attempt)) {
+      reply.output().resize(start);
+      reply.error(kWrongType);
+      call.needs_worker = false;
+    }
+    return !call.needs_worker;
   }
-  if (const auto* const read = std::get_if<ReadHandler>(&command.handler)) {
+  if (command.is<ReadHandler>()) {
     ReadCall reading{.moment = &call.attempt,
                      .attempt = &call.attempt,
                      .table = call.table,
@@ -52,7 +59,7 @@ bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimit
                      .reply_bytes_max = limits.reply_bytes_max,
                      .keys_per_turn = limits.keys_per_turn,
                      .turn_bytes_max = limits.turn_bytes_max};
-    (*read)(reading, reply);
+    run_read(command, reading, reply);
     if (reading.is_paused) return false;
     if (call.looked != nullptr) note_looks(command, reading, *call.looked);
     return true;
@@ -64,7 +71,7 @@ bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimit
                     .clock = call.clock,
                     .names_events = call.names_events,
                     .owner = call.owner};
-  std::get<WriteHandler>(command.handler)(writing, reply);
+  run_write(command, writing, reply);
   if (writing.answer == nullptr) return true;
   Result<BatchResult> result = call.attempt.apply(std::move(batch));
   if (!result.ok()) {
@@ -82,9 +89,9 @@ bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimit
 void note_looks(const Command& command, const ReadCall& call, std::vector<Looked>& looked) {
   if (command.has(kNoMissEvents)) return;
   for_each_key(command, call.words, [&](std::string_view key) {
-    const std::optional<Found> found = call.moment->get(call.table, key);
+    const View found = call.find(key);
     looked.push_back({std::string(call.table), std::string(key),
-                      found ? std::optional(found->revision) : std::nullopt});
+                      found.exists() ? std::optional(found.revision()) : std::nullopt});
   });
 }
 

@@ -103,8 +103,8 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
     return to.error("ERR tables are looked through elsewhere");  // where it runs next
   }
   if (shares_revision_ && command->has(kReadsRevision)) {
-    const std::optional<Found> found = attempt_->get(table_, words[1]);
-    if (found && found->revision == 0) {
+    const View found = attempt_->find(table_, words[1]);
+    if (found.exists() && found.revision() == 0) {
       wants_to_be_alone_ = true;
       return to.error("ERR the revision is told elsewhere");  // as above
     }

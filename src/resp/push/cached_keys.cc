@@ -156,7 +156,7 @@ void CachedKeys::hear(const Result<Change>& heard) {
       stale.key = heard->key;
     }
     stale.revision = heard->place.revision;
-    stale.is_there = heard->value.has_value();
+    stale.is_there = heard->cause == Cause::kPut || heard->cause == Cause::kEdited;
     add(std::move(stale));
   });
 }

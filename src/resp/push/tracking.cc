@@ -131,10 +131,11 @@ void Tracking::follow(Subscriber& subscriber, std::span<const Looked> known) {
   // After that, so that no change is between the two.
   const Moment now = node_.moment();
   for (const Looked& each : known) {
-    const std::optional<Found> found = now.get(each.table, each.key);
-    if ((found ? std::optional(found->revision) : std::nullopt) == each.revision) continue;
-    if (found && each.revision &&
-        has_written_all(*subscriber.state().tracked, *each.revision + 1, found->revision)) {
+    const View found = now.find(each.table, each.key);
+    if ((found.exists() ? std::optional(found.revision()) : std::nullopt) == each.revision)
+      continue;
+    if (found.exists() && each.revision &&
+        has_written_all(*subscriber.state().tracked, *each.revision + 1, found.revision())) {
       continue;
     }
     auto other = std::make_shared<Invalidation>();

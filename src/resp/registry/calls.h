@@ -27,6 +27,7 @@
 #include "ram/batch.h"
 #include "ram/moment.h"
 #include "ram/node.h"
+#include "ram/view.h"
 #include "resp/protocol/args.h"
 #include "resp/protocol/reply.h"
 #include "resp/registry/finish.h"
@@ -46,6 +47,9 @@ struct Command;
 class Connection;
 class Front;
 class ServerState;
+
+inline constexpr std::string_view kWrongType =
+    "WRONGTYPE Operation against a key holding the wrong kind of value";
 
 // ---- Read ----
 
@@ -75,14 +79,16 @@ struct Progress {
   // The elements that follow the reply's header, one piece for each turn. They are sent as they
   // are, so the last turn does not copy them all.
   std::vector<std::string> pieces;
-  size_t bytes = 0;  // of the pieces
+  size_t bytes = 0;             // of the pieces
+  std::shared_ptr<void> state;  // whatever else the handler keeps between its turns
 };
 
 // What a Read needs of each of its keys. In a MULTI that writes, the log entry captures just that,
 // and the handler then runs on the captured data. Such a MULTI never conflicts.
 enum class Capture : uint8_t {
-  kValue,       // for get() and contains()
-  kSmallValue,  // the same for a read of a part; a large value makes the MULTI optimistic instead
+  kValue,       // for get(), view(), find() and contains()
+  kSmallValue,  // the same for a read of a part; a large string makes the MULTI optimistic instead
+  kKind,        // for find().kind() and contains()
   kTtl,         // for ttl_ms() and contains()
   kExpireTime,  // for expire_time_ms() and contains()
   kNothing,     // it needs more than can be captured, and makes the MULTI optimistic
@@ -122,21 +128,34 @@ struct ReadCall {
   // with a `progress` and a `moment` that stay the same from then on.
   bool is_paused = false;
 
-  // Looks up a key of the table, and counts a hit or a miss.
-  std::optional<Found> get(std::string_view key) const {
-    std::optional<Found> found = moment != nullptr ? moment->get(table, key) : get_captured(key);
-    count_lookup(found.has_value());
-    return found;
+  bool has_wrong_kind = false;  // set by get() and view()
+
+  // These look up a key of the table, and count a hit or a miss. A key of another kind looks
+  // absent, and WRONGTYPE then replaces whatever the handler replies.
+  View view(std::string_view key, Kind kind) {
+    const View found = find(key);
+    if (progress == nullptr || progress->position == 0) count_lookup(found.exists());
+    if (!found.exists() || found.kind() == kind) return found;
+    has_wrong_kind = true;
+    return {};
+  }
+  std::optional<Found> get(std::string_view key) {
+    const View found = view(key, Kind::kString);
+    if (!found.exists()) return std::nullopt;
+    return Found{.value = found.string(), .revision = found.revision(), .ends = found.has_ttl()};
   }
   void count_lookup(bool is_hit) const { ++(is_hit ? lookups.hits : lookups.misses); }
 
-  // These count nothing.
+  // These count nothing, and accept every kind.
+  View find(std::string_view key) const {
+    return moment != nullptr ? moment->find(table, key) : find_captured(key);
+  }
   bool contains(std::string_view key) const;
   int64_t ttl_ms(std::string_view key) const;
   int64_t expire_time_ms(std::string_view key) const;  // since 1970
 
  private:
-  std::optional<Found> get_captured(std::string_view key) const;
+  View find_captured(std::string_view key) const;
 };
 using ReadHandler = void (*)(ReadCall& call, Reply& reply);
 
@@ -152,24 +171,35 @@ struct WriteCall {
   const Clock& clock;
   bool names_events = false;     // keyspace notifications are on (data/edits.h)
   const Owner* owner = nullptr;  // the connection, for commands with kOwns; null if there is none
+  const Node* node = nullptr;    // only to estimate the cost; null if it runs on an Attempt
 
   // Set by the handler.
   AnswerWriter answer = nullptr;
   // The handler has called batch.step(). `answer` gets the result of what came before that.
   bool has_steps = false;
+  // The write would take too long in the log. The handler has done nothing else, and is called
+  // again on an Attempt. Requires: `node` is not null.
+  bool needs_attempt = false;
 };
 // Either fills `call.batch` and sets `call.answer`, or writes an error and does neither.
 using WriteHandler = void (*)(WriteCall& call, Reply& error);
 
 // Every reply to a committed write goes through here.
 inline void reply_to_write(AnswerWriter answer, const BatchResult& result, Reply& reply) {
-  // Most writers only ask whether the write was applied. A new outcome needs its own reply here.
+  // Any operation can meet a key of another kind. A writer handles the other outcomes that its own
+  // operations can have.
   switch (result.outcome) {
     case Outcome::kApplied:
     case Outcome::kConditionFailed:
     case Outcome::kNotANumber:
     case Outcome::kOverflow:
+    case Outcome::kOutOfRange:
+    case Outcome::kNoGroup:
+    case Outcome::kExists:
+    case Outcome::kNoKey:
       break;
+    case Outcome::kWrongKind:
+      return reply.error(kWrongType);
   }
   answer(result, reply);
 }
@@ -190,6 +220,19 @@ struct UpdateCall {
   const Owner* owner = nullptr;           // as in WriteCall
   const RunScript* run_script = nullptr;  // null: this thread runs no scripts
   std::string_view user = {};             // the name of the user who sent it
+  bool is_on_loop = false;                // other clients wait while the handler runs
+  bool needs_worker = false;              // set by moves_to_worker()
+
+  // Call it before work on many elements. If it returns true, return without a reply or an edit:
+  // the transaction starts again on a worker thread.
+  bool moves_to_worker(uint64_t elements) {
+    constexpr uint64_t kElementsOnLoopMax = 2'000;
+    return needs_worker = is_on_loop && elements > kElementsOnLoopMax;
+  }
+
+  // As ReadCall::view(). After a key of another kind, the attempt refuses the handler's edits, and
+  // the reply is WRONGTYPE. attempt.get() of a collection has the same effect.
+  View view(std::string_view key, Kind kind) const;
 };
 // The reply is sent once the edits are committed. A handler that writes an error must not edit.
 using UpdateHandler = void (*)(UpdateCall& call, Reply& reply);

@@ -63,6 +63,12 @@ enum class Group : uint8_t {
   kConnection,
   kString,
   kBitmap,
+  kHash,
+  kList,
+  kSet,
+  kSortedSet,
+  kStream,
+  kHyperLogLog,
   kGeneric,
   kTransactions,
   kPubsub,
@@ -105,6 +111,7 @@ struct Command {
   Capture capture = Capture::kValue;
   Inspector inspect = nullptr;
   ControlHandler shortcut = nullptr;
+  bool (*blocks)(Words words) = nullptr;
 
   // Adds ACL categories, separated by blanks, to those that its group and flags imply.
   constexpr Command also_in(std::string_view categories) const {
@@ -116,6 +123,11 @@ struct Command {
   // For a Read with kSolo that the node can answer faster, outside transactions and scripts.
   constexpr Command with_shortcut(ControlHandler how) const {
     return with(&Command::shortcut, how);
+  }
+  // For a command with kBlocks: outside transactions and scripts, `how` runs the requests that
+  // may wait.
+  constexpr Command blocking_if(bool (*when)(Words), ControlHandler how) const {
+    return with(&Command::blocks, when).with_shortcut(how);
   }
 
   bool has(Flag flag) const { return (flags & flag) != 0; }
@@ -141,6 +153,13 @@ struct Command {
     return changed;
   }
 };
+
+// Every handler of these two kinds is called through here. They refuse an invalid numkeys, and the
+// first one replies WRONGTYPE if the handler has met a key of another kind.
+void run_read(const Command& command, ReadCall& call, Reply& reply);
+void run_write(const Command& command, WriteCall& call, Reply& error);
+// Returns false, and writes the error, if the request has an invalid numkeys.
+bool check_numkeys(const Command& command, Words words, Reply& error);
 
 // EVAL, EVALSHA and their read-only forms.
 inline bool runs_script(const Command& command) {

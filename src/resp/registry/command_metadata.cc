@@ -21,6 +21,18 @@ GroupNames names_of(Group group) {
       return {"string", "string"};
     case Group::kBitmap:
       return {"bitmap", "bitmap"};
+    case Group::kHash:
+      return {"hash", "hash"};
+    case Group::kList:
+      return {"list", "list"};
+    case Group::kSet:
+      return {"set", "set"};
+    case Group::kSortedSet:
+      return {"sorted-set", "sortedset"};
+    case Group::kStream:
+      return {"stream", "stream"};
+    case Group::kHyperLogLog:
+      return {"hyperloglog", "hyperloglog"};
     case Group::kGeneric:
       return {"generic", "keyspace"};
     case Group::kTransactions:

@@ -6,7 +6,7 @@
 
 // Declares the function that returns a family's rows, and registers them.
 // NOLINTBEGIN(bugprone-macro-parentheses): `function` is a name in a declaration
-#define RAM_FAMILY(group, function)    \
+#define RAM_FAMILY(group, function)           \
   extern std::span<const Command> function(); \
   families.push_back({Group::group, function()})
 // NOLINTEND(bugprone-macro-parentheses)
@@ -25,6 +25,7 @@ std::vector<Family> all_families() {
   RAM_FAMILY(kString, string_set_commands);
   RAM_FAMILY(kBitmap, bit_commands);
   RAM_FAMILY(kBitmap, bitfield_commands);
+  RAM_FAMILY(kHash, hash_commands);
   RAM_FAMILY(kGeneric, key_commands);
   RAM_FAMILY(kGeneric, expiry_commands);
   RAM_FAMILY(kGeneric, rename_commands);

@@ -18,8 +18,9 @@ KeySpec::Positions KeySpec::find(Words words) const {
   const size_t left = words.size() - begin;
   if (is_counted) {
     const uint64_t count = parse_u64(words[begin]).value_or(0);
-    if (count >= left) return {};
-    return {.begin = begin + 1, .end = begin + 1 + count};
+    const auto words_each = static_cast<size_t>(step);
+    if (count > (left - 1) / words_each) return {};
+    return {.begin = begin + 1, .end = begin + 1 + count * words_each, .step = words_each};
   }
   const size_t available = left / static_cast<size_t>(std::max(limit, 1));
   const size_t count = last >= 0 ? std::min(left, static_cast<size_t>(last) + 1)

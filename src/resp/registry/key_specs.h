@@ -51,6 +51,14 @@ inline constexpr KeyUse kRemove = kRM | kDelete;            // DEL
 
 }  // namespace use
 
+// Redis' commands word their errors for an invalid numkeys in several ways.
+enum class NumkeysErrors : uint8_t {
+  kAsZunion,  // also ZINTER, ZDIFF, their STORE forms, and ZINTERCARD
+  kAsSintercard,
+  kAsLmpop,   // also ZMPOP and the blocking forms; at least one word must follow the keys
+  kAsMsetex,  // a value follows each key
+};
+
 // One run of keys. Make it with the functions below.
 struct KeySpec {
   // The positions begin, begin + step, ... below end.
@@ -64,14 +72,15 @@ struct KeySpec {
   int start = 0;             // the first word, or where the search for `keyword` starts
   std::string_view keyword;  // if not empty, the run starts after this word
   bool is_counted = false;   // the run starts with the number of keys (numkeys)
-  int last = 0;              // relative to the first key; if negative, from the end of the request
+  NumkeysErrors numkeys_errors = NumkeysErrors::kAsZunion;
+  int last = 0;  // relative to the first key; if negative, from the end of the request
   int step = 1;
   int limit = 0;  // if above 1, only the first 1/limit of the remaining words are keys
 
   constexpr bool is_fixed() const { return keyword.empty() && !is_counted && limit <= 1; }
   // Whether the command itself reads or writes these words as keys.
   constexpr bool is_touched() const { return (use & (use::kNotKey | use::kDeclared)) == 0; }
-  // Empty if the keyword is missing or numkeys is invalid. The handler reports those errors.
+  // Empty if the keyword is missing or numkeys is invalid.
   Positions find(Words words) const;
 };
 
@@ -84,8 +93,13 @@ constexpr KeySpec key_range(int first, int last, KeyUse use, int step = 1) {
   return {.use = use, .start = first, .last = last < 0 ? last : last - first, .step = step};
 }
 // ZUNION numkeys key [key ...]
-constexpr KeySpec counted_keys(int numkeys_position, KeyUse use) {
-  return {.use = use, .start = numkeys_position, .is_counted = true};
+constexpr KeySpec counted_keys(int numkeys_position, KeyUse use,
+                               NumkeysErrors errors = NumkeysErrors::kAsZunion) {
+  return {.use = use,
+          .start = numkeys_position,
+          .is_counted = true,
+          .numkeys_errors = errors,
+          .step = errors == NumkeysErrors::kAsMsetex ? 2 : 1};
 }
 // GEORADIUS ... STORE key
 constexpr KeySpec key_after(std::string_view keyword, int search_from, KeyUse use) {

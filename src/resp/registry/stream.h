@@ -37,9 +37,27 @@ inline auto each_of(Words words) {
 // The source of all keys of the call's table. Requires: the command names no keys.
 inline auto each_key_in_table(const ReadCall& call) {
   return [&call](uint64_t cursor, size_t most, auto visit) {
-    return call.moment->scan(call.table, cursor, most,
-                             [&visit](std::string_view key, const Found&) { (void)visit(key); });
+    return call.moment->scan_all(call.table, cursor, most,
+                                 [&visit](std::string_view key, const View&) { (void)visit(key); });
   };
+}
+
+// The source of `count` elements of a collection, from the rank `first` on. Requires: they exist.
+inline auto each_element(const View& view, uint64_t first, uint64_t count,
+                         Direction direction = Direction::kForward) {
+  return [=](uint64_t cursor, size_t most, auto visit) {
+    if (cursor == count) return uint64_t{0};
+    const uint64_t end = cursor + std::min<uint64_t>(most, count - cursor);
+    view.for_each(direction == Direction::kForward ? first + cursor : first - cursor, direction,
+                  [&](const Element& element) {
+                    ++cursor;
+                    return visit(element) && cursor < end;
+                  });
+    return cursor == count ? 0 : cursor;
+  };
+}
+inline auto each_element(const View& view) {
+  return each_element(view, 0, view.size());
 }
 
 // element(out, item) may write reply elements for an item, and returns whether the item counts.
@@ -84,6 +102,12 @@ void stream(ReadCall& call, Reply& reply, Source source, Element element, Header
 // Headers for stream().
 inline void array_of_count(Reply& out, uint64_t count) {
   out.array(count);
+}
+inline void map_of_count(Reply& out, uint64_t count) {
+  out.map(count);
+}
+inline void set_of_count(Reply& out, uint64_t count) {
+  out.set(count);
 }
 inline void count_alone(Reply& out, uint64_t count) {
   out.integer(count);

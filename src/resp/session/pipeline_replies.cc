@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "ram/detail.h"
 #include "resp/exec/on_attempt.h"
 #include "resp/push/tracking.h"
 #include "resp/session/connection.h"
@@ -126,11 +127,12 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
                 .turn_bytes_max = front_.options().turn_bytes_max};
   const size_t before = output_.tail().size();
   const bool answered = reply([&](Reply& to) {
-    std::get<ReadHandler>(read.command->handler)(call, to);
+    run_read(*read.command, call, to);
     return !call.is_paused;
   });
   if (!answered) {
     if (!own_moment) slow_ = std::make_unique<Taken>(front_.node());
+    Detail::keep_long(slow_->moment);
     front_.again(connection_);
     return false;
   }

@@ -244,10 +244,12 @@ bool Pipeline::dispatch_write(const Command& command, Words words) {
                  .batch = batch,
                  .clock = front_.clock(),
                  .names_events = front_.key_events().any(),
-                 .owner = connection_.owner_for(command)};
+                 .owner = connection_.owner_for(command),
+                 .node = &front_.node()};
   std::string error;
   Reply to(error, client_.version);
-  std::get<WriteHandler>(command.handler)(call, to);
+  run_write(command, call, to);
+  if (call.needs_attempt) return dispatch_alone(command, words);
   if (call.answer == nullptr) {
     if (!queue_.empty()) return false;
     return reply([&](Reply& out) {

@@ -90,6 +90,9 @@ void FakeCluster::on_published(const value::Operation& message) {
 void FakeCluster::on_changed(Revision revision, std::string_view table, std::string_view key,
                              const value::Cell& cell) {
   if (is_system_table(table)) return;
+  if (cell.is_collection()) {
+    return watches_->history().note(revision, table, key, std::nullopt, Cause::kEdited);
+  }
   const auto value = cell.exists() ? std::optional(cell.value()) : std::nullopt;
   const bool is_expired = cell.why_gone() == value::Gone::kExpired;
   const Cause gone = is_expired ? Cause::kExpired : Cause::kErased;

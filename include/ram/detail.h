@@ -1,0 +1,40 @@
+// What ram's own server needs of the library beyond its public interface. Programs must not use
+// this header: it can change in any release.
+//
+// As thread-safe as the arguments.
+#pragma once
+
+#include <cstdint>
+
+#include "ram/export.h"
+
+namespace ram {
+
+class Attempt;
+class Batch;
+class Moment;
+namespace value {
+struct Operation;
+}
+
+class RAM_EXPORT Detail {
+ public:
+  // Adds any operation of the log to `batch`, which copies its strings.
+  static Batch& add(Batch& batch, const value::Operation& operation);
+
+  // The cluster level, as far as this node has applied it. It only rises.
+  static uint8_t level(const Moment& moment);
+  // This node's estimate of cluster time, which stands still during an Attempt.
+  static int64_t cluster_time_ms(const Moment& moment);
+  // For a Moment that outlives a turn of its thread: other Moments of the thread then do not delay
+  // the freeing of memory on its account.
+  static void keep_long(Moment& moment);
+
+  // Attempt::get() of a collection fails the attempt, and so does fail_for_kind(). Edits are
+  // refused from then on. take_wrong_kind() returns whether that has happened, and reverses it.
+  // It must follow fail_for_kind() before the attempt is committed.
+  static void fail_for_kind(Attempt& attempt);
+  static bool take_wrong_kind(Attempt& attempt);
+};
+
+}  // namespace ram

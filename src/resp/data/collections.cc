@@ -1,0 +1,174 @@
+#include "resp/data/collections.h"
+
+#include <algorithm>
+#include <random>
+#include <string>
+
+#include "base/glob.h"
+#include "base/limits.h"
+#include "base/random.h"
+#include "ram/attempt.h"
+#include "ram/detail.h"
+#include "resp/data/scan_args.h"
+#include "resp/registry/stream.h"
+#include "value/editor.h"
+#include "value/generic.h"
+#include "value/key_events.h"
+#include "value/operation_table.h"
+
+namespace ram::resp {
+namespace {
+
+Random& element_picker() {
+  thread_local Random random(std::random_device{}());  // tidy: chance: any element will do
+  return random;
+}
+
+// The rank at `index` in a random order of `size` ranks. It needs no state but `seed`, so a reply
+// can be written in slices. Hoang, Morris and Rogaway, "An enciphering scheme based on a card
+// shuffle" (2012), section 1: swap-or-not.
+uint64_t shuffled_rank(uint64_t index, uint64_t size, uint64_t seed) {
+  constexpr uint64_t kRounds = 24;
+  for (uint64_t round = 1; round <= kRounds; ++round) {
+    const uint64_t key = mix64(seed << 8U | round);
+    const uint64_t partner = (key % size + size - index) % size;
+    if ((mix64(key ^ std::max(index, partner)) & 1U) != 0) index = partner;
+  }
+  return index;
+}
+
+// A source for stream(). The cursor has the seed in its upper half, and the index in its lower one.
+auto each_random_element(const View& view, uint64_t count, bool may_repeat) {
+  return [=](uint64_t cursor, size_t most, auto visit) {
+    const uint64_t seed = (cursor == 0 ? element_picker().next() : cursor) >> 32U;
+    const uint64_t size = view.size();
+    uint64_t index = cursor & UINT32_MAX;
+    const uint64_t end = index + std::min<uint64_t>(most, count - index);
+    for (bool more = true; more && index < end; ++index) {
+      more = visit(
+          view.at(may_repeat ? element_picker().below(size) : shuffled_rank(index, size, seed)));
+    }
+    return index == count ? 0 : seed << 32U | index;
+  };
+}
+
+uint64_t elements_max(Kind kind) {
+  // The transaction has a few other parts.
+  constexpr uint64_t kOtherParts = 16;
+  return (kTransactionParts - kOtherParts) / value::parts_of_element(kind);
+}
+
+}  // namespace
+
+// ---- scans ----
+
+void reply_to_scan(ReadCall& call, Reply& reply, Kind kind, WriteDetail detail) {
+  const std::optional<uint64_t> cursor = parse_cursor(call.words[2]);
+  if (!cursor) return reply.error(kInvalidCursor);
+  const View view = call.view(call.words[1], kind);
+  // Like Redis, it checks the options only if the key exists.
+  Args args(call.words, reply, view.exists() ? 3 : call.words.size());
+  ScanArgs options;
+  while (args.more()) {
+    if (kind == Kind::kHash && args.flag("NOVALUES")) {
+      detail = nullptr;
+    } else {
+      options.take(args);
+    }
+  }
+  if (!args.finish()) return;
+  std::string encoded;
+  Reply found(encoded, reply.version());
+  size_t count = 0;
+  const auto write = [&](const Element& element) {
+    if (options.match && !glob_match(*options.match, element.key)) return;
+    found.bulk(element.key);
+    if (detail != nullptr) detail(found, element);
+    count += detail != nullptr ? 2 : 1;
+  };
+  // In small steps, because COUNT large elements would exceed the size of a turn.
+  constexpr size_t kStep = 16;
+  uint64_t next = *cursor;
+  size_t left = std::min(options.count, call.keys_per_turn);
+  do {
+    const size_t step = std::min(left, kStep);
+    next = view.scan(next, step, write);
+    left -= step;
+  } while (next != 0 && left > 0 && encoded.size() < call.turn_bytes_max);
+  reply.array(2);
+  reply.bulk(std::to_string(next));
+  reply.array(count);
+  reply.raw(encoded);
+}
+
+// ---- random elements ----
+
+void reply_random_element(const View& view, Reply& reply) {
+  if (!view.exists()) return reply.null();
+  reply.bulk(view.at(element_picker().below(view.size())).key);
+}
+
+void reply_random_elements(ReadCall& call, Reply& reply, const View& view, int64_t count,
+                           WriteDetail detail) {
+  if (!view.exists()) return reply.array(0);
+  const bool nests = detail != nullptr && reply.version() == Version::k3;
+  const auto write = [=](Reply& out, const Element& element) {
+    if (nests) out.array(2);
+    out.bulk(element.key);
+    if (detail != nullptr) detail(out, element);
+    return true;
+  };
+  const auto header = [=](Reply& out, uint64_t elements) {
+    out.array(detail != nullptr && !nests ? 2 * elements : elements);
+  };
+  const uint64_t wanted = count < 0 ? -static_cast<uint64_t>(count) : static_cast<uint64_t>(count);
+  if (count >= 0 && wanted >= view.size()) {
+    return stream(call, reply, each_element(view), write, header);
+  }
+  stream(call, reply, each_random_element(view, wanted, /*may_repeat=*/count < 0), write, header);
+}
+
+// ---- Replacement ----
+
+bool Replacement::is_too_large() const {
+  return size_ > elements_max(kind_) || elements_.bytes() > kTransactionBytesMax;
+}
+
+bool Replacement::add(const Element& element) {
+  if (is_too_large()) return false;
+  value::add_element(elements_, kind_, element);
+  ++size_;
+  return !is_too_large();
+}
+
+bool Replacement::store(std::string_view event, Reply& error, const std::optional<Ending>& ttl) {
+  if (is_too_large()) {
+    error.error("ERR the result is too large for one transaction, which can store " +
+                std::to_string(elements_max(kind_)) + " elements of a " +
+                std::string(kind_name(kind_)) + " and " + std::to_string(kTransactionBytesMax) +
+                " bytes; nothing was applied. Read the source with a scan, and write it in parts");
+    return false;
+  }
+  Batch batch;
+  const auto name_event = [&](std::string_view name) {
+    if (call_.names_events) batch.publish(value::kCalledChannel, name);
+  };
+  if (size_ == 0) {
+    batch.erase(table_, key_);
+  } else {
+    name_event(event);
+    Detail::add(batch, elements_.in({.kind = value::fill_operation(kind_),
+                                     .flags = value::kFillReplaces,
+                                     .table = table_,
+                                     .key = key_}));
+  }
+  if (size_ > 0 && ttl) {
+    name_event(value::kNoEvent);
+    batch.expire(table_, key_, *ttl);
+  }
+  const Result<BatchResult> done = call_.attempt.apply(std::move(batch));
+  if (!done.ok()) error.error(done.status());
+  return done.ok();
+}
+
+}  // namespace ram::resp

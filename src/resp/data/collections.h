@@ -1,0 +1,60 @@
+// What the commands of several kinds of collections share.
+//
+// Runs on the thread of the call.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "ram/until.h"
+#include "ram/view.h"
+#include "resp/registry/command.h"
+#include "value/arguments.h"
+
+namespace ram::resp {
+
+// Writes what follows an element's key in a reply: its value or its score. Null: nothing follows.
+using WriteDetail = void (*)(Reply& out, const Element& element);
+
+// All of HSCAN, SSCAN or ZSCAN. HSCAN has the option NOVALUES.
+void reply_to_scan(ReadCall& call, Reply& reply, Kind kind, WriteDetail detail);
+
+// For a count of INT64_MIN.
+inline constexpr std::string_view kRandomCountOutOfRange =
+    "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807";
+
+// HRANDFIELD, SRANDMEMBER or ZRANDMEMBER without a count: one key, or null.
+void reply_random_element(const View& view, Reply& reply);
+// With a count: that many different elements, or with a negative one, elements that may repeat.
+// RESP3 has an array for each element with a detail. It calls stream(), so it must come last.
+void reply_random_elements(ReadCall& call, Reply& reply, const View& view, int64_t count,
+                           WriteDetail detail);
+
+// A collection that an Update has computed, and that replaces whatever a key holds.
+class Replacement {
+ public:
+  Replacement(UpdateCall& call, std::string_view table, std::string_view key, Kind kind)
+      : call_(call), table_(table), key_(key), kind_(kind) {}
+
+  // Copies the element. Returns false once there are too many for a transaction; store() then
+  // fails, and the caller should stop. Requires: its key was not added before.
+  bool add(const Element& element);
+  uint64_t size() const { return size_; }
+
+  // Replaces the key, with the keyspace event `event`, such as "s sunionstore". Without elements it
+  // deletes the key. Returns false, and writes the error, if the result is over a limit.
+  bool store(std::string_view event, Reply& error, const std::optional<Ending>& ttl = {});
+
+ private:
+  bool is_too_large() const;
+
+  UpdateCall& call_;
+  const std::string_view table_;
+  const std::string_view key_;
+  const Kind kind_;
+  value::ArgumentWriter elements_;
+  uint64_t size_ = 0;
+};
+
+}  // namespace ram::resp

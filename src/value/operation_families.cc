@@ -1,0 +1,45 @@
+// The list of operation families. A family is a source file with operations of level 2 and their
+// rows. docs/formats/record.md gives each family a range of numbers.
+#include <array>
+#include <cstdint>
+#include <span>
+
+#include "base/check.h"
+#include "value/operation_table.h"
+
+// Declares the function that returns a family's rows, and registers them.
+// NOLINTBEGIN(bugprone-macro-parentheses): `function` is a name in a declaration
+#define RAM_OPERATIONS(function)                   \
+  extern std::span<const OperationRow> function(); \
+  add_family(rows, function())
+// NOLINTEND(bugprone-macro-parentheses)
+
+namespace ram::value {
+
+using RowsByNumber = std::array<const OperationRow*, UINT8_MAX + 1>;
+
+static void add_family(RowsByNumber& rows, std::span<const OperationRow> family) {
+  for (const OperationRow& row : family) {
+    const auto number = static_cast<size_t>(row.kind);
+    RAM_CHECK(number >= kBasicOperations && number != kLongHead);
+    RAM_CHECK(rows[number]->name.empty());
+    rows[number] = &row;
+  }
+}
+
+static RowsByNumber all_family_rows() {
+  RowsByNumber rows;
+  rows.fill(&rows::kOperations[0]);
+  RAM_OPERATIONS(generic_operations);
+  RAM_OPERATIONS(hash_operations);
+  return rows;
+}
+
+const OperationRow& family_row(OperationKind kind) {
+  static const RowsByNumber rows = all_family_rows();
+  return *rows[static_cast<size_t>(kind)];
+}
+
+}  // namespace ram::value
+
+#undef RAM_OPERATIONS

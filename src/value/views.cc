@@ -1,0 +1,208 @@
+#include "value/views.h"
+
+#include <algorithm>
+#include <cstring>
+#include <type_traits>
+#include <vector>
+
+#include "base/check.h"
+#include "tree/version.h"
+#include "value/cell.h"
+#include "value/inline_collection.h"
+#include "value/kind.h"
+
+namespace ram::value {
+
+static_assert(std::is_trivially_copyable_v<tree::Version>);
+
+View Views::of(Kind kind, const tree::Version& tree, Revision revision, bool has_ttl) {
+  View view = of(kind, std::string_view(), revision, has_ttl);
+  static_assert(sizeof tree <= sizeof view.tree_);
+  std::memcpy(view.tree_.data(), &tree, sizeof tree);
+  view.is_tree_ = true;
+  return view;
+}
+
+View Views::of(const Cell& cell) {
+  if (!cell.exists()) return {};
+  const bool has_ttl = cell.end().has_value();
+  return cell.is_tree() ? of(cell.kind(), cell.tree(), cell.revision(), has_ttl)
+                        : of(cell.kind(), cell.value(), cell.revision(), has_ttl);
+}
+
+std::optional<View> Views::of_capture(int64_t type, std::string_view value) {
+  const Kind kind = kind_of(static_cast<uint8_t>(type));
+  if ((type & kApart) == 0) return of(kind, value);
+  tree::Version tree;
+  if (value.size() != sizeof tree) return std::nullopt;
+  std::memcpy(static_cast<void*>(&tree), value.data(), sizeof tree);
+  return of(kind, tree);
+}
+
+tree::Version Views::tree_of(const View& view) {
+  tree::Version tree;
+  std::memcpy(static_cast<void*>(&tree), view.tree_.data(), sizeof tree);
+  return tree;
+}
+
+namespace {
+
+Element element_of(Kind kind, const tree::Element& element) {
+  return {.key = element.key,
+          .value = element.value,
+          .score = kind == Kind::kSortedSet ? element.score() : 0};
+}
+
+template <class IsBelow>
+uint64_t count_inline(InlineReader reader, IsBelow is_below) {
+  uint64_t count = 0;
+  while (reader.more() && is_below(reader.next())) ++count;
+  return count;
+}
+
+}  // namespace
+}  // namespace ram::value
+
+namespace ram {
+
+using value::InlineReader;
+using value::Views;
+
+std::string_view kind_name(Kind kind) {
+  switch (kind) {
+    case Kind::kString:
+      return "string";
+    case Kind::kHash:
+      return "hash";
+    case Kind::kSet:
+      return "set";
+    case Kind::kSortedSet:
+      return "sorted set";
+    case Kind::kList:
+      return "list";
+    case Kind::kKeyOrder:
+      return "key order";
+    case Kind::kStream:
+      return "stream";
+  }
+  return "unknown";
+}
+
+uint64_t View::bytes() const {
+  return is_tree_ ? Views::tree_of(*this).bytes() : stored_.size();
+}
+
+uint64_t View::memory_bytes() const {
+  return is_tree_ ? Views::tree_of(*this).memory_bytes() : stored_.size();
+}
+
+std::string_view View::string() const {
+  RAM_CHECK(kind_ == Kind::kString);
+  return stored_;
+}
+
+uint64_t View::size() const {
+  RAM_CHECK(!exists_ || kind_ != Kind::kString);
+  return is_tree_ ? Views::tree_of(*this).count() : InlineReader(kind_, stored_).count();
+}
+
+Element View::at(uint64_t rank) const {
+  RAM_CHECK(rank < size());
+  if (is_tree_) return value::element_of(kind_, Views::tree_of(*this).at(rank));
+  InlineReader reader(kind_, stored_);
+  reader.skip(rank);
+  return reader.next();
+}
+
+std::optional<Element> View::find(std::string_view key) const {
+  RAM_CHECK(!exists_ || (kind_ != Kind::kString && kind_ != Kind::kList));
+  if (is_tree_) {
+    const std::optional<tree::Element> found = Views::tree_of(*this).find(key);
+    return found ? std::optional(value::element_of(kind_, *found)) : std::nullopt;
+  }
+  for (InlineReader reader(kind_, stored_); reader.more();) {
+    if (const Element element = reader.next(); element.key == key) return element;
+  }
+  return std::nullopt;
+}
+
+std::optional<uint64_t> View::rank_of(std::string_view key) const {
+  RAM_CHECK(!exists_ || (kind_ != Kind::kString && kind_ != Kind::kList));
+  if (is_tree_) {
+    const tree::Version tree = Views::tree_of(*this);
+    const std::optional<tree::Element> found = tree.find(key);
+    return found ? std::optional(tree.rank(found->bound())) : std::nullopt;
+  }
+  const uint64_t rank =
+      value::count_inline({kind_, stored_}, [key](const Element& one) { return one.key != key; });
+  return rank < size() ? std::optional(rank) : std::nullopt;
+}
+
+uint64_t View::count_below(double score, bool or_equal) const {
+  RAM_CHECK(!exists_ || kind_ == Kind::kSortedSet);
+  if (is_tree_) {
+    return Views::tree_of(*this).rank({.prefix = tree::score_prefix(score) + (or_equal ? 1 : 0)});
+  }
+  return value::count_inline({kind_, stored_}, [=](const Element& one) {
+    return or_equal ? one.score <= score : one.score < score;
+  });
+}
+
+uint64_t View::count_below(std::string_view key, bool or_equal) const {
+  const auto is_below = [=](const Element& one) {
+    return or_equal ? one.key <= key : one.key < key;
+  };
+  const uint64_t count = size();
+  if (!is_tree_ || count == 0) return value::count_inline({kind_, stored_}, is_below);
+  const tree::Version tree = Views::tree_of(*this);
+  // If the scores differ, the members need not ascend. Those of the lowest score are searched
+  // then, so that the result never depends on the tree's shape.
+  const uint64_t rank = tree.rank({.prefix = tree.at(0).prefix, .key = key});
+  return rank + (or_equal && rank < count && at(rank).key == key ? 1 : 0);
+}
+
+void View::visit(uint64_t first, Direction direction, void* each, Call with) const {
+  if (first >= size()) return;
+  const bool is_forward = direction == Direction::kForward;
+  if (is_tree_) {
+    tree::Cursor cursor = Views::tree_of(*this).cursor_at(first);
+    while (cursor.valid() && with(each, value::element_of(kind_, cursor.element()))) {
+      is_forward ? cursor.next() : cursor.previous();
+    }
+    return;
+  }
+  InlineReader reader(kind_, stored_);
+  if (is_forward) {
+    reader.skip(first);
+    while (reader.more() && with(each, reader.next())) {
+    }
+    return;
+  }
+  std::vector<Element> elements(first + 1);
+  for (Element& element : elements) element = reader.next();
+  while (!elements.empty() && with(each, elements.back())) elements.pop_back();
+}
+
+// A cursor is the hash of the next element. All elements with one hash belong to one call.
+uint64_t View::scan(uint64_t cursor, uint64_t count, void* each, Call with) const {
+  if (!is_tree_) {
+    visit(0, Direction::kForward, each, with);
+    return 0;
+  }
+  const tree::Version tree = Views::tree_of(*this);
+  const bool is_indexed = kind_ == Kind::kSortedSet;
+  RAM_CHECK(is_indexed || tree.order == tree::Order::kHashed);
+  uint64_t seen = 0;
+  uint64_t last = 0;
+  for (tree::Cursor at = (is_indexed ? tree.member_index() : tree).cursor_from({.prefix = cursor});
+       at.valid(); at.next(), ++seen) {
+    const tree::Element element = at.element();
+    if (seen >= std::max<uint64_t>(count, 1) && element.prefix != last) return element.prefix;
+    last = element.prefix;
+    const std::optional<tree::Element> found = is_indexed ? tree.member_of(element) : element;
+    if (found) with(each, value::element_of(kind_, *found));
+  }
+  return 0;
+}
+
+}  // namespace ram

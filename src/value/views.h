@@ -1,0 +1,46 @@
+// Makes a ram::View of what an entry, a cell or a captured answer holds.
+//
+// Pure functions.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "base/ids.h"
+#include "ram/view.h"
+
+namespace ram::tree {
+struct Version;
+}
+
+namespace ram::value {
+
+class Cell;
+
+class Views {
+ public:
+  // Of a string or an inline collection.
+  static View of(Kind kind, std::string_view stored, Revision revision = {}, bool has_ttl = false) {
+    View view;
+    view.stored_ = stored;
+    view.revision_ = revision.value;
+    view.kind_ = kind;
+    view.exists_ = true;
+    view.has_ttl_ = has_ttl;
+    return view;
+  }
+  static View of(Kind kind, const tree::Version& tree, Revision revision = {},
+                 bool has_ttl = false);
+  static View of(const Cell& cell);
+
+  // Of the answer of kCapture for a key that exists. Nothing: it is a tree that this node has not
+  // kept. A tree is valid only while the caller has a Moment from before it committed the capture.
+  static std::optional<View> of_capture(int64_t type, std::string_view value);
+
+ private:
+  friend class ram::View;
+  static tree::Version tree_of(const View& view);
+};
+
+}  // namespace ram::value
