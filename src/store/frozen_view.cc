@@ -13,6 +13,14 @@ FrozenView::FrozenView(Store& store)
   kept_.drops = store.drops_;
 }
 
+FrozenView::Saved FrozenView::Kept::take_saved() {
+  std::deque<Saved>& first = saved.begin()->second;
+  const Saved taken = first.back();
+  first.pop_back();
+  if (first.empty()) saved.erase(saved.begin());
+  return taken;
+}
+
 FrozenView::~FrozenView() {
   store_.close(*this);
 }
@@ -28,22 +36,35 @@ const Table* FrozenView::table_from(size_t number) const {
   return next == store_.tables_.end() || next->first >= kept_.tables ? nullptr : next->second.get();
 }
 
+void FrozenView::choose(std::vector<const Table*> tables) {
+  RAM_CHECK(kept_.bytes == 0 && kept_.past == 0 && current_ == nullptr);
+  for (const Table* const table : tables) places_.emplace(table->number_, places_.size());
+  RAM_CHECK(places_.size() == tables.size());
+  chosen_ = std::move(tables);
+}
+
+size_t FrozenView::place_of(const Table& table) const {
+  if (!chosen_) return std::min(table.number_, places());
+  const auto found = places_.find(table.number_);
+  return found == places_.end() ? places() : found->second;
+}
+
 bool FrozenView::next(size_t count, FunctionRef<void(const Table&, const Entry&)> each) {
   // Entries, and buckets at a quarter: empty ones are not free either.
   size_t quarters = 4 * count;
   const auto spend = [&](size_t cost) { quarters -= std::min(quarters, cost); };
-  for (; quarters > 0 && !kept_.saved.empty(); spend(4)) {
-    const Saved saved = kept_.saved.back();
-    kept_.saved.pop_back();
+  for (; quarters > 0 && !kept_.saved.empty() && kept_.saved.begin()->first <= kept_.past;
+       spend(4)) {
+    const Saved saved = kept_.take_saved();
     kept_.bytes -= saved.entry->cost() - saved.entry->tree_cost();
     each(*saved.table, *saved.entry);
     if (saved.entry->is_tree()) release(saved.entry->tree());
     store_.let_go(saved.entry);
   }
-  while (quarters > 0 && kept_.past < kept_.tables) {
+  while (quarters > 0 && kept_.past < places()) {
     if (current_ == nullptr) {
-      current_ = table_from(kept_.past);
-      kept_.past = current_ == nullptr ? kept_.tables : current_->number_;
+      current_ = chosen_ ? (*chosen_)[kept_.past] : table_from(kept_.past);
+      kept_.past = current_ == nullptr ? places() : place_of(*current_);
       continue;
     }
     const Table& current = *current_;
@@ -58,29 +79,34 @@ bool FrozenView::next(size_t count, FunctionRef<void(const Table&, const Entry&)
     if (position_ != 0) continue;
     current_ = nullptr;
     ++kept_.past;
-    if (cleared == kept_.roots.end()) continue;
-    kept_.bytes -= root.cleared_bytes;
-    store_.let_go(cleared->second);
-    kept_.roots.erase(cleared);
+    if (cleared != kept_.roots.end()) {
+      kept_.bytes -= root.cleared_bytes;
+      store_.let_go(cleared->second);
+      kept_.roots.erase(cleared);
+    }
+    if (!kept_.saved.empty()) break;  // some may be due now
   }
-  return kept_.past < kept_.tables || !kept_.saved.empty();
+  return kept_.past < places() || !kept_.saved.empty();
 }
 
 void FrozenView::keep(const Table& table, Entry* entry, uint64_t hash) {
   // A version that old is in the root that we hold: no later one had it.
-  if (entry->revision() > revision_ || table.number_ < kept_.past) return;
-  if (table.number_ == kept_.past && reversed(hash) < position_) return;
+  if (entry->revision() > revision_) return;
+  const size_t place = place_of(table);
+  if (place < kept_.past || place == places()) return;
+  if (place == kept_.past && reversed(hash) < position_) return;
   entry->pin();
-  kept_.saved.push_back({entry, &table});
+  kept_.saved[chosen_ ? place : 0].push_back({entry, &table});
   kept_.bytes += entry->cost() - entry->tree_cost();
   if (entry->is_tree()) hold(*entry);
   store_.blocks_.count(Store::kSavedBytes);
 }
 
 void FrozenView::keep(const Table& table, Root& root) {
-  if (table.number_ < kept_.past || table.number_ >= kept_.tables) return;
+  const size_t place = place_of(table);
+  if (place < kept_.past || place == places()) return;
   // Cleared again: what it held then is of later revisions.
-  if (!kept_.roots.emplace(table.number_, &root).second) return;
+  if (!kept_.roots.emplace(place, &root).second) return;
   ++root.pins;
   kept_.bytes += root.cleared_bytes;
 }

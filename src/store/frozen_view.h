@@ -16,6 +16,7 @@
 #include <deque>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/function_ref.h"
@@ -37,6 +38,11 @@ class FrozenView {
 
   // The first table of the state, by number, from `number` on; null: there is none.
   const Table* table_from(size_t number) const;
+
+  // Restricts the view to `tables`, which are from table_from(). next() then hands out all entries
+  // of each before any of the next. Requires: nothing was written or handed out since the view
+  // began.
+  void choose(std::vector<const Table*> tables);
 
   // Hands about `count` entries to `each`, in no order that means anything; false at the end. Each
   // entry of the state is handed out exactly once. `each` must not touch the store.
@@ -66,20 +72,26 @@ class FrozenView {
   };
   // What keeps memory, and how much. Outlives the view, until it is let go of.
   struct Kept {
-    std::deque<Saved> saved;
+    // One of those that are due first. Requires: there is one.
+    Saved take_saved();
+
+    std::map<size_t, std::deque<Saved>> saved;  // by the place from which on they are due
     std::deque<DeadBlock> blocks;
     std::map<Tree*, Held> trees;
-    std::map<size_t, Root*> roots;  // of tables that were cleared, by number
+    std::map<size_t, Root*> roots;  // of tables that were cleared, by place
     std::vector<Table*> dropped;
     size_t tables = 0;   // above all numbers of the state's tables
     uint64_t drops = 0;  // up to which what was dropped is none of the state's
-    size_t past = 0;     // number up to which no table is needed any more
+    size_t past = 0;     // place up to which no table is needed any more
     size_t bytes = 0;
   };
 
   explicit FrozenView(Store& store);
 
   bool needs(const Table& table) const;
+  // A table's place is its number, or its index in chosen_; places() if the view does not read it.
+  size_t place_of(const Table& table) const;
+  size_t places() const { return chosen_ ? chosen_->size() : kept_.tables; }
   // The writer displaced `entry`, whose key has `hash`, from `table`.
   void keep(const Table& table, Entry* entry, uint64_t hash);
   // The writer cleared `root`.
@@ -92,8 +104,10 @@ class FrozenView {
   const Revision revision_;
   const uint64_t birth_;  // it sees the blocks that were born before, and died after
   Kept kept_;
-  const Table* current_ = nullptr;  // that it is at, number kept_.past; null: not yet looked for
-  uint64_t position_ = 0;           // in there; all below was handed out
+  std::optional<std::vector<const Table*>> chosen_;
+  std::map<size_t, size_t> places_;  // of those, by number
+  const Table* current_ = nullptr;   // that it is at, place kept_.past; null: not yet looked for
+  uint64_t position_ = 0;            // in there; all below was handed out
 };
 
 }  // namespace ram::store

@@ -56,6 +56,14 @@ const Entry& Store::put(Table& table, Key key, tree::Draft& draft, Revision revi
   return entry;
 }
 
+void Store::abandon(tree::Draft& draft) {
+  RAM_CHECK(draft.base().empty());
+  if (draft.version().empty()) return;
+  Tree& tree = Tree::of(trees_.commit(draft));
+  ++tree.holders;
+  Trees::let_go(tree);
+}
+
 const Entry& Store::add(Table& table, uint64_t hash, const Entry::Parts& parts) {
   RAM_CHECK(parts.key.size() <= kKeyBytesMax);
   RAM_CHECK(parts.tag <= Entry::kTypeMax);
@@ -227,8 +235,7 @@ bool Store::let_go_of_views(size_t& budget) {
   for (; budget > 0 && !leaving_.empty(); --budget) {
     FrozenView::Kept& kept = leaving_.front();
     if (!kept.saved.empty()) {
-      let_go(kept.saved.back().entry);
-      kept.saved.pop_back();
+      let_go(kept.take_saved().entry);
     } else if (!kept.blocks.empty()) {
       blocks_.uncount(sizeof(DeadBlock));
       trees_.route(kept.blocks.back());

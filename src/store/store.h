@@ -84,6 +84,8 @@ class Store {
   // erases, overwrites or clears that key, before or after this. No tick() since it was opened.
   const Entry& put(Table& table, Key key, tree::Draft& draft, Revision revision, uint8_t type,
                    const std::optional<End>& end = std::nullopt);
+  // Discards a draft of a new tree in O(1); tick() frees its blocks.
+  void abandon(tree::Draft& draft);
   tree::Allocator& tree_allocator() { return trees_; }
   bool erase(Table& table, Key key, Revision revision);  // false: no such key
   // O(1): readers at older revisions still see all, and tick() frees it. Nothing, if it is empty.

@@ -22,7 +22,7 @@ class StoreSlot {
  public:
   explicit StoreSlot(std::unique_ptr<Store> store);
   StoreSlot(const StoreSlot&) = delete;
-  ~StoreSlot();  // requires: no reader and no view is left
+  ~StoreSlot();  // requires: no reader is left, and no view but those of view_of()
 
   // relaxed: the loop wrote it.
   Store& current() { return *current_.load(std::memory_order_relaxed); }
@@ -32,6 +32,11 @@ class StoreSlot {
   void replace(std::unique_ptr<Store> store);
   // Gives `store` up in pieces, as what was replaced is. Requires: no reader ever saw it.
   void discard(std::unique_ptr<Store> store);
+
+  // The view of a user in another thread, which reads it through the loop. The first call freezes
+  // the current store, and tick() closes the view once no copy of `user` is left. Null: as
+  // freeze().
+  FrozenView* view_of(const std::shared_ptr<const void>& user);
 
   // Upkeep of the current store and of those given up; as Store::tick().
   bool tick(size_t budget, Seals seals = Seals::kIfIdle);
@@ -72,9 +77,14 @@ class StoreSlot {
     std::unique_ptr<Store> store;
     uint64_t epoch;
   };
+  struct LentView {
+    std::weak_ptr<const void> user;
+    std::unique_ptr<FrozenView> view;
+  };
   std::atomic<Store*> current_;  // owned
   std::atomic<bool> is_expiry_near_{false};
   std::vector<GivenUp> given_up_;
+  std::vector<LentView> lent_;
   // On lines of its own: it is written in every pass, and readers begin with current_.
   alignas(128) TimeEstimate time_;
   std::atomic<int64_t> wall_ahead_{0};

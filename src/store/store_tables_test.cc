@@ -110,5 +110,45 @@ TEST(StoreTables, AMillionNamesTakeTheMemoryOfAFew) {
   EXPECT_EQ(entries_of(*view), 1u);
 }
 
+TEST(FrozenView, HandsOutChosenTablesInTheirOrderAndKeepsNothingOfOthers) {
+  Subject s;
+  const auto write_all = [&](std::string_view name, std::string_view value) {
+    Table& table = *s.store().make_table(name);
+    for (int i = 0; i < 50; ++i)
+      s.store().put(table, s.store().key(std::to_string(i)), value, s.next());
+    s.publish();
+  };
+  for (const char* const name : {"a", "b", "c", "d"}) write_all(name, name);
+  const std::unique_ptr<FrozenView> view = s.store().freeze();
+  view->choose({s.store().find_table("d"), s.store().find_table("a"), s.store().find_table("c")});
+  write_all("b", "new");
+  EXPECT_EQ(view->kept_bytes(), 0u);
+  write_all("c", "new");
+  s.store().clear(*s.store().find_table("a"), s.next());
+  s.publish();
+  std::string values;
+  const auto note = [&](const Table&, const Entry& entry) { values += entry.value(); };
+  view->next(10, note);
+  write_all("d", "new");
+  while (view->next(1'000, note)) {
+  }
+  EXPECT_EQ(values, std::string(50, 'd') + std::string(50, 'a') + std::string(50, 'c'));
+  EXPECT_EQ(view->kept_bytes(), 0u);
+}
+
+TEST(FrozenView, OfAnotherThreadIsClosedWhenItsUserHasGone) {
+  Subject s;
+  s.put("k", "old");
+  std::shared_ptr<const void> user = std::make_shared<int>();
+  const FrozenView* const view = s.slot.view_of(user);
+  s.put("k", "new");
+  s.drain();
+  EXPECT_EQ(s.slot.view_of(user), view);
+  EXPECT_GT(s.store().limbo_bytes(), 0u);
+  user.reset();
+  s.drain();
+  EXPECT_EQ(s.store().limbo_bytes(), 0u);
+}
+
 }  // namespace
 }  // namespace ram::store
