@@ -30,6 +30,11 @@ void try_state(std::string_view bytes) {
   RAM_CHECK(good);
   std::unique_ptr<Machine> machine = loader.take();
   machine->check_invariants();
+  const auto check_tree = [](const store::Table&, const store::Entry& entry) {
+    if (entry.is_tree()) entry.tree().check_invariants();
+  };
+  for (const auto view = store.freeze(); view->next(100, check_tree);) {
+  }
 
   store::Store copy(2);
   StateLoader second(copy);

@@ -5,8 +5,10 @@
 #include <vector>
 
 #include "base/check.h"
+#include "machine/snapshot_trees.h"
 #include "machine/state_items.h"
 #include "value/answer.h"
+#include "value/kind.h"
 
 namespace ram::machine {
 namespace {
@@ -18,6 +20,7 @@ constexpr size_t kItemHeadBytesMax = 96;
 constexpr size_t kPieceHeadBytes = 9;
 static_assert(kPieceHeadBytes + kItemHeadBytesMax + kTransactionBytesMax < kFrameBytesMax);
 static_assert(kKeyBytesMax + kValueBytesMax < kTransactionBytesMax);
+static_assert(kPieceHeadBytes + 2 * kItemHeadBytesMax + 2 * kValueBytesMax < kFrameBytesMax);
 
 // What a reply takes beyond its answers, and an entry beyond its key and its value, about, as
 // FrozenState::read() counts.
@@ -29,6 +32,11 @@ constexpr size_t kRepliesAtOnce = 16;
 // A piece takes no more than so many steps, however little there is in it: of tables that are empty
 // there may be many, with eight buckets each, and a step sees four.
 constexpr size_t kStepsPerPiece = 4'096;
+// What elements count, by the work of the receiver: it also indexes the members of a sorted set.
+constexpr size_t kElementsPerStep = 4;
+constexpr size_t kStepsPerMember = 2;
+// So that pieces come out about as full as they were asked to be.
+constexpr size_t kRunsPerPiece = 8;
 
 uint64_t bytes_of(const Machine& machine) {
   uint64_t bytes = machine.tables().bytes() + machine.tables().entries() * kEntryBytes;
@@ -40,6 +48,18 @@ uint64_t bytes_of(const Machine& machine) {
 
 void put_item(Writer& writer, Item item) {
   writer.u8(static_cast<uint8_t>(item));
+}
+
+void put_end(Writer& writer, const End& end) {
+  writer.i64(static_cast<int64_t>(end.at));
+  writer.i64(static_cast<int64_t>(end.wall));
+}
+
+void put_entry_head(Writer& writer, uint64_t table, const store::Entry& entry) {
+  writer.varint(table);
+  writer.bytes(entry.key());
+  writer.varint(entry.revision().value);
+  writer.u8(entry.type());
 }
 
 // An item of its own. The one that stands for all comes first: it wipes the others.
@@ -136,19 +156,65 @@ void FrozenState::write_reply(const value::Reply& reply) {
 
 void FrozenState::write_entry(const store::Table& table, const store::Entry& entry) {
   const uint64_t number = number_of(table);
+  if (entry.is_tree()) {
+    queue_tree(number, entry);
+    return;
+  }
   Writer writer(room_for(kItemHeadBytesMax + entry.key().size() + entry.value().size()));
   const std::optional<End> end = entry.end();
   put_item(writer, end ? Item::kEnding : Item::kEntry);
-  if (end) {
-    writer.i64(static_cast<int64_t>(end->at));
-    writer.i64(static_cast<int64_t>(end->wall));
-  }
-  writer.varint(number);
-  writer.bytes(entry.key());
-  writer.varint(entry.revision().value);
-  writer.u8(entry.type());
+  if (end) put_end(writer, *end);
+  put_entry_head(writer, number, entry);
   writer.bytes(entry.value());
   read_ += kEntryBytes + entry.key().size() + entry.value().size();
+}
+
+// The view hands out several entries at once, and nothing may come between a tree's items.
+void FrozenState::queue_tree(uint64_t table, const store::Entry& entry) {
+  RAM_CHECK(version_ == kStateVersion);
+  FrozenTree tree{.kind = value::kind_of(entry.type()), .version = view_->hold(entry)};
+  Writer writer(tree.item);
+  const std::optional<End> end = entry.end();
+  put_item(writer, Item::kTree);
+  writer.flag(end.has_value());
+  if (end) put_end(writer, *end);
+  put_entry_head(writer, table, entry);
+  writer.varint(tree.version.count());
+  writer.u64(tree.version.digest());
+  trees_.push_back(std::move(tree));
+  read_ += kEntryBytes + entry.key().size();
+}
+
+// A run of the first tree's elements.
+bool FrozenState::read_trees() {
+  if (trees_.empty()) return false;
+  FrozenTree& tree = trees_.front();
+  if (!tree.item.empty()) room_for(tree.item.size()) += tree.item;
+  tree.item.clear();
+
+  const auto bytes_in = [](const tree::Element& one) { return one.key.size() + one.value.size(); };
+  size_t bytes = 0;
+  run_.clear();
+  for (tree::Cursor cursor = tree.version.cursor_at(tree.next);
+       cursor.valid() && run_.size() < kRunElementsMax; cursor.next()) {
+    const tree::Element element = cursor.element();
+    if (!run_.empty() && bytes + bytes_in(element) > piece_bytes_ / kRunsPerPiece) break;
+    bytes += bytes_in(element);
+    run_.push_back(element);
+  }
+  Writer writer(room_for(kItemHeadBytesMax + run_.size() * kElementHeadBytesMax + bytes));
+  put_item(writer, Item::kElements);
+  writer.varint(run_.size());
+  for (const tree::Element& element : run_) write_element(writer, tree.kind, element);
+  read_ += bytes;
+  steps_ += tree.kind == Kind::kSortedSet ? run_.size() * kStepsPerMember
+                                          : run_.size() / kElementsPerStep;
+  tree.next += run_.size();
+  if (tree.next == tree.version.count()) {
+    view_->release(tree.version);
+    trees_.pop_front();
+  }
+  return true;
 }
 
 // At level 0 empty ones belong to the state.
@@ -185,10 +251,10 @@ bool FrozenState::read_sessions() {
 // Few entries at a time: each may be large.
 bool FrozenState::read_on() {
   if (view_ == nullptr) return false;
-  if (read_tables() || read_sessions()) return true;
+  if (read_tables() || read_sessions() || read_trees()) return true;
   const bool more = view_->next(
       1, [&](const store::Table& table, const store::Entry& entry) { write_entry(table, entry); });
-  if (more) return true;
+  if (more || !trees_.empty()) return true;
   Writer writer(room_for(1));
   put_item(writer, Item::kEnd);
   view_.reset();
@@ -197,8 +263,8 @@ bool FrozenState::read_on() {
 
 bool FrozenState::next_piece(std::string& piece) {
   // Until a piece is complete, or took long enough.
-  size_t steps = 0;
-  while (pieces_.size() < 2 && steps < kStepsPerPiece && read_on()) ++steps;
+  steps_ = 0;
+  while (pieces_.size() < 2 && steps_ < kStepsPerPiece && read_on()) ++steps_;
   if (pieces_.empty() && view_ == nullptr) {
     piece.clear();
     return false;

@@ -3,10 +3,11 @@
 // Grammar (base/codec.h has u8, u64, varint, bytes; docs/formats/snapshot.md has worked bytes):
 //
 //   state   = piece*, numbered 0, 1, 2, ...
-//   piece   = version:u8  number:u64  item*             1 at level 0, else 2
-//   items   = begin  [clock marks]  table*  (session reply*)*  (entry | ending)*  end,
-//             over all pieces in order; clock, marks and ending in version 2 alone, where each
-//             table comes right before its first entry, and has one
+//   piece   = version:u8  number:u64  item*             the cluster's level + 1
+//   items   = begin  [clock marks]  table*  (session reply*)*
+//             (entry | ending | tree elements+)*  end,
+//             over all pieces in order; clock, marks and ending from version 2 on, where each
+//             table comes right before its first entry, and has one; trees from version 3 on
 //   begin   = 1:u8  revision:u64  applied:u64  time:i64  digest:u64
 //             tables:varint  sessions:varint  entries:varint  parameters (parameters.h)
 //   table   = 2:u8  name:bytes                        the first has number 0
@@ -20,6 +21,8 @@
 //   marks   = 9:u8  count:varint  (mark:varint revision:varint)*
 //                                                     those that are not 0, the one of all first
 //                                                     (Tables::restore_mark)
+//   tree    = 10:u8  has_ttl:u8  [end:i64 wall:i64]  table:varint  key:bytes  revision:varint
+//             type:u8  count:varint  digest:u64       its elements follow (snapshot_trees.h)
 //
 // An item is never split: a piece is as large as it was asked to be, or smaller where there was
 // little to read, or holds one larger item. The order of tables, sessions and entries is free.
@@ -37,6 +40,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
@@ -44,7 +48,9 @@
 #include "base/limits.h"
 #include "machine/machine.h"
 #include "ram/status.h"
+#include "ram/view.h"
 #include "store/frozen_view.h"
+#include "tree/draft.h"
 
 namespace ram::machine {
 
@@ -85,6 +91,14 @@ class FrozenState {
     boost::intrusive_ptr<ReplyChunk> chunk;  // that has the reply after the floor, if any has
   };
 
+  // A tree that the view has handed out, and holds until it is written.
+  struct FrozenTree {
+    std::string item;  // that comes before its elements; empty: it was written
+    Kind kind;
+    tree::Version version;
+    uint64_t next = 0;  // the position to go on from
+  };
+
   // Where an item of at most `bytes` is to be appended.
   std::string& room_for(size_t bytes);
   // Of a table in the state; names it there first.
@@ -92,10 +106,12 @@ class FrozenState {
   void write_session(const FrozenSession& session);
   void write_reply(const value::Reply& reply);
   void write_entry(const store::Table& table, const store::Entry& entry);
+  void queue_tree(uint64_t table, const store::Entry& entry);
   // Reads a few items; false: that was the end.
   bool read_on();
   bool read_tables();
   bool read_sessions();
+  bool read_trees();
 
   const Revision revision_;
   const LogIndex applied_;
@@ -113,6 +129,9 @@ class FrozenState {
   std::unique_ptr<store::FrozenView> view_;  // null: it was read to its end
   std::deque<std::string> pieces_;           // complete, but for the last
   uint64_t next_number_ = 0;
+  std::deque<FrozenTree> trees_;
+  std::vector<tree::Element> run_;  // of the item at hand
+  size_t steps_ = 0;                // of the piece at hand
 };
 
 // Puts a state together in a new store. What the pieces say is not trusted.
@@ -122,7 +141,8 @@ class StateLoader {
   // scans that are under way.
   enum class Order : uint8_t { kClusters, kStores };
 
-  // `store` is new, and no reader's until the state is complete.
+  // `store` is new, and no reader's until the state is complete. It outlives this, unless take()
+  // or give_up() was called.
   explicit StateLoader(store::Store& store, Faults faults = {}, Order order = Order::kClusters);
   StateLoader(const StateLoader&) = delete;
   ~StateLoader();
@@ -146,6 +166,25 @@ class StateLoader {
  private:
   enum class Stage { kBegin, kItems, kComplete, kBad };
 
+  // What entries and trees begin with.
+  struct EntryHead {
+    Tables::Table* table;
+    std::string_view key;
+    Revision revision;
+    uint8_t type;
+  };
+  // The tree whose elements come.
+  struct OpenTree {
+    Tables::Table* table;
+    std::string key;
+    Revision revision;
+    uint8_t type;
+    std::optional<End> end;
+    uint64_t count;
+    uint64_t digest;
+    tree::Draft* draft;
+  };
+
   // Each reads one item; null, or what is wrong with it.
   const char* read_item(Reader& reader);
   const char* read_begin(Reader& reader);
@@ -156,6 +195,9 @@ class StateLoader {
   const char* read_ending(Reader& reader);
   const char* read_marks(Reader& reader);
   const char* read_entry(Reader& reader, const std::optional<End>& end);
+  const char* read_entry_head(Reader& reader, EntryHead& head);
+  const char* read_tree(Reader& reader);
+  const char* read_elements(Reader& reader);
   const char* read_end();
 
   const Order order_;
@@ -173,6 +215,9 @@ class StateLoader {
   // The session whose replies come; null: none yet.
   Session* session_ = nullptr;
   Sequence session_last_;
+  tree::Drafts drafts_;
+  std::optional<OpenTree> tree_;
+  std::vector<tree::Element> run_;
 };
 
 }  // namespace ram::machine

@@ -5,8 +5,11 @@
 #include "base/check.h"
 #include "base/table_name.h"
 #include "machine/snapshot_codec.h"
+#include "machine/snapshot_trees.h"
 #include "machine/state_items.h"
 #include "value/answer.h"
+#include "value/inline_collection.h"
+#include "value/kind.h"
 
 namespace ram::machine {
 namespace {
@@ -16,10 +19,19 @@ using Item = StateItem;
 // Counters stay below this, so that none of them can wrap.
 constexpr uint64_t kCounterMax = uint64_t{1} << 63;
 
+End read_expiry(Reader& reader) {
+  End end;
+  end.at = static_cast<ElapsedMs>(reader.i64());
+  end.wall = static_cast<WallMs>(reader.i64());
+  return end;
+}
+
 }  // namespace
 
 StateLoader::StateLoader(store::Store& store, Faults faults, Order order)
-    : order_(order), machine_(std::make_unique<Machine>(store, Parameters(), faults)) {}
+    : order_(order),
+      machine_(std::make_unique<Machine>(store, Parameters(), faults)),
+      drafts_(store.tree_allocator()) {}
 
 StateLoader::~StateLoader() = default;
 
@@ -29,7 +41,7 @@ Status StateLoader::add(std::string_view piece) {
   const uint8_t version = reader.u8();
   const uint64_t number = reader.u64();
   if (!reader.ok()) return Status::invalid("snapshot: not a piece");
-  if (version != kStateVersionOfLevelZero && version != kStateVersion) {
+  if (version < kStateVersionOfLevelZero || version > kStateVersion) {
     return Status::invalid("snapshot: unknown format version");
   }
   if (number < next_number_) return {};
@@ -55,12 +67,18 @@ std::unique_ptr<Machine> StateLoader::take() {
 
 std::unique_ptr<Machine> StateLoader::give_up() {
   stage_ = Stage::kBad;
+  if (tree_) machine_->tables_.store().abandon(*tree_->draft);
+  tree_.reset();
+  drafts_.clear();
   return std::move(machine_);
 }
 
 const char* StateLoader::read_item(Reader& reader) {
   const auto item = static_cast<Item>(reader.u8());
   if ((item == Item::kBegin) != (stage_ == Stage::kBegin)) return "an item out of order";
+  if ((item == Item::kElements) != tree_.has_value()) {
+    return tree_ ? "elements are missing" : "elements without a tree";
+  }
   switch (item) {
     case Item::kBegin:
       return read_begin(reader);
@@ -78,6 +96,10 @@ const char* StateLoader::read_item(Reader& reader) {
       return read_ending(reader);
     case Item::kMarks:
       return read_marks(reader);
+    case Item::kTree:
+      return read_tree(reader);
+    case Item::kElements:
+      return read_elements(reader);
     case Item::kEnd:
       return read_end();
   }
@@ -156,10 +178,7 @@ const char* StateLoader::read_clock(Reader& reader) {
 
 const char* StateLoader::read_ending(Reader& reader) {
   if (version_ == kStateVersionOfLevelZero) return "an item of a later version";
-  End end;
-  end.at = static_cast<ElapsedMs>(reader.i64());
-  end.wall = static_cast<WallMs>(reader.i64());
-  return read_entry(reader, end);
+  return read_entry(reader, read_expiry(reader));
 }
 
 const char* StateLoader::read_marks(Reader& reader) {
@@ -175,21 +194,73 @@ const char* StateLoader::read_marks(Reader& reader) {
   return reader.ok() ? nullptr : "bad marks";
 }
 
-const char* StateLoader::read_entry(Reader& reader, const std::optional<End>& end) {
+const char* StateLoader::read_entry_head(Reader& reader, EntryHead& head) {
   const uint64_t number = reader.varint();
-  const std::string_view key = reader.bytes();
-  const Revision revision(reader.varint());
-  const uint8_t type = reader.u8();
-  const std::string_view value = reader.bytes();
+  head.key = reader.bytes();
+  head.revision = Revision(reader.varint());
+  head.type = reader.u8();
   Tables& tables = machine_->tables_;
-  if (!reader.ok() || number >= tables.count() || key.size() > kKeyBytesMax || !revision ||
-      revision > revision_ || type > store::Entry::kTypeMax || value.size() > kValueBytesMax) {
+  if (!reader.ok() || number >= tables.count() || head.key.size() > kKeyBytesMax ||
+      !head.revision || head.revision > revision_) {
     return "bad entry";
   }
-  Tables::Table& table = *tables.all()[number];
-  const store::Key name = tables.key(key);
-  if (tables.find(table, name) != nullptr) return "a key twice";
-  tables.restore(table, name, value, revision, type, end);
+  if (head.type != 0 && version_ != kStateVersion) return "a type of a later version";
+  head.table = tables.all()[number].get();
+  return tables.find(*head.table, tables.key(head.key)) == nullptr ? nullptr : "a key twice";
+}
+
+const char* StateLoader::read_entry(Reader& reader, const std::optional<End>& end) {
+  EntryHead head{};
+  if (const char* const wrong = read_entry_head(reader, head)) return wrong;
+  const std::string_view value = reader.bytes();
+  if (!reader.ok() || value.size() > kValueBytesMax) return "bad entry";
+  if (!value::is_valid_inline(head.type, value)) return "a value that is not of its type";
+  Tables& tables = machine_->tables_;
+  tables.restore(*head.table, tables.key(head.key), value, head.revision, head.type, end);
+  return nullptr;
+}
+
+const char* StateLoader::read_tree(Reader& reader) {
+  if (version_ != kStateVersion) return "an item of a later version";
+  std::optional<End> end;
+  if (reader.flag()) end = read_expiry(reader);
+  EntryHead head{};
+  if (const char* const wrong = read_entry_head(reader, head)) return wrong;
+  const uint64_t count = reader.varint();
+  const uint64_t digest = reader.u64();
+  if (!reader.ok() || !is_tree_type(head.type) || count == 0 || count > tree::kElementsMax) {
+    return "bad tree";
+  }
+  tree_ = {.table = head.table,
+           .key = std::string(head.key),
+           .revision = head.revision,
+           .type = head.type,
+           .end = end,
+           .count = count,
+           .digest = digest,
+           .draft = &drafts_.create(value::order_of(value::kind_of(head.type)))};
+  return nullptr;
+}
+
+const char* StateLoader::read_elements(Reader& reader) {
+  RAM_CHECK(tree_.has_value());
+  const OpenTree& tree = *tree_;
+  const tree::Version& so_far = tree.draft->version();
+  const uint64_t count = reader.varint();
+  if (count == 0 || count > kRunElementsMax) return "bad elements";
+  if (count > tree.count - so_far.count()) return "too many elements";
+  run_.clear();
+  while (run_.size() < count) run_.push_back(read_element(reader, value::kind_of(tree.type)));
+  if (!reader.ok()) return "bad elements";
+  if (!tree.draft->append(run_)) return "elements out of order, twice, or without a valid score";
+  if (so_far.count() < tree.count) return nullptr;
+
+  if (so_far.digest() != tree.digest) return "the digest of a tree is wrong";
+  Tables& tables = machine_->tables_;
+  tables.restore(*tree.table, tables.key(tree.key), *tree.draft, tree.revision, tree.type,
+                 tree.end);
+  tree_.reset();
+  drafts_.clear();
   return nullptr;
 }
 

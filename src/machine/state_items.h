@@ -18,12 +18,16 @@ enum class StateItem : uint8_t {
   kClock = 7,
   kEnding = 8,
   kMarks = 9,
+  kTree = 10,
+  kElements = 11,
 };
 
 inline constexpr uint8_t kStateVersionOfLevelZero = 1;
-inline constexpr uint8_t kStateVersion = 2;
+inline constexpr uint8_t kStateVersionOfLevelOne = 2;
+inline constexpr uint8_t kStateVersion = 3;
 constexpr uint8_t state_version_of(Level level) {
-  return level == kLevelZero ? kStateVersionOfLevelZero : kStateVersion;
+  if (level == kLevelZero) return kStateVersionOfLevelZero;
+  return level == kLevelOne ? kStateVersionOfLevelOne : kStateVersion;
 }
 
 }  // namespace ram::machine
