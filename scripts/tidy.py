@@ -21,8 +21,8 @@ import sys
 
 COLUMNS = 100
 
-# What each layer may include of ours. `status` is the vocabulary: ram/status.h, ram/severity.h and
-# ram/version.h, and ram/view.h; `public` is all of include/ram.
+# What each layer may include of ours. `status` is the vocabulary: ram/status.h, ram/severity.h,
+# ram/version.h, ram/view.h and ram/score_range.h; `public` is all of include/ram.
 # `node` is what the simulator runs, `runtime` what puts it on real sockets.
 LAYERS = {
     "include": {"public"},
@@ -82,7 +82,7 @@ FOLDERS = {
 # Headers of others: which layers may include them, and whether only their .cc files may.
 THIRD_PARTY = [
     (r"(spdlog|fmt)/", {"base"}, False),
-    (r"boost/", {"store", "machine"}, False),
+    (r"boost/", {"store", "machine", "resp"}, False),
     (r"xxhash\.h", {"base", "tree", "store", "machine", "net", "script"}, True),
     (r"raft(\.h|/)", {"consensus"}, True),
     (r"uv(\.h|/)", {"net"}, True),
@@ -245,7 +245,8 @@ def check_includes(path, text, files):
             yield from check_folders(path, number, ours)
             other = layer_of(ours)
             if other == "include":
-                is_vocabulary = ours.endswith(("/status.h", "/severity.h", "/version.h", "/view.h"))
+                is_vocabulary = ours.endswith(
+                    ("/status.h", "/severity.h", "/version.h", "/view.h", "/score_range.h"))
                 fine = "public" in allowed or (is_vocabulary and "status" in allowed)
             else:
                 fine = other in allowed or (other == "resp_fake" and is_test(path))

@@ -1,7 +1,7 @@
 ram_layer(NAME api
   SOURCES async.cc attempt.cc batch.cc lock.cc memory_limit.cc moment.cc node.cc reads.cc
           reservation.cc snapshot.cc table.cc table_expiry.cc table_update.cc transact.cc
-          watch.cc
+          set.cc sorted_set.cc watch.cc
           collection.cc hash.cc
   DEPENDS runtime node machine value store changes channels owners base)
 # Alone, its helpers have one caller each and are inlined: tests/cost, "encode a SET".

@@ -32,6 +32,8 @@ static RowsByNumber all_family_rows() {
   rows.fill(&rows::kOperations[0]);
   RAM_OPERATIONS(generic_operations);
   RAM_OPERATIONS(hash_operations);
+  RAM_OPERATIONS(set_operations);
+  RAM_OPERATIONS(sorted_set_operations);
   return rows;
 }
 

@@ -3,7 +3,7 @@ if(NOT TARGET ram OR NOT RAM_TESTS)
   return()
 endif()
 foreach(part IN ITEMS access transcripts differential clients deadlines events import ioredis
-                      listeners messages migration own scripts sentinel three_nodes tracking
+                      listeners messages migration own scripts sentinel sets three_nodes tracking
                       watches)
   ram_script_test(NAME resp_${part}
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py

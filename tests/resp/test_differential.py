@@ -399,6 +399,8 @@ class Differential(unittest.TestCase):
 
         for mine, redis in zip(ours.call("COMMAND", "INFO", *names),
                                theirs.call("COMMAND", "INFO", *names), strict=True):
+            if mine[0] in (b"zrank", b"zrevrank"):
+                redis[1] = -3  # WITHSCORE, as in Redis 7.2
             with self.subTest(mine[0]):
                 self.assertEqual(described(mine), described(redis))
                 # Scripts cannot read or reset the slow log.

@@ -1,6 +1,8 @@
 ram_folder(
   SOURCES bits.cc commands_bitfield.cc commands_bits.cc commands_expiry.cc commands_float.cc
           commands_keys.cc commands_lcs.cc commands_object.cc commands_ranges.cc commands_rename.cc
+          combination.cc commands_combinations.cc commands_sets.cc commands_sorted_set_ranges.cc
+          commands_sorted_sets.cc sorted_set_pops.cc
           commands_restore.cc commands_strings.cc commands_strings_set.cc edits.cc expiry_args.cc
           collections.cc commands_hashes.cc floats.cc
   TESTS commands_expiry_test.cc commands_lcs_test.cc)

@@ -26,6 +26,11 @@ std::vector<Family> all_families() {
   RAM_FAMILY(kBitmap, bit_commands);
   RAM_FAMILY(kBitmap, bitfield_commands);
   RAM_FAMILY(kHash, hash_commands);
+  RAM_FAMILY(kSet, set_commands);
+  RAM_FAMILY(kSet, set_combination_commands);
+  RAM_FAMILY(kSortedSet, sorted_set_commands);
+  RAM_FAMILY(kSortedSet, sorted_set_range_commands);
+  RAM_FAMILY(kSortedSet, sorted_set_combination_commands);
   RAM_FAMILY(kGeneric, key_commands);
   RAM_FAMILY(kGeneric, expiry_commands);
   RAM_FAMILY(kGeneric, rename_commands);

@@ -68,6 +68,17 @@ def equal(ours: Reply, theirs: Reply, _: Any = None) -> bool:
     return ours == theirs
 
 
+def without_negative_zero(reply: Reply) -> Reply:
+    if reply.is_aggregate():
+        return Reply(reply.kind, tuple(map(without_negative_zero, reply.value)))
+    return Reply(reply.kind, b"0") if reply.value == b"-0" else reply
+
+
+def equal_scores(ours: Reply, theirs: Reply, _: Any) -> bool:
+    """Whether Redis keeps the sign of the score -0 depends on the size of the sorted set."""
+    return ours == theirs or without_negative_zero(ours) == without_negative_zero(theirs)
+
+
 def grouped(items: Any, width: int) -> collections.Counter[Any]:
     return collections.Counter(tuple(items[at:at + width]) for at in range(0, len(items), width))
 

@@ -11,13 +11,14 @@ from .replies import Command, Reply, Words, equal, read_reply, shown
 from .sequences import FAMILIES, Batch
 
 # ARGV is the protocol, and then for each command the number of its words and those words.
+# RESP3's null is nil in Lua, which would end the list.
 SCRIPT = """
 redis.setresp(tonumber(ARGV[1]))
 local replies, at = {}, 2
 while at <= #ARGV do
   local last = at + ARGV[at]
   local reply = redis.pcall(unpack(ARGV, at + 1, last))
-  replies[#replies + 1] = reply or false
+  replies[#replies + 1] = reply == nil and {ok = 'null'} or reply
   at = last + 1
 end
 return replies
@@ -80,7 +81,8 @@ class Server:
             (whole,) = ask(("EVAL", SCRIPT, 0, protocol, *arguments))
             queued = [whole] * len(requests)
         if whole.is_aggregate():
-            return list(whole.value)
+            return [Reply(b"_", None) if reply == (b"+", b"null") else reply
+                    for reply in whole.value]
         return [reply if reply.is_error() else whole for reply in queued]
 
 
