@@ -307,10 +307,6 @@ class Differential(unittest.TestCase):
                       (0, payload, "FREQ", "1", "IDLETIME", "1"), (0,), (0, payload, "FREQ", "1"),
                       (0, payload, "REPLACE", "IDLETIME", "9")):
             self.same("RESTORE", "k", *words)
-        self.theirs.ask("RPUSH", "list", "a")
-        payload = self.theirs.ask("DUMP", "list").split(b"\r\n", 1)[1][:-2]
-        self.assertEqual(self.ours.ask("RESTORE", "list", 0, payload),
-                         b"-ERR this is not a string; values of ram are strings\r\n")
 
     def test_what_has_ended_is_nowhere(self):
         self.same("SET", "stays", "1")

@@ -12,6 +12,8 @@ import subprocess
 import tempfile
 import unittest
 
+import redis
+
 import redis_files
 import support
 from redis_files import FUTURE, connect, contents
@@ -33,6 +35,17 @@ def string(text):
 def rdb(*items):
     """A file as a server with `rdbchecksum no` writes it."""
     return b"".join((b"REDIS0012", *items, b"\xff", bytes(8)))
+
+
+def sealed(data):
+    """A payload of DUMP."""
+    data += b"\x0c\0"
+    checksum = 0
+    for byte in data:
+        checksum ^= byte
+        for _ in range(8):
+            checksum = checksum >> 1 ^ (0x95ac9329ac4bc9b5 if checksum & 1 else 0)
+    return data + struct.pack("<Q", checksum)
 
 
 def expiring(deadline, key):
@@ -76,9 +89,13 @@ class Import(unittest.TestCase):
     def assert_has(self, expected, node=None):
         found = contents((node or self.node).client_port, expected.parent.name == "redis6")
         wanted = json.loads(expected.read_text(encoding="ascii"))
+        kinds = [kind for kind, name in (  # UNTIL-KINDS
+            ("string", "get"), ("hash", "hset"), ("set", "sadd"), ("zset", "zadd"),  # UNTIL-KINDS
+            ("list", "rpush"), ("stream", "xadd"))  # UNTIL-KINDS
+            if self.run_in_ram("COMMAND", "INFO", name) != [None]]  # UNTIL-KINDS
         wanted = {key: wanted[key] for key in wanted  # UNTIL-KINDS
-                  if key != "functions" and wanted[key][0][0] == "string"}  # UNTIL-KINDS
-        found = {key: found[key] for key in wanted}  # UNTIL-KINDS
+                  if key != "functions" and wanted[key][0][0] in kinds}  # UNTIL-KINDS
+        found = {key: found.get(key) for key in wanted}  # UNTIL-KINDS
         self.assertEqual(found, wanted)
 
     def test_loads_the_snapshot_of_every_server(self):
@@ -101,6 +118,132 @@ class Import(unittest.TestCase):
             self.load("-", piped=(SAVED / "redis8" / "dump.rdb").read_bytes())
         self.assertEqual(self.run_in_ram("GETDEL", "mine"), b"stays")
         self.assert_has(SAVED / "redis8" / "rdb.json")
+
+    def test_names_and_counts_what_ram_lacks(self):
+        field_ttls = "3 TTL of a hash field (the field itself is loaded, and does not expire)"
+        producer = "1 deduplication id of XADD IDMP"
+        for source, named in (
+                ("valkey9/newer.rdb", [field_ttls]), ("valkey9/newer", [field_ttls]),
+                ("redis8/newer.rdb", [field_ttls, producer, "1 of type array",
+                                      "1 of type vectorset (ram has no modules)"]),
+                ("redis8/newer", [field_ttls, producer, "1 ARSET", "1 VADD", "1 XNACK"])):
+            with self.subTest(source):
+                self.clear()
+                said = self.load(SAVED / source, code=1)
+                for what in named:
+                    self.assertIn(what, said)
+                self.assertEqual(self.run_in_ram("MGET", "before", "after"), [b"1", b"1"])
+                self.assertEqual(self.run_in_ram("HMGET", "packed", "a", "b"), [b"1", b"2"])
+                self.assertEqual(self.run_in_ram("HLEN", "plain"), 3)
+
+    def test_a_field_that_has_expired_is_not_loaded_from_a_snapshot(self):
+        fields = (length(later) + string(name) + string(b"1") for later, name in
+                  ((1, b"expired"), (0, b"lasting")))
+        self.load(self.write(rdb(b"\x18", string(b"h"), struct.pack("<q", PAST), b"\2", *fields)))
+        self.assertEqual(self.run_in_ram("HKEYS", "h"), [b"lasting"])
+
+    def test_a_huge_key_needs_no_more_memory_than_a_small_one(self):
+        def peak_kib(fields):
+            file = self.directory / "dump.rdb"
+            with open(file, "wb") as out:
+                out.write(b"REDIS0012\4" + string(b"h") + length(fields))
+                out.writelines(string(b"%d" % (i % 10)) + string(b"v" * 20_000)
+                               for i in range(fields))
+                out.write(b"\0" + string(b"too large") + string(bytes(fields * 10_000)))
+                out.write(b"\xff" + bytes(8))
+            # A child inherits the peak of its parent, so ask the kernel while the load runs.
+            with Relay(self.node) as relay, subprocess.Popen(
+                    [nodes.BINARY, "load", file, relay.address], stdout=subprocess.DEVNULL) as load:
+                try:
+                    relay.accept()
+                    relay.hold_exec(2)
+                    status = pathlib.Path(f"/proc/{load.pid}/status").read_text(encoding="ascii")
+                finally:
+                    load.kill()
+            return int(status.split("VmHWM:")[1].split()[0])
+        self.assertLess(peak_kib(2_000), peak_kib(200) + 12_000)
+
+    def test_commands_that_are_too_much_for_one_transaction_are_split(self):
+        self.load(self.write(support.encode("SETRANGE", "a", 12 << 20, "x") + b"".join(
+            support.encode("COPY", "a", name) for name in "bcd") + support.encode("INCR", "n")))
+        self.assertEqual(self.run_in_ram("STRLEN", "d"), (12 << 20) + 1)
+        self.assertEqual(self.run_in_ram("GET", "n"), b"1")
+
+    def start_redis_7(self, *files):
+        for file in files:
+            shutil.copy(file, self.directory)
+        return self.enterContext(redis_files.server(self.redis_7, self.directory))
+
+    def test_copies_every_type_from_a_running_redis(self):
+        port = self.start_redis_7(self.servers[-1] / "dump.rdb")
+        self.run_in_ram("SET", "list:long", "a string")
+        self.load(f"redis://127.0.0.1:{port}")
+        self.assert_has(self.servers[-1] / "rdb.json")
+
+    def test_restores_the_payloads_of_every_server(self):
+        for server in self.servers:
+            wanted = json.loads((server / "rdb.json").read_text(encoding="ascii"))
+            payloads = json.loads((server / "payloads.json").read_text(encoding="ascii"))
+            with self.subTest(server.name), connect(self.node.client_port) as client:
+                for key, payload in payloads.items():
+                    if not key.startswith(("hash",)):  # UNTIL-KINDS
+                        continue  # UNTIL-KINDS
+                    self.run_in_ram("RESTORE", "k", 0, bytes.fromhex(payload), "REPLACE")
+                    self.assertEqual(redis_files.value_of(client, "k", server.name != "redis6"),
+                                     wanted[f"0 {key}"][0], key)
+
+    def test_redis_and_valkey_restore_the_payloads_of_ram(self):
+        self.load(self.servers[-1] / "dump.rdb")
+        self.run_in_ram("HSET", "hash:large", *(f"{i:060}" for i in range(20_000)))
+        # More servers, such as conda-forge's, can be named in this variable.
+        programs = [self.redis_7, *os.environ.get("RAM_REDIS_SERVERS", "").split()]
+        for program in programs:
+            with self.subTest(program), redis_files.server(program, self.directory) as port, \
+                    connect(port) as theirs, connect(self.node.client_port) as ours:
+                theirs.execute_command("CONFIG", "SET", "sanitize-dump-payload", "yes")
+                for key in self.run_in_ram("KEYS", "*"):
+                    theirs.execute_command("RESTORE", key, 0, self.run_in_ram("DUMP", key))
+                    self.assertEqual(redis_files.value_of(theirs, key),
+                                     redis_files.value_of(ours, key), key)
+
+    def test_dump_and_restore_in_transactions_and_scripts(self):
+        run = self.run_in_ram
+        for fields in (2, 20_000):
+            run("DEL", "h", "copy")
+            run("HSET", "h", *range(fields))
+            payload = run("DUMP", "h")
+            self.assertEqual(run("EVAL", "return redis.call('DUMP', KEYS[1])", 1, "h"), payload)
+            with connect(self.node.client_port).pipeline() as multi:
+                multi.execute_command("DUMP", "h")
+                multi.execute_command("RESTORE", "copy", FUTURE, payload, "ABSTTL")
+                multi.execute_command("RESTORE", "h", 0, payload)
+                multi.execute_command("RESTORE", "h", PAST, payload, "ABSTTL", "REPLACE")
+                dumped, restored, busy, expired = multi.execute(raise_on_error=False)
+            self.assertEqual((dumped, restored, expired), (payload, b"OK", b"OK"))
+            self.assertIn("BUSYKEY", str(busy))
+            self.assertEqual([run("HLEN", "copy"), run("PEXPIRETIME", "copy"), run("EXISTS", "h")],
+                             [fields // 2, FUTURE, 0])
+
+    def test_restore_is_one_keyspace_event(self):
+        self.run_in_ram("HSET", "h", *range(5_000))
+        self.run_in_ram("CONFIG", "SET", "notify-keyspace-events", "KA")
+        self.addCleanup(self.run_in_ram, "CONFIG", "SET", "notify-keyspace-events", "")
+        with support.Raw(self.node.client_port) as listener:
+            listener.ask("SUBSCRIBE", "__keyspace@0__:h")
+            self.run_in_ram("RESTORE", "h", 100_000, self.run_in_ram("DUMP", "h"), "REPLACE")
+            self.run_in_ram("PERSIST", "h")
+            self.assertEqual([listener.reply().split()[-1] for _ in range(2)],
+                             [b"restore", b"persist"])
+
+    def test_restore_changes_nothing_if_it_cannot_restore_everything(self):
+        self.run_in_ram("SET", "k", "stays")
+        field = string(b"f") + string(b"v")
+        for data, why in ((b"\4\0", "Bad data format"), (b"\4\2" + field, "Bad data format"),
+                          (b"\x18" + struct.pack("<q", FUTURE) + b"\1\1" + field, "HPERSIST"),
+                          (b"\x1c\0\0", "of type array")):
+            with self.assertRaisesRegex(redis.ResponseError, why):
+                self.run_in_ram("RESTORE", "k", 0, sealed(data), "REPLACE")
+            self.assertEqual(self.run_in_ram("GET", "k"), b"stays")
 
     def directory_of(self, base, *logs):
         parts = self.directory / "it's a backup"

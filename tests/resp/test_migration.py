@@ -164,12 +164,13 @@ class Migration(unittest.TestCase):
         first.set("large", b"v" * (9 << 20))
         first.set("too large", b"v" * (17 << 20))
         first.hset("hash", "a", "1")
-        first.rpush("list", "a")
+        first.hset("hash", "too large", b"v" * (17 << 20))
         other.set("k0", "other")
         told = self.load(f"redis://127.0.0.1:{self.server.port}", code=1)
-        self.assertIn("1 of type hash, 1 of type list, 1 too large", told)
-        self.assertIn("3004 writes", told)
-        self.assertEqual(self.ram().dbsize(), 3_003)
+        self.assertIn("not loaded: 2 too large", told)
+        self.assertIn("3006 writes", told)
+        self.assertEqual(self.ram().dbsize(), 3_004)
+        self.assertEqual(self.ram().hgetall("hash"), {b"a": b"1"})
         self.assertEqual(self.ram().get("all bytes"), bytes(range(256)))
         self.assertEqual(self.ram().pexpiretime("ends"), 4_102_444_800_123)
         self.assertEqual(self.ram().get("large"), b"v" * (9 << 20))
@@ -180,7 +181,7 @@ class Migration(unittest.TestCase):
             for i in range(5_000):
                 writes.set(f"k{i}", i)
                 if i % 10 == 0:
-                    writes.hset(f"h{i}", "a", "1")
+                    writes.set(f"{i:065536}", "its name is too long")
             writes.execute()
         relay = self.enterContext(Relay(self.node))
         words = [nodes.BINARY, "load", f"redis://127.0.0.1:{self.server.port}", relay.address]
@@ -194,7 +195,7 @@ class Migration(unittest.TestCase):
                 load.kill()
                 load.wait()
         relay.pass_all()
-        self.assertIn("not loaded: 500 of type hash\n", load.stderr.read())
+        self.assertIn("not loaded: 500 too large (docs/reference/limits.md)\n", load.stderr.read())
         self.assertEqual(load.wait(), 1)
         self.assertEqual(self.ram().dbsize(), 5_000)
 
@@ -227,12 +228,12 @@ class Migration(unittest.TestCase):
             b"*1\r\n$8\r\nFLUSHALL\r\n#TS:1766308003\r\n"
             b"*1\r\n$5\r\nMULTI\r\n*3\r\n$3\r\nSET\r\n$1\r\nn\r\n$1\r\n1\r\n"
             b"*2\r\n$4\r\nINCR\r\n$1\r\nn\r\n*1\r\n$4\r\nEXEC\r\n"
-            b"*4\r\n$4\r\nHSET\r\n$1\r\nh\r\n$1\r\na\r\n$1\r\n1\r\n"
+            b"*4\r\n$4\r\nVADD\r\n$1\r\nh\r\n$1\r\na\r\n$1\r\n1\r\n"
             b"*3\r\n$9\r\nPEXPIREAT\r\n$1\r\nn\r\n$13\r\n4102444800123\r\n"
             b"*1\r\n$5\r\nMULTI\r\n*3\r\n$3\r\nSET\r\n$1\r\nn\r\n$1\r\n9\r\n*3\r\n$3\r\nSE")
         self.ram().set("mine", "stays")
         told = self.load(file, code=1)
-        self.assertIn("1 HSET (not supported by ram yet: values are strings)", told)
+        self.assertIn("1 VADD (unknown)", told)
         self.assertEqual(sorted(self.ram().keys()), [b"mine", b"n"])
         self.assertEqual(self.ram().get("n"), b"2")
         self.assertEqual(self.ram().pexpiretime("n"), 4_102_444_800_123)

@@ -346,7 +346,7 @@ int load_redis(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   if (copied.ok()) copied = target.end();
   progress.clear();
   if (!copied.ok()) return stopped(flags, target, copied);
-  Counts left_out = copy.left_out();
+  Counts left_out = copy.latest_left_out();
   if (flags.users) copy_users(flags, *redis, target, left_out);
   const int told = end(flags, target, std::move(left_out));
   for (const std::string& gap : gaps) note("load", flags.source + " may be incomplete: " + gap);

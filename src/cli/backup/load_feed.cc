@@ -1,7 +1,6 @@
 #include "cli/backup/load_feed.h"
 
 #include <array>
-#include <chrono>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "base/ascii.h"
 #include "cli/backup/load_newer.h"
 #include "cli/backup/load_tables.h"
+#include "cli/common/wall_clock.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/missing_commands.h"
@@ -60,11 +60,6 @@ std::string origin_of(const FileCommand& command) {
   return origin;
 }
 
-int64_t wall_ms_now() {
-  const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return std::chrono::duration_cast<std::chrono::milliseconds>(now).count();
-}
-
 }  // namespace
 
 bool changes_whole_tables(resp::Words words) {
@@ -75,7 +70,7 @@ Feed::Feed(LoadSink& sink, Options options)
     : sink_(sink),
       options_(options),
       is_snapshot_(options.survey != nullptr && !options.survey->source.has_log),
-      began_ms_(wall_ms_now()),
+      began_ms_(wall_ms()),
       deadlines_(sink) {}
 
 Status Feed::take(FileCommand command, bool in_dump) {

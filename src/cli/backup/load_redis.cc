@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <cstdlib>
 #include <sstream>
@@ -14,8 +15,10 @@
 #include "base/limits.h"
 #include "base/saved_text.h"
 #include "cli/backup/load_redis_check.h"
+#include "cli/common/wall_clock.h"
 #include "resp/protocol/dump_format.h"
 #include "resp/protocol/numbers.h"
+#include "resp/registry/command_table.h"
 
 namespace ram::cli {
 namespace {
@@ -199,7 +202,7 @@ Status RedisCopy::run(const std::string& table, const std::function<Status()>& s
       return copied;
     }
   }
-  return {};
+  return table.empty() ? copy_functions() : Status();
 }
 
 Result<std::vector<std::string>> RedisCopy::tables() {
@@ -257,6 +260,7 @@ Status RedisCopy::copy_table(const std::string& table, std::string cursor,
   if (const auto selected = redis_.call({"SELECT", table}); !selected.ok()) {
     return selected.status();
   }
+  table_ = table;
   do {
     place_ = table_in_place(table) + ":" + cursor;
     // No sooner: who goes on from the place before would count them again.
@@ -266,100 +270,118 @@ Status RedisCopy::copy_table(const std::string& table, std::string cursor,
     const Result<RespValue> scanned = redis_.call({"SCAN", cursor, "COUNT", kScanCount});
     if (!scanned.ok()) return scanned.status();
     if (scanned->items.size() != 2) return unexpected("SCAN");
-    if (Status copied = copy_keys(table, scanned->items[1].items); !copied.ok()) return copied;
+    if (Status copied = copy_keys(scanned->items[1].items, seen); !copied.ok()) return copied;
     cursor = scanned->items[0].text;
     if (Status stopped = seen(); !stopped.ok()) return stopped;
   } while (cursor != "0");
   return {};
 }
 
-Status RedisCopy::copy_keys(const std::string& table, const std::vector<RespValue>& keys) {
-  if (keys.empty()) return {};
-  keys_ += keys.size();
+Status RedisCopy::copy_keys(const std::vector<RespValue>& names,
+                            const std::function<Status()>& seen) {
+  if (names.empty()) return {};
+  keys_ += names.size();
   if (has_end_times_) {
     std::string request;
-    resp::append_command(request, {"PEXPIRETIME", keys.front().text});
+    resp::append_command(request, {"PEXPIRETIME", names.front().text});
     const auto known = redis_.call_all(request, 1);
     if (!known.ok()) return known.status();
     has_end_times_ = known->front().kind == Kind::kInteger;
   }
   std::string requests;
-  for (const RespValue& key : keys) {
-    resp::append_command(requests, {"STRLEN", key.text});
-    resp::append_command(requests, {has_end_times_ ? "PEXPIRETIME" : "PTTL", key.text});
+  for (const RespValue& name : names) {
+    resp::append_command(requests, {"STRLEN", name.text});
+    resp::append_command(requests, {has_end_times_ ? "PEXPIRETIME" : "PTTL", name.text});
   }
-  const auto replies = redis_.call_all(requests, 2 * keys.size());
+  const auto replies = redis_.call_all(requests, 2 * names.size());
   if (!replies.ok()) return replies.status();
+  const int64_t time_base = has_end_times_ ? 0 : wall_ms();
 
-  std::vector<Key> strings;
-  std::vector<std::string> others;
+  std::vector<RedisKey> strings;
+  std::vector<RedisKey> others;
   size_t bytes = 0;
-  for (size_t i = 0; i < keys.size(); ++i) {
+  for (size_t i = 0; i < names.size(); ++i) {
     const RespValue& size = (*replies)[2 * i];
     const RespValue& end = (*replies)[2 * i + 1];
-    if (size.kind == Kind::kError && size.text.starts_with("WRONGTYPE")) {
-      others.push_back(keys[i].text);
-      continue;
-    }
-    if (size.kind != Kind::kInteger || end.kind != Kind::kInteger) {
-      count_unreadable(size.kind != Kind::kInteger ? size : end);
+    const bool is_string = !size.text.starts_with("WRONGTYPE");
+    const RespValue& refusal = is_string && size.kind != Kind::kInteger ? size : end;
+    if (refusal.kind != Kind::kInteger) {
+      left_out(unreadable_because(refusal));
       continue;
     }
     const auto value_bytes = static_cast<size_t>(size.integer);
-    if (value_bytes > kValueBytesMax || keys[i].text.size() > kKeyBytesMax) {
-      ++left_out_["too large (docs/reference/limits.md)"];
+    if (value_bytes > kValueBytesMax || names[i].text.size() > kKeyBytesMax) {
+      left_out(resp::rdb::kTooLarge);
       continue;
     }
     if (bytes + value_bytes > kValueBytesAtOnce) {
-      if (Status copied = copy_values(table, strings); !copied.ok()) return copied;
-      strings.clear();
+      if (Status copied = copy_strings(std::exchange(strings, {})); !copied.ok()) return copied;
       bytes = 0;
     }
     bytes += value_bytes;
-    const bool ends = end.integer >= 0;
-    strings.push_back({.name = keys[i].text,
-                       .end = !ends            ? ""
-                              : has_end_times_ ? "PXAT"
-                                               : "PX",
-                       .when = std::to_string(std::max<int64_t>(end.integer, 1))});
+    RedisKey key{.name = names[i].text};
+    if (end.integer >= 0) key.deadline = time_base + end.integer;
+    (is_string ? strings : others).push_back(std::move(key));
   }
-  if (Status copied = copy_values(table, strings); !copied.ok()) return copied;
-  return count_others(others);
+  if (Status copied = copy_strings(strings); !copied.ok()) return copied;
+  return copy_collections(std::move(others), seen);
 }
 
-Status RedisCopy::copy_values(const std::string& table, const std::vector<Key>& keys) {
+Status RedisCopy::copy_strings(const std::vector<RedisKey>& keys) {
   std::string requests;
-  for (const Key& key : keys) resp::append_command(requests, {"GET", key.name});
+  for (const RedisKey& key : keys) resp::append_command(requests, {"GET", key.name});
   const auto values = redis_.call_all(requests, keys.size());
   if (!values.ok()) return values.status();
+  resp::rdb::KeyCommands commands(*this);
   for (size_t i = 0; i < keys.size(); ++i) {
     const RespValue& value = (*values)[i];
-    if (value.kind == Kind::kError) count_unreadable(value);
-    if (value.kind != Kind::kText) continue;  // it has gone meanwhile
-    std::vector<std::string_view> words = {"SET", keys[i].name, value.text};
-    if (!keys[i].end.empty()) words.insert(words.end(), {keys[i].end, keys[i].when});
-    if (Status written = target_.write(table, words, place_, ""); !written.ok()) return written;
+    if (value.kind == Kind::kError) left_out(unreadable_because(value));
+    // Null: it was deleted meanwhile.
+    if (value.kind == Kind::kText) commands.string(keys[i].name, value.text, keys[i].deadline);
   }
-  return {};
+  return written_;
 }
 
-Status RedisCopy::count_others(const std::vector<std::string>& names) {
+Status RedisCopy::copy_collections(std::vector<RedisKey> keys,
+                                   const std::function<Status()>& seen) {
   std::string requests;
-  for (const std::string& name : names) resp::append_command(requests, {"TYPE", name});
-  const auto types = redis_.call_all(requests, names.size());
+  for (const RedisKey& key : keys) resp::append_command(requests, {"TYPE", key.name});
+  const auto types = redis_.call_all(requests, keys.size());
   if (!types.ok()) return types.status();
-  for (const RespValue& type : *types) {
-    if (type.kind == Kind::kError) {
-      count_unreadable(type);
-    } else {
-      ++left_out_["of type " + type.text];
-    }
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const RespValue& type = (*types)[i];
+    if (type.kind == Kind::kError) left_out(unreadable_because(type));
+    keys[i].type = type.kind == Kind::kError ? "none" : type.text;
   }
-  return {};
+  // A failure of the target must not be taken for a refusal of the source.
+  const Status copied = values_.copy(
+      keys, [&] { return written_.ok() ? seen() : Status::unavailable(written_.message()); });
+  return written_.ok() ? copied : written_;
 }
 
-void RedisCopy::count_unreadable(const RespValue& refusal) {
-  ++left_out_["that Redis does not let this user read: " + refusal.text];
+Status RedisCopy::copy_functions() {
+  const Result<RespValue> libraries = redis_.call({"FUNCTION", "LIST", "WITHCODE"});
+  if (is_refusal(libraries.status())) {
+    const Result<RespValue> info = redis_.call({"INFO", "memory"});
+    const uint64_t count = info.ok() ? number_in(info->text, "number_of_libraries:") : 0;
+    if (count > 0) left_out_["function library that Redis does not let this user list"] += count;
+    return {};
+  }
+  if (!libraries.ok()) return libraries.status();
+  for (const RespValue& library : libraries->items) {
+    if (library.items.empty()) return unexpected("FUNCTION LIST");
+    command(
+        std::array<std::string_view, 4>{"FUNCTION", "LOAD", "REPLACE", library.items.back().text});
+  }
+  return written_;
+}
+
+void RedisCopy::command(resp::Words words) {
+  const auto fits = [](std::string_view word) { return word.size() <= kValueBytesMax; };
+  if (!std::ranges::all_of(words, fits)) return left_out(resp::rdb::kTooLarge);
+  if (resp::find_command(words) == nullptr)
+    return left_out(std::string(words[0]) + " (unknown)");  // UNTIL-KINDS
+  if (written_.ok()) written_ = target_.write(table_, words, place_, "");
 }
 
 }  // namespace ram::cli

@@ -1,4 +1,4 @@
-// Copies the strings of a running Redis to a node, for `ram load redis://HOST:PORT`.
+// Copies the keys and functions of a running Redis to a node, for `ram load redis://HOST:PORT`.
 //
 // The copy uses SCAN, so Redis keeps serving. It is not a snapshot: each key is copied as it was
 // when it was read, and concurrent writes may be missed. A key keeps its expiry time, by the wall
@@ -16,6 +16,7 @@
 #include <string_view>
 #include <vector>
 
+#include "cli/backup/load_redis_values.h"
 #include "cli/backup/load_target.h"
 #include "cli/client/resp_client.h"
 #include "ram/status.h"
@@ -53,39 +54,39 @@ inline constexpr std::string_view kFirstRedisPlace = "start";
 // The server's users, each as the words of an ACL SETUSER that replaces it.
 Result<std::vector<std::vector<std::string>>> users_of_redis(RespClient& redis);
 
-class RedisCopy {
+class RedisCopy final : private resp::rdb::CommandSink {
  public:
-  RedisCopy(RespClient& redis, LoadTarget& target) : redis_(redis), target_(target) {}
+  RedisCopy(RespClient& redis, LoadTarget& target)
+      : redis_(redis), target_(target), values_(redis, *this) {}
 
-  // Copies `table`, or all tables if it is empty, starting at the target's resume position. `seen`
-  // is called periodically; an error from it stops the copy.
+  // Copies `table`, or all tables and functions if it is empty, starting at the target's resume
+  // position. `seen` is called periodically; an error from it stops the copy.
   Status run(const std::string& table, const std::function<Status()>& seen);
 
   uint64_t keys() const { return keys_; }     // seen so far
   uint64_t keys_all() const { return all_; }  // the source's total
   // Counts of the keys skipped most recently, by type or reason. The target has the earlier counts.
-  const std::map<std::string, uint64_t>& left_out() const { return left_out_; }
+  const std::map<std::string, uint64_t>& latest_left_out() const { return left_out_; }
 
  private:
-  struct Key {
-    std::string name;
-    std::string end;  // "PXAT" or "PX", with `when` as its argument; empty: no TTL
-    std::string when;
-  };
+  void command(resp::Words words) override;
+  void left_out(std::string_view what) override { ++left_out_[std::string(what)]; }
 
   Result<std::vector<std::string>> tables();
   Result<std::vector<std::string>> numbered_tables();
   Result<std::vector<std::string>> selectable_tables();
   Status copy_table(const std::string& table, std::string cursor,
                     const std::function<Status()>& seen);
-  Status copy_keys(const std::string& table, const std::vector<RespValue>& keys);
-  Status copy_values(const std::string& table, const std::vector<Key>& keys);
-  // Counts the keys in `names` as skipped, by their type.
-  Status count_others(const std::vector<std::string>& names);
-  void count_unreadable(const RespValue& refusal);
+  Status copy_keys(const std::vector<RespValue>& names, const std::function<Status()>& seen);
+  Status copy_strings(const std::vector<RedisKey>& keys);
+  Status copy_collections(std::vector<RedisKey> keys, const std::function<Status()>& seen);
+  Status copy_functions();
 
   RespClient& redis_;
   LoadTarget& target_;
+  RedisValues values_;
+  Status written_;  // the first failure of the target
+  std::string table_ = "0";
   bool has_end_times_ = true;  // the server has PEXPIRETIME (Redis 7)
   std::string place_;          // "TABLE:CURSOR" of the current keys
   uint64_t keys_ = 0;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <initializer_list>
+#include <iterator>
 #include <optional>
 #include <thread>
 #include <utility>
@@ -38,9 +39,10 @@ bool begins_with_word(std::string_view line, std::initializer_list<std::string_v
   return std::ranges::find(words, first) != words.end();
 }
 
-// What goes into no transaction, and may be done twice: users, and a MSET that is too large.
+// What goes into no transaction, and may be done twice: users, functions, and a command that fills
+// a transaction by itself.
 bool goes_alone(const resp::Command& command, size_t bytes) {
-  return !command.has(resp::kWrite) || bytes > kTransactionBytesMax / 2;
+  return !command.is_data_command() || bytes > kTransactionBytesMax - 2 * kBytesAtOnce;
 }
 
 }  // namespace
@@ -163,6 +165,7 @@ Status LoadTarget::amend(std::string_view table, resp::Words words) {
 Status LoadTarget::enqueue(Write write) {
   waiting_bytes_ += write.bytes.size();
   waiting_words_ += write.words;
+  write.place = reached_;
   waiting_.push_back(std::move(write));
   const bool full = waiting_.size() >= kWritesAtOnce || waiting_bytes_ >= kBytesAtOnce ||
                     waiting_words_ >= kWordsAtOnce;
@@ -180,7 +183,9 @@ Status LoadTarget::flush() {
   for (bool is_due = !waiting_.empty(); is_due;) {
     const Counts said = not_taken_;
     const std::string next_mark = new_mark();
-    if (Status done = insist([&] { return commit(next_mark); }); !done.ok()) return done;
+    if (Status done = insist([&] { return commit(next_mark); }); !done.ok()) {
+      return std::exchange(is_refused_, false) && !waiting_.empty() ? flush_in_halves() : done;
+    }
     mark_ = next_mark;
     waiting_.clear();
     waiting_bytes_ = 0;
@@ -188,6 +193,24 @@ Status LoadTarget::flush() {
     is_due = not_taken_ != said;
   }
   return {};
+}
+
+Status LoadTarget::flush_in_halves() {
+  if (waiting_.size() == 1) {
+    count_not_taken(waiting_[0].name + ": " + why_.message(), 1, waiting_[0].origin);
+    waiting_.clear();
+    waiting_bytes_ = waiting_words_ = 0;
+    return {};
+  }
+  const auto middle = waiting_.begin() + std::ssize(waiting_) / 2;
+  std::vector<Write> later(std::make_move_iterator(middle),
+                           std::make_move_iterator(waiting_.end()));
+  waiting_.erase(middle, waiting_.end());
+  std::string reached = std::exchange(reached_, waiting_.back().place);
+  if (Status done = flush(); !done.ok()) return done;
+  reached_ = std::move(reached);
+  waiting_ = std::move(later);
+  return flush();
 }
 
 Status LoadTarget::end() {
@@ -333,7 +356,9 @@ LoadTarget::Verdict LoadTarget::read_refusal(const Replies& replies,
     return Verdict::kAgain;
   }
   if (!exec.text.starts_with("EXECABORT")) {
-    return judge(exec) == Verdict::kAgain ? Verdict::kAgain : Verdict::kOver;
+    const Verdict verdict = judge(exec);
+    is_refused_ = verdict == Verdict::kDone;
+    return is_refused_ ? Verdict::kOver : verdict;
   }
   for (const RespValue& each : replies) {
     if (&each == &exec) break;

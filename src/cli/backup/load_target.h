@@ -78,6 +78,7 @@ class LoadTarget final : public LoadSink {
     std::string name;
     std::string bytes;  // as it is sent
     std::string origin;
+    std::string place;  // where to resume after it
     size_t words = 0;
     bool is_counted = true;
   };
@@ -94,6 +95,8 @@ class LoadTarget final : public LoadSink {
   Status run(std::string_view table, resp::Words words, RespValue& reply);
 
   Status enqueue(Write write);
+  // After the node has refused the transaction as a whole, probably for its size.
+  Status flush_in_halves();
   Verdict commit(const std::string& next_mark);
   Verdict read_refusal(const Replies& replies, const std::vector<size_t>& places);
   void count(const Write& write, const RespValue& reply);
@@ -105,7 +108,8 @@ class LoadTarget final : public LoadSink {
   const std::chrono::milliseconds patience_;
   const Tell tell_;
   std::unique_ptr<RespClient> node_;
-  bool answered_ = false;  // until then, the address may not be a ram node
+  bool is_refused_ = false;  // the last transaction as a whole, for the reason in why_
+  bool answered_ = false;    // until then, the address may not be a ram node
   Status why_;
   std::string key_;
   // The value at key_: the place, a space, and random digits that change with each write. Then a

@@ -3,7 +3,6 @@
 #include <chrono>
 #include <optional>
 #include <utility>
-#include <variant>
 
 #include "access/password.h"
 #include "access/users.h"
@@ -11,6 +10,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "cli/backup/load_survey.h"
+#include "cli/common/wall_clock.h"
 #include "resp/exec/on_attempt.h"
 #include "resp/registry/access_request.h"
 #include "resp/registry/bootstrap.h"
@@ -31,10 +31,7 @@ class SystemClock final : public Clock {
   Instant now() const override {
     return Instant(std::chrono::steady_clock::now().time_since_epoch());
   }
-  WallMs wall() const override {
-    const auto now = std::chrono::system_clock::now().time_since_epoch();
-    return WallMs{std::chrono::duration_cast<std::chrono::milliseconds>(now).count()};
-  }
+  WallMs wall() const override { return WallMs{wall_ms()}; }
 };
 
 Status status_of(const resp::Command& command, std::string_view reply) {
@@ -60,7 +57,7 @@ Status add_write(const resp::Command& command, std::string_view table, resp::Wor
   resp::WriteCall call{.table = table, .words = words, .batch = batch, .clock = clock};
   std::string error;
   resp::Reply reply(error, resp::Version::k2);
-  std::get<resp::WriteHandler>(command.handler)(call, reply);
+  resp::run_write(command, call, reply);
   answer = call.answer;
   return status_of(command, error);
 }

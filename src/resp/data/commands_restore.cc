@@ -1,20 +1,80 @@
-// DUMP RESTORE: a value in Redis' own format.
+// DUMP and RESTORE: a value in Redis' own format.
+#include <memory>
 #include <optional>
 #include <string>
+#include <utility>
+#include <vector>
 
+#include "base/limits.h"
 #include "resp/data/edits.h"
 #include "resp/data/expiry_args.h"
+#include "resp/protocol/words.h"
 #include "resp/rdb/payload.h"
+#include "resp/rdb/payload_writer.h"
+#include "resp/rdb/view_export.h"
 #include "resp/registry/command_table.h"
+#include "value/operation_table.h"
 
 namespace ram::resp {
 namespace {
 namespace restore_family {
 
-void dump(ReadCall& call, Reply& reply) {
-  const std::optional<Found> found = call.get(call.words[1]);
-  found ? reply.bulk(rdb::string_payload(found->value)) : reply.null();
+// ---- DUMP ----
+
+// The payload of a collection, which is written in several turns.
+class CollectionPayload {
+ public:
+  // Returns true when the payload is complete.
+  bool advance(const ReadCall& call, const View& view) {
+    if (!is_exported_) {
+      const size_t before = writer.bytes();
+      size_t elements = 0;
+      is_exported_ = export_.advance(view, writer, [&] {
+        return ++elements < call.keys_per_turn && writer.bytes() - before < call.turn_bytes_max;
+      });
+    }
+    return is_exported_ && writer.seal_some(call.turn_bytes_max);
+  }
+
+  rdb::PayloadWriter writer;
+
+ private:
+  rdb::ViewExport export_;
+  bool is_exported_ = false;
+};
+
+void dump_collection(ReadCall& call, const View& view, Reply& reply) {
+  Progress single;
+  Progress& progress = call.progress != nullptr ? *call.progress : single;
+  if (progress.position++ == 0) progress.state = std::make_shared<CollectionPayload>();
+  auto& payload = *static_cast<CollectionPayload*>(progress.state.get());
+  call.is_paused = !payload.advance(call, view);
+  if (payload.writer.bytes() > call.reply_bytes_max) {
+    call.is_paused = false;
+    progress = {};
+    return reply.error("ERR the reply would be larger than " +
+                       std::to_string(call.reply_bytes_max) + " bytes: use ram dump, or a scan");
+  }
+  if (call.is_paused) return;
+  progress.pieces = payload.writer.take_pieces();
+  for (const std::string& piece : progress.pieces) progress.bytes += piece.size();
+  reply.raw("$" + std::to_string(progress.bytes) + "\r\n");
+  progress.pieces.back() += "\r\n";
+  progress.bytes += 2;
+  progress.position = 0;
+  progress.state.reset();
+  for (const std::string& piece : single.pieces) reply.raw(piece);
 }
+
+void dump(ReadCall& call, Reply& reply) {
+  const View view = call.find(call.words[1]);
+  if (call.progress == nullptr || call.progress->position == 0) call.count_lookup(view.exists());
+  if (!view.exists()) return reply.null();
+  if (view.kind() == Kind::kString) return reply.bulk(rdb::string_payload(view.string()));
+  dump_collection(call, view, reply);
+}
+
+// ---- RESTORE ----
 
 struct RestoreOptions {
   bool replaces = false;
@@ -44,24 +104,61 @@ RestoreOptions take_options(Args& args) {
   return options;
 }
 
-Result<std::string> string_in(std::string_view payload) {
-  struct Sink final : rdb::CommandSink {
-    void command(Words words) override {
-      if (words[0] == "SET") value = std::string(words[2]);
+constexpr std::string_view kBadData = "ERR Bad data format";
+
+// The commands that a payload stands for: one SET, or a DEL and what adds the elements.
+class RestoreCommands final : public rdb::CommandSink {
+ public:
+  void command(Words words) override {
+    if (words[0] == "HPEXPIREAT") {
+      return refuse("ERR ram has no TTLs on hash fields; remove them with HPERSIST before DUMP");
     }
-    void left_out(std::string_view what) override {
-      value = Status::invalid("ram cannot restore this payload: " + std::string(what));
+    for (const std::string_view word : words) bytes_ += word.size() + 1;
+    if (bytes_ > kTransactionBytesMax) {
+      return refuse("ERR the value is too large for one transaction, which can have " +
+                    std::to_string(kTransactionBytesMax) + " bytes; copy it with ram load");
     }
-    Result<std::string> value = Status::invalid("this is not a string; values of ram are strings");
-  } sink;
-  if (Status read = rdb::read_payload(payload, "", sink); !read.ok()) return read;
-  return std::move(sink.value);
+    commands.emplace_back(words.begin(), words.end());
+  }
+  void left_out(std::string_view what) override {
+    if (what == rdb::kTooLarge) return refuse(value_too_long());
+    refuse("ERR ram cannot restore all of this payload: " + std::string(what));
+  }
+
+  std::vector<std::vector<std::string>> commands;
+  std::string refusal;  // empty: none
+
+ private:
+  void refuse(std::string_view why) {
+    if (refusal.empty()) refusal = why;
+  }
+
+  size_t bytes_ = 0;
+};
+
+// Adds the commands to the call's batch, with one keyspace event for all. Returns false if one of
+// them is refused.
+bool add_collection(const RestoreCommands& restored, WriteCall& call) {
+  for (size_t i = 0; i < restored.commands.size(); ++i) {
+    const std::vector<std::string_view> words(restored.commands[i].begin(),
+                                              restored.commands[i].end());
+    call_it(call, i == 1 ? "g restore" : value::kNoEvent);
+    WriteCall inner{.table = call.table, .words = words, .batch = call.batch, .clock = call.clock};
+    std::string error;
+    Reply reply(error, Version::k2);
+    if (find_command(words) == nullptr) return false;  // UNTIL-KINDS
+    run_write(*find_command(words), inner, reply);
+    if (inner.answer == nullptr) return false;
+  }
+  return restored.commands.size() > 1;  // no collection is empty
 }
 
 void answer_restored(const BatchResult& result, Reply& reply) {
   if (is_beyond(result, reply)) return;
-  result.outcome == Outcome::kApplied ? reply.ok()
-                                      : reply.error("BUSYKEY Target key name already exists.");
+  if (result.outcome == Outcome::kApplied) return reply.ok();
+  reply.error(result.outcome == Outcome::kConditionFailed
+                  ? "BUSYKEY Target key name already exists."
+                  : kBadData);
 }
 
 void restore(WriteCall& call, Reply& error) {
@@ -70,28 +167,47 @@ void restore(WriteCall& call, Reply& error) {
   const int64_t time = args.to_integer(call.words[2]);
   args.require(time >= 0, "ERR Invalid TTL value, must be >= 0");
   if (!args.finish()) return;
-  const Result<std::string> value = string_in(call.words[3]);
-  if (!value.ok()) return error.error(value.status());
+  const std::string_view key = call.words[1];
+  RestoreCommands restored;
+  if (Status read = rdb::read_payload(call.words[3], key, restored); !read.ok()) {
+    return error.error(read);
+  }
+  if (!restored.refusal.empty()) return error.error(restored.refusal);
   std::optional<Until> end;
   if (time > 0) {
     end = until(time, {.in_seconds = false, .is_wall = options.is_wall}, call.clock.wall());
     if (!end) return refuse_time(call.words, error);
   }
-  if (!options.replaces) call.batch.if_absent(call.table, call.words[1]);
-  call_it(call, "g restore");
-  put_until(call, *value, end, /*keeps=*/false);
+  const bool is_string = restored.commands.front()[0] == "SET";
+  if (!is_string) {
+    // After an error the batch must be unchanged, so this is a trial.
+    Batch scratch;
+    WriteCall trial{
+        .table = call.table, .words = call.words, .batch = scratch, .clock = call.clock};
+    if (!add_collection(restored, trial)) return error.error(kBadData);
+  }
+  if (!options.replaces) call.batch.if_absent(call.table, key);
   call.answer = answer_restored;
+  if (is_string) {
+    call_it(call, "g restore");
+    return put_until(call, restored.commands.front()[2], end, /*keeps=*/false);
+  }
+  (void)add_collection(restored, call);
+  if (!end) return;
+  call_it(call, value::kNoEvent);
+  call.batch.expire(call.table, key, *end);
 }
 
 const Command kRows[] = {
-    row("dump", "key", 2, kReadonly, one_key(use::kRead), "O(n), n: the length of the value",
-        "Serializes a value in the format of Redis 6.2, for RESTORE on ram or Redis. Values above "
-        "1 MiB are not compressed.",
+    row("dump", "key", 2, kReadonly, one_key(use::kRead), "O(n), n: the size of the value",
+        "Serializes a value for RESTORE on ram, Valkey, or Redis from 6.2 on (7.0 for a stream). "
+        "Strings above 1 MiB are not compressed.",
         "bulk; null if the key is absent", dump, "0.2.0"),
     row("restore",
         "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]", -4,
-        kWrite | kDenyOom, one_key(use::kOverwrite), "O(n), n: the length of the value",
-        "Sets a key to a string that any version of Redis has dumped. `ttl` is in milliseconds, or "
+        kWrite | kDenyOom, one_key(use::kOverwrite), "O(n), n: the size of the value",
+        "Sets a key to a value that ram, Redis or Valkey has dumped. It must fit into one "
+        "transaction, and have no TTLs on hash fields. `ttl` is in milliseconds, or "
         "with ABSTTL a Unix time in milliseconds; 0 means no TTL. Unlike Redis, ram reports "
         "invalid arguments before `BUSYKEY`.",
         "OK; `BUSYKEY` if the key exists and REPLACE is not given", restore, "0.2.0")

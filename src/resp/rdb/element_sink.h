@@ -33,6 +33,9 @@ struct PendingEntry {
   bool is_deleted = false;  // the stream no longer has the entry
 };
 
+// ram has no pending entries without a consumer, as XNACK makes them, so this one gets them.
+inline constexpr std::string_view kConsumerOfReleased = "released";
+
 // A collection uses only the functions of its kind.
 class ElementSink {
  public:

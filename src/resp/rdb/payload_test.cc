@@ -71,7 +71,7 @@ TEST(RdbPayload, SaysWhatIsWrong) {
 
 TEST(RdbPayload, AStreamComesBackWithItsGroups) {
   using Fields = std::vector<std::string_view>;
-  PayloadWriter writer(/*now_ms=*/9);
+  PayloadWriter writer;
   writer.stream_entry({1, 5}, Fields{"a", "1"});
   writer.stream_entry({2, 0}, Fields{"a", "2"});
   writer.stream_entry({UINT64_MAX, 0}, Fields{"b", "3", "c", ""});
@@ -81,7 +81,8 @@ TEST(RdbPayload, AStreamComesBackWithItsGroups) {
   writer.stream_pending({.id = {2, 0}, .delivered_ms = 7, .deliveries = 2});
   writer.stream_consumer("early");
   writer.stream_pending({.id = {1, 6}, .delivered_ms = 8, .deliveries = 1});
-  EXPECT_EQ(restored(writer.finish()),
+  ASSERT_TRUE(writer.seal_some(SIZE_MAX));
+  EXPECT_EQ(restored(writer.take_pieces().at(0)),
             "DEL k\nXADD k 1-5 a 1\nXADD k 2-0 a 2\nXADD k 18446744073709551615-0 b 3 c \n"
             "XSETID k 18446744073709551615-1 ENTRIESADDED 4 MAXDELETEDID 1-6\n"
             "XGROUP CREATE k g 2-0 ENTRIESREAD -1\nXGROUP CREATECONSUMER k g late\n"

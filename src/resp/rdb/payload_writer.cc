@@ -11,6 +11,7 @@
 namespace ram::resp::rdb {
 namespace {
 
+constexpr size_t kPayloadPieceBytes = size_t{64} << 10;
 // Redis' defaults for a node of a stream.
 constexpr size_t kNodeEntriesMax = 100;
 constexpr size_t kNodeBytesMax = 4096;
@@ -69,22 +70,37 @@ void append_id(std::string& out, StreamId id) {
 }  // namespace
 
 size_t PayloadWriter::bytes() const {
-  return body_.size() + node_.entries.size() + group_bytes_;
+  return piece_bytes_ + body_.size() + node_.entries.size() + group_bytes_;
 }
 
-std::string PayloadWriter::finish() {
-  if (type_ == kStreamWithCounters) {
-    append_length(body_, groups_.size());
-    for (const Group& group : groups_) append_group(group);
+bool PayloadWriter::seal_some(size_t bytes) {
+  if (summed_pieces_ == 0) {
+    const bool is_stream = type_ == kStreamWithCounters;
+    if (is_stream) append_length(body_, groups_.size());
+    for (const Group& group : std::exchange(groups_, {})) append_group(group);
+    group_bytes_ = 0;
+    append_little_endian(body_, is_stream ? kVersionOfRedis7 : kVersionOfRedis6, 2);
+    close_piece();
+    std::string head(1, static_cast<char>(type_));
+    append_length(head, count_);
+    pieces_.front().insert(0, head);
   }
-  std::string head(1, static_cast<char>(type_));
-  append_length(head, count_);
-  body_.insert(0, head);
-  seal(body_, type_ == kStreamWithCounters ? kVersionOfRedis7 : kVersionOfRedis6);
-  return std::move(body_);
+  for (size_t summed = 0; summed_pieces_ < pieces_.size(); ++summed_pieces_) {
+    if (summed > bytes) return false;
+    checksum_ = crc64(checksum_, pieces_[summed_pieces_]);
+    summed += pieces_[summed_pieces_].size();
+  }
+  append_little_endian(pieces_.back(), checksum_, kChecksumBytes);
+  return true;
+}
+
+void PayloadWriter::close_piece() {
+  piece_bytes_ += body_.size();
+  pieces_.push_back(std::exchange(body_, {}));
 }
 
 void PayloadWriter::add(uint8_t type, std::string_view element) {
+  if (body_.size() >= kPayloadPieceBytes) close_piece();
   type_ = type;
   ++count_;
   append_string(body_, element);
@@ -180,7 +196,9 @@ void PayloadWriter::stream_consumer(std::string_view name) {
 
 void PayloadWriter::stream_pending(const PendingEntry& pending) {
   groups_.back().pending[pending.id] = pending;
-  groups_.back().consumers.back().ids += raw_id(pending.id);
+  Consumer& consumer = groups_.back().consumers.back();
+  consumer.ids += raw_id(pending.id);
+  consumer.seen_ms = std::max(consumer.seen_ms, pending.delivered_ms);
   group_bytes_ += 2 * sizeof(StreamId) + 9;
 }
 
@@ -195,7 +213,7 @@ void PayloadWriter::append_group(const Group& group) {
   append_length(body_, group.consumers.size());
   for (const Consumer& consumer : group.consumers) {
     append_string(body_, consumer.name);
-    append_little_endian(body_, static_cast<uint64_t>(now_ms_), 8);
+    append_little_endian(body_, static_cast<uint64_t>(consumer.seen_ms), 8);
     append_length(body_, consumer.ids.size() / sizeof(StreamId));
     body_ += consumer.ids;
   }

@@ -19,13 +19,13 @@ namespace ram::resp::rdb {
 
 class PayloadWriter final : public ElementSink {
  public:
-  // `now_ms` becomes the time at which a stream's consumers were last seen.
-  explicit PayloadWriter(int64_t now_ms) : now_ms_(now_ms) {}
-
   // About the size of the payload so far.
   size_t bytes() const;
-  // Call it once, after the last element.
-  std::string finish();
+  // Call it after the last element, until it returns true. Each call computes the checksum of about
+  // `bytes` more.
+  bool seal_some(size_t bytes);
+  // The payload in pieces. Requires: it is sealed.
+  std::vector<std::string> take_pieces() { return std::move(pieces_); }
 
   void hash_field(std::string_view field, std::string_view value) override;
   void set_member(std::string_view member) override;
@@ -50,6 +50,7 @@ class PayloadWriter final : public ElementSink {
   struct Consumer {
     std::string name;
     std::string ids;
+    int64_t seen_ms = 0;  // its latest delivery
   };
   struct Group {
     std::string head;
@@ -58,13 +59,18 @@ class PayloadWriter final : public ElementSink {
   };
 
   void add(uint8_t type, std::string_view element);
+  void close_piece();
   void close_node();
   void append_group(const Group& group);
 
-  const int64_t now_ms_;
   uint8_t type_ = 0;
   uint64_t count_ = 0;  // of elements, or of a stream's nodes
-  std::string body_;    // what follows that count
+  // What follows that count: full pieces, and the open one. The type and count come first at last.
+  std::vector<std::string> pieces_;
+  size_t piece_bytes_ = 0;
+  std::string body_;
+  size_t summed_pieces_ = 0;
+  uint64_t checksum_ = 0;
   Node node_;
   uint64_t entry_count_ = 0;
   StreamId first_;

@@ -23,8 +23,6 @@
 namespace ram::resp::rdb {
 namespace {
 
-// ram has no pending entries without a consumer (XNACK), so this one gets them.
-constexpr std::string_view kConsumerOfReleased = "released";
 constexpr size_t kIdBytes = 16;
 
 StreamId id_in(std::string_view bytes) {
