@@ -28,6 +28,7 @@ class Bench(unittest.TestCase):
         return json.loads(out)
 
     def test_it_asks_for_as_much_as_it_was_told(self):
+        self.node.ask("FLUSHALL")
         found = self.bench("ycsb-f", *self.addresses, "--requests", "5000", "--records", "300",
                            "--connections", "7", "--threads", "2", "--pipeline", "3")
         self.assertEqual((found["answers"], found["errors"]), (5000, 0))
@@ -35,12 +36,14 @@ class Bench(unittest.TestCase):
         self.assertEqual(found["latencies"]["read"]["count"], 5000 - changed)
         self.assertTrue(2200 < changed < 2800, changed)
         self.assertGreater(found["resident_bytes"], 3 << 20)
-        self.assertEqual(len(self.node.ask("KEYS", "bench:*")), 300)
-        self.assertEqual(self.node.ask("STRLEN", "bench:0000000299"), 1000)
+        keys = self.node.ask("KEYS", "bench:*")
+        self.assertEqual(len(keys), 300)
+        self.assertEqual([len(value) for value in self.node.ask("HVALS", keys[0])], [100] * 10)
 
     def test_records_that_come_meanwhile_are_there(self):
+        self.node.ask("FLUSHALL")
         found = self.bench("ycsb-d", self.addresses[1], "--requests", "4000", "--records", "1000")
-        self.assertEqual(self.node.ask("EXISTS", "bench:0000001000"), 1)
+        self.assertEqual(self.node.ask("DBSIZE"), 1000 + found["latencies"]["insert"]["count"])
         self.assertTrue(100 < found["latencies"]["insert"]["count"] < 300)
 
     def test_reads_that_find_nothing_are_counted(self):
@@ -49,11 +52,21 @@ class Bench(unittest.TestCase):
         self.assertEqual(self.bench(*get, "--no-fill")["misses"], 200)
         self.assertIn("200 reads found no record", nodes.run("bench", *get, "--no-fill")[1])
         self.assertEqual(self.bench(*get)["misses"], 0)
+        self.assertEqual(self.bench("ycsb-c", *get[1:], "--no-fill")["misses"], 200)
+        self.assertEqual(self.bench("ycsb-c", *get[1:])["misses"], 0)
 
     def test_ranges_are_read(self):
-        found = self.bench("ycsb-e", *self.addresses, "--requests", "1000", "--records", "500")
+        def calls(command):
+            line = self.node.ask("INFO", "commandstats").partition(b"cmdstat_%s:calls=" % command)
+            return int(line[2].partition(b",")[0] or 0)
+
+        reads = calls(b"hgetall")
+        found = self.bench("ycsb-e", self.addresses[0], "--requests", "1000", "--records", "2000")
+        scans = found["latencies"]["scan"]["count"]
         self.assertEqual(found["errors"], 0)
-        self.assertTrue(900 < found["latencies"]["scan"]["count"] < 990)
+        self.assertTrue(900 < scans < 990)
+        self.assertEqual(calls(b"ram.range"), scans)
+        self.assertAlmostEqual((calls(b"hgetall") - reads) / scans, 50, delta=8)
 
     def test_a_pause_is_seen_by_all_who_would_have_come_meanwhile(self):
         rate, seconds = 1000, 4
@@ -103,7 +116,7 @@ class Bench(unittest.TestCase):
                 (WRONG_USAGE, ("--command", "", self.addresses[0]), "is not a command"),
                 (WRONG_USAGE, ("get", self.addresses[0], "--rate", "nan"), "--rate: "),
                 (WRONG_USAGE, ("get", self.addresses[0], "--requests", "0"), "--requests"),
-                (FAILED, ("--command", "LPOP {key}", self.addresses[0], "--requests", "9"),
+                (FAILED, ("--command", "NOSUCH {key}", self.addresses[0], "--requests", "9"),
                  "all replies were errors: ERR "),
                 (FAILED, ("get", f"127.0.0.1:{nodes.free_ports(1)[0]}"), "nobody listens at")):
             got = nodes.run("bench", *arguments)

@@ -25,20 +25,41 @@ constexpr size_t kFillBytes = size_t{16} << 20;
 
 using Members = std::vector<std::vector<LoadWorker::Member>>;  // by thread
 
-// The commands that each act sends, for records of `bytes`.
-std::vector<Request> requests_of(const BenchPlan& plan) {
-  const std::string value(plan.value_bytes, 'v');
-  const Request read({"GET", "{key}"}, value);
-  const Request write({"SET", "{key}", "{value}"}, value);
-  return {read, write, write, read, Request(plan.command, value)};
+constexpr std::string_view kOrderedTable = "bench";
+
+// For a workload with scans, creates an ordered table if the servers have them.
+Result<KeyOrder> prepare_key_order(const BenchPlan& plan) {
+  if (!plan.workload.has(Act::kScan)) return KeyOrder::kNone;
+  Result<RespClient> client =
+      RespClient::connect(plan.addresses.front(), kSetupTimeout, plan.credentials);
+  if (!client.ok()) return client.status();
+  const Result<RespValue> created = client->call({"RAM.CREATE", kOrderedTable, "ORDERED"});
+  if (created.ok()) return KeyOrder::kOrderedTable;
+  if (created.status().message().find("unknown command") != std::string::npos) {
+    return KeyOrder::kSortedSet;
+  }
+  return created.status();
 }
 
-Result<Members> connect(const BenchPlan& plan) {
+// YCSB's estimate is twice the planned inserts. A run of a fixed duration plans none, and gets room
+// for as many records again. The cap bounds the draws that fall on records not yet inserted.
+uint64_t expected_inserts(const BenchPlan& plan) {
+  const uint64_t percent = plan.workload.percent[static_cast<size_t>(Act::kInsert)];
+  if (percent == 0) return 0;
+  if (plan.requests == 0) return plan.records;
+  return std::min(2 * plan.requests * percent / 100, 10 * plan.records);
+}
+
+Result<Members> connect(const BenchPlan& plan, KeyOrder order) {
   Members members(plan.threads);
   for (size_t i = 0; i < plan.connections; ++i) {
     const std::string& address = plan.addresses[i % plan.addresses.size()];
     Result<RespClient> client = RespClient::connect(address, kSetupTimeout, plan.credentials);
     if (!client.ok()) return client.status();
+    if (order == KeyOrder::kOrderedTable) {
+      const Result<RespValue> selected = client->call({"SELECT", kOrderedTable});
+      if (!selected.ok()) return selected.status();
+    }
     members[i % plan.threads].push_back({address, std::move(*client).release()});
   }
   return members;
@@ -109,10 +130,15 @@ Result<BenchResult> run_bench(
     const std::function<void(std::string_view what, uint64_t answers)>& tell) {
   const auto processes = processes_of(plan);
   if (!processes.ok()) return processes.status();
-  Result<Members> members = connect(plan);
+  const Result<KeyOrder> order = prepare_key_order(plan);
+  if (!order.ok()) return order.status();
+  Result<Members> members = connect(plan, *order);
   if (!members.ok()) return members.status();
 
-  Load load{.workload = plan.workload, .requests = requests_of(plan), .threads = plan.threads};
+  Load load{.workload = plan.workload,
+            .requests = {plan.workload, plan.value_bytes, plan.command, *order},
+            .expected_inserts = expected_inserts(plan),
+            .threads = plan.threads};
   load.duration = std::chrono::nanoseconds::max();
   load.inserted = load.acknowledged = plan.writes_records ? 0 : plan.records;
   if (plan.writes_records) {

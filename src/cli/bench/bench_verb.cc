@@ -133,7 +133,7 @@ Result<BenchPlan> plan_of(const BenchFlags& flags) {
     if (!found.ok()) return found.status();
     plan.workload = *found;
   }
-  plan.value_bytes = flags.value_bytes == 0 ? plan.workload.value_bytes : flags.value_bytes;
+  plan.value_bytes = flags.value_bytes == 0 ? plan.workload.value_bytes() : flags.value_bytes;
   const std::string duration_text = flags.duration.value_or(kDefaultDuration);
   const auto duration = parse_duration(duration_text);
   if (!duration || *duration <= 0s) {
@@ -229,7 +229,8 @@ Verb add_bench(CLI::App& ram) {
       ->type_name("N")
       ->capture_default_str();
   app->add_option("-d,--value-bytes", flags->value_bytes,
-                  "The size of a value. Default: 100, or 1000 for YCSB")
+                  "The size of a value. Default: 100. For YCSB, the size\n"
+                  "of a record's ten fields together. Default: 1000")
       ->check(CLI::Range(size_t{1}, kValueBytesMax))
       ->type_name("N");
   app->add_flag("--no-fill", flags->no_fill,
@@ -240,9 +241,10 @@ Verb add_bench(CLI::App& ram) {
   add_credentials(*app, flags->credentials);
   app->footer(
       names_of_workloads() +
-      "\nKeys are 16 bytes long, begin with 'bench:', and are not deleted afterwards. For servers\n"
-      "on this machine the report includes CPU time. After Ctrl-C, outstanding replies are\n"
-      "awaited for up to 30 s; a second Ctrl-C exits at once.\n\n"
+      "\nKeys begin with 'bench:', and are not deleted afterwards. YCSB's records are hashes. On\n"
+      "ram, ycsb-e creates the ordered table 'bench' for them; elsewhere it keeps a sorted set.\n\n"
+      "For servers on this machine the report includes CPU time. After Ctrl-C, outstanding\n"
+      "replies are awaited for up to 30 s; a second Ctrl-C exits at once.\n\n"
       "Examples:\n"
       "  ram bench get\n"
       "  ram bench ycsb-a 127.0.0.1:6371 127.0.0.1:6372 127.0.0.1:6373 --rate 20000\n"

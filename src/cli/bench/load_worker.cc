@@ -49,7 +49,7 @@ LoadWorker::LoadWorker(Load& load, std::vector<Member>& members, size_t number, 
     : load_(load),
       number_(number),
       random_(seed),
-      choice_(load.workload.popularity, load.acknowledged),
+      choice_(load.workload.popularity, load.acknowledged, load.expected_inserts),
       poll_(epoll_create1(EPOLL_CLOEXEC)),
       timer_(timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC)) {
   RAM_CHECK(poll_ >= 0);
@@ -148,22 +148,25 @@ void LoadWorker::send_due(BenchTime now) {
 
 void LoadWorker::begin(Client& client, BenchTime due) {
   const Act act = load_.workload.next(random_);
-  const Next next = act == Act::kReadModifyWrite             ? Next::kWrite
-                    : act == Act::kRead || act == Act::kScan ? Next::kNothing
-                                                             : after_write();
+  const Next next = act == Act::kReadModifyWrite ? Next::kWrite
+                    : act == Act::kScan          ? Next::kReads
+                    : act == Act::kRead          ? Next::kNothing
+                                                 : after_write();
   const uint64_t records = std::max<uint64_t>(load_.acknowledged, 1);
   const uint64_t record =
       act == Act::kInsert ? load_.inserted.fetch_add(1) : choice_.next(random_, records);
   if (client.out.empty()) filled_.push_back(&client);
-  if (act == Act::kScan) {
-    write_scan(record, records, random_, client.out);
-  } else {
-    load_.requests[static_cast<size_t>(act)].write(record, client.out);
-  }
-  client.flights.push_back({act, next, record, due});
-  client.owes_wait |= next == Next::kWait;
+  expect(client, {act, next, record, due}, load_.requests.write(act, record, random_, client.out));
   ++sent_;
   ++in_flight_;
+}
+
+void LoadWorker::expect(Client& client, const Flight& last, size_t replies) {
+  for (; replies > 1; --replies) {
+    client.flights.push_back({last.act, Next::kReply, last.record, last.due});
+  }
+  client.flights.push_back(last);
+  client.owes_wait |= last.next == Next::kWait;
 }
 
 Status LoadWorker::flush(Client& client) {
@@ -204,6 +207,9 @@ Status LoadWorker::read(Client& client) {
   const Connection::Progress progress = client.member->connection.pull(input_);
   const BenchTime now = steady_clock::now();
   for (std::string_view input = input_; !input.empty();) {
+    const bool has_keys = !client.flights.empty() && client.flights.front().next == Next::kReads;
+    client.reader.set_mode(has_keys ? ReplyReader::Mode::kBuildValues
+                                    : ReplyReader::Mode::kSkipValues);
     switch (client.reader.next(input)) {
       case ReplyReader::Next::kMore:
         break;
@@ -235,35 +241,51 @@ void LoadWorker::landed(Client& client, BenchTime now) {
   const Flight flight = client.flights.front();
   client.flights.pop_front();
   tally_.last_answer = now;
-  const bool failed = !client.reader.error().empty();
+  if (client.error.empty() && !client.reader.error().empty()) client.error = client.reader.error();
+  if (flight.next == Next::kReply) return;
+  const bool failed = !client.error.empty();
   if (flight.next == Next::kRelease) {
     for (const Flight& write : client.waiting) done(client, write, now);
     client.waiting.clear();
   } else if (flight.next == Next::kWrite && !failed) {
     if (client.out.empty()) filled_.push_back(&client);
-    load_.requests[static_cast<size_t>(Act::kUpdate)].write(flight.record, client.out);
-    client.flights.push_back({flight.act, after_write(), flight.record, flight.due});
-    client.owes_wait |= !load_.wait.empty();
+    expect(client, {flight.act, after_write(), flight.record, flight.due},
+           load_.requests.write(Act::kUpdate, flight.record, random_, client.out));
+  } else if (flight.next == Next::kReads && !failed) {
+    read_scanned(client, flight, now);
   } else if (flight.next == Next::kWait && !failed) {
     client.waiting.push_back(flight);
   } else {
     done(client, flight, now);
   }
+  client.error.clear();
+}
+
+void LoadWorker::read_scanned(Client& client, const Flight& scan, BenchTime now) {
+  const RespValue keys = client.reader.take_value();
+  if (keys.items.empty()) {
+    done(client, scan, now);
+    return;
+  }
+  if (client.out.empty()) filled_.push_back(&client);
+  for (const RespValue& key : keys.items) Requests::write_scanned(key.text, client.out);
+  expect(client, {scan.act, Next::kNothing, scan.record, scan.due}, keys.items.size());
 }
 
 // The reader has the answer that ended it.
 void LoadWorker::done(Client& client, const Flight& flight, BenchTime now) {
-  const bool failed = !client.reader.error().empty();
+  const bool failed = !client.error.empty();
   --in_flight_;
   free_.push_back(&client);
   if (flight.act == Act::kInsert) load_.acknowledged.fetch_add(1, std::memory_order_relaxed);
   load_.answers.fetch_add(1, std::memory_order_relaxed);
   if (failed) {
     ++tally_.errors;
-    if (tally_.first_error.empty()) tally_.first_error = client.reader.error();
+    if (tally_.first_error.empty()) tally_.first_error = client.error;
   } else {
     tally_.latencies[static_cast<size_t>(flight.act)].add(now - flight.due);
-    if (flight.act == Act::kRead && client.reader.is_null()) ++tally_.misses;
+    const bool reads = flight.act == Act::kRead || flight.act == Act::kScan;
+    if (reads && (client.reader.is_null() || client.reader.is_empty_array())) ++tally_.misses;
   }
 }
 

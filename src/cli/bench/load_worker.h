@@ -22,6 +22,7 @@
 #include "base/random.h"
 #include "cli/bench/histogram.h"
 #include "cli/bench/popularity.h"
+#include "cli/bench/requests.h"
 #include "cli/bench/workload.h"
 #include "cli/client/connection.h"
 #include "cli/client/reply_reader.h"
@@ -34,7 +35,8 @@ using BenchTime = std::chrono::steady_clock::time_point;
 // The plan and the counters that all threads share.
 struct Load {
   Workload workload;
-  std::vector<Request> requests;  // by Act; scans differ each time and are not here
+  Requests requests;
+  uint64_t expected_inserts = 0;
   size_t pipeline = 1;
   std::string wait;  // the command that writes wait for; empty: none
   double rate = 0;   // of all threads together; 0: as fast as replies arrive
@@ -79,9 +81,15 @@ class LoadWorker {
   const Tally& tally() const { return tally_; }
 
  private:
-  // What follows a reply: nothing, a write of the same record, or the reply to the WAIT that was
-  // sent after the request. kRelease marks that WAIT, whose reply completes all writes before it.
-  enum class Next : uint8_t { kNothing, kWrite, kWait, kRelease };
+  // What follows a reply.
+  enum class Next : uint8_t {
+    kNothing,
+    kReply,    // the next reply, which belongs to the same act
+    kWrite,    // an update of the same record
+    kReads,    // a read of each key in the reply
+    kWait,     // the reply to the WAIT that was sent after the request
+    kRelease,  // this is that WAIT, whose reply completes all writes before it
+  };
   struct Flight {
     Act act;
     Next next;
@@ -96,6 +104,7 @@ class LoadWorker {
     bool owes_wait = false;       // a WAIT must follow the requests in `out`
     std::string out;
     bool is_full = false;  // the socket's send buffer is full
+    std::string error;     // the first one among the replies to the current act
   };
 
   // Makes the next epoll_wait end at `due` at the latest, and returns the timeout to give it.
@@ -104,11 +113,13 @@ class LoadWorker {
   bool next_due(BenchTime now, BenchTime& due);
   void send_due(BenchTime now);
   void begin(Client& client, BenchTime due);
+  static void expect(Client& client, const Flight& last, size_t replies);
   Status flush(Client& client);
   Status read(Client& client);
   static Status check_unusual_reply(const Client& client);
   static Status closed(const Client& client);
   void landed(Client& client, BenchTime now);
+  void read_scanned(Client& client, const Flight& scan, BenchTime now);
   void done(Client& client, const Flight& flight, BenchTime now);
   Next after_write() const { return load_.wait.empty() ? Next::kNothing : Next::kWait; }
   void watch(Client& client, bool is_full);

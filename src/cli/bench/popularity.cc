@@ -29,8 +29,8 @@ uint64_t draw_rank(Random& random, uint64_t ranks, double sum) {
 
 }  // namespace
 
-RecordChoice::RecordChoice(Popularity popularity, uint64_t records)
-    : popularity_(popularity), first_records_(std::max<uint64_t>(records, 1)) {
+RecordChoice::RecordChoice(Popularity popularity, uint64_t records, uint64_t expected_inserts)
+    : popularity_(popularity), key_space_(std::max<uint64_t>(records, 1) + expected_inserts) {
   if (popularity != Popularity::kLatest) return;
   while (summed_ < records) sum_ += weight(++summed_);
 }
@@ -41,7 +41,10 @@ uint64_t RecordChoice::next(Random& random, uint64_t records) {
       break;
     case Popularity::kZipfian:
       // Mixed, so that the popular ones are no neighbours.
-      return mix64(draw_rank(random, kRanks, kSumOfRanks)) % first_records_;
+      while (true) {
+        const uint64_t record = mix64(draw_rank(random, kRanks, kSumOfRanks)) % key_space_;
+        if (record < records) return record;
+      }
     case Popularity::kLatest:
       while (summed_ < records) sum_ += weight(++summed_);
       return records - 1 - draw_rank(random, records, sum_);

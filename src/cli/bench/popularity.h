@@ -18,7 +18,8 @@ enum class Popularity : uint8_t { kUniform, kZipfian, kLatest };
 // Not thread-safe.
 class RecordChoice {
  public:
-  RecordChoice(Popularity popularity, uint64_t records);
+  // `expected_inserts` leaves room for later records among the popular ones, as YCSB does.
+  RecordChoice(Popularity popularity, uint64_t records, uint64_t expected_inserts = 0);
 
   // Returns a record below `records`, which may grow between calls. The popular records stay the
   // same, except with kLatest.
@@ -26,7 +27,7 @@ class RecordChoice {
 
  private:
   Popularity popularity_;
-  uint64_t first_records_;
+  uint64_t key_space_;
   // kLatest: the sum of 1 / n^0.99 for n up to summed_.
   double sum_ = 0;
   uint64_t summed_ = 0;

@@ -46,6 +46,16 @@ TEST(RecordChoice, KeepsToThePopularOnesWhileOthersCome) {
   EXPECT_GT(std::ranges::max(counts), kDraws / 30);
 }
 
+TEST(RecordChoice, ReachesExpectedRecordsOnceTheyExist) {
+  Random random(1);
+  RecordChoice choice(Popularity::kZipfian, 100, 100);
+  uint64_t highest = 0;
+  for (int i = 0; i < 1000; ++i) ASSERT_LT(choice.next(random, 100), 100U);
+  for (int i = 0; i < 1000; ++i) highest = std::max(highest, choice.next(random, 150));
+  EXPECT_GE(highest, 100U);
+  EXPECT_LT(highest, 150U);
+}
+
 TEST(RecordChoice, AsksForTheLatestMost) {
   const std::vector<int> counts = draw(Popularity::kLatest, kRecords);
   EXPECT_EQ(std::ranges::max_element(counts) - counts.begin(), kRecords - 1);

@@ -1,15 +1,9 @@
 #include "cli/bench/workload.h"
 
-#include <algorithm>
-#include <charconv>
-
 #include "resp/protocol/parser.h"
 
 namespace ram::cli {
 namespace {
-
-constexpr size_t kYcsbRecordBytes = 1000;
-constexpr uint64_t kYcsbScanMax = 100;
 
 constexpr std::string_view kKeyPrefix = "bench:";
 constexpr size_t kKeyDigits = 10;
@@ -43,20 +37,20 @@ const std::vector<Workload>& workloads() {
       {"get", "reads", {100}},
       {"set", "writes", {0, 100}},
       {"mixed", "80 % reads, 20 % writes", {80, 20}},
-      {"ycsb-a", "50 % updates: a session store", {50, 50}, Popularity::kZipfian, kYcsbRecordBytes},
-      {"ycsb-b", "5 % updates: photo tags", {95, 5}, Popularity::kZipfian, kYcsbRecordBytes},
-      {"ycsb-c", "reads only: a profile cache", {100}, Popularity::kZipfian, kYcsbRecordBytes},
+      {"ycsb-a", "50 % updates: a session store", {50, 50}, Popularity::kZipfian, true},
+      {"ycsb-b", "5 % updates: photo tags", {95, 5}, Popularity::kZipfian, true},
+      {"ycsb-c", "reads only: a profile cache", {100}, Popularity::kZipfian, true},
       {"ycsb-d",
        "5 % inserts, and reads of the latest records",
        {95, 0, 5},
        Popularity::kLatest,
-       kYcsbRecordBytes},
+       true},
       {"ycsb-e",
-       "5 % inserts, and short ranges read with MGET",
+       "5 % inserts, and scans of up to 100 records in key order",
        {0, 0, 5, 0, 0, 95},
        Popularity::kZipfian,
-       kYcsbRecordBytes},
-      {"ycsb-f", "50 % read-modify-write", {50, 0, 0, 50}, Popularity::kZipfian, kYcsbRecordBytes},
+       true},
+      {"ycsb-f", "50 % read-modify-write", {50, 0, 0, 50}, Popularity::kZipfian, true},
   };
   return kAll;
 }
@@ -107,17 +101,6 @@ void Request::write(uint64_t record, std::string& out) const {
   const size_t begin = out.size();
   out += bytes_;
   for (const size_t key : keys_) write_number(record, &out[begin + key]);
-}
-
-void write_scan(uint64_t first, uint64_t end, Random& random, std::string& out) {
-  const uint64_t count = std::min(1 + random.below(kYcsbScanMax), end - first);
-  const std::string head = "$" + std::to_string(kKeyPrefix.size() + kKeyDigits) + "\r\n";
-  out += "*" + std::to_string(1 + count) + "\r\n$4\r\nMGET\r\n";
-  for (uint64_t record = first; record < first + count; ++record) {
-    out.append(head).append(kKeyPrefix).append(kKeyDigits, '0');
-    write_number(record, &out[out.size() - kKeyDigits]);
-    out += "\r\n";
-  }
 }
 
 Result<std::vector<std::string>> words_of(std::string_view line) {

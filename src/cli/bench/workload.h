@@ -2,10 +2,8 @@
 // records that they access.
 //
 // The YCSB workloads are its core workloads (Cooper et al., "Benchmarking Cloud Serving Systems
-// with YCSB", SoCC 2010, table 1). A YCSB record has ten fields of 100 bytes; here it is one value,
-// read and written whole. Records are numbered without gaps, so a short range scan of workload E is
-// one MGET, which any server can answer without keeping keys in order. Inserts finish in any order,
-// so a read may ask for a recent record before it exists.
+// with YCSB", SoCC 2010, table 1). requests.h has their records and commands. Inserts finish in any
+// order, so a read may ask for a recent record before it exists.
 //
 // Pure functions.
 #pragma once
@@ -32,8 +30,10 @@ struct Workload {
   std::string_view about;
   std::array<uint8_t, kActs> percent;  // by Act
   Popularity popularity = Popularity::kUniform;
-  size_t value_bytes = 100;
+  bool is_ycsb = false;
 
+  // The default size of a record.
+  size_t value_bytes() const { return is_ycsb ? 1000 : 100; }
   Act next(Random& random) const;
   bool has(Act act) const { return percent[static_cast<size_t>(act)] > 0; }
 };
@@ -58,10 +58,6 @@ class Request {
   std::string bytes_;
   std::vector<size_t> keys_;  // the offset of each key's digits in bytes_
 };
-
-// Appends a request for 1 to 100 records, uniformly distributed. They start at `first` and stay
-// below `end`.
-void write_scan(uint64_t first, uint64_t end, Random& random, std::string& out);
 
 // Splits a line into words, as redis-cli does. Returns kInvalid for an unclosed quote or an empty
 // line.

@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <algorithm>
 #include <numeric>
 
 namespace ram::cli {
@@ -29,20 +28,6 @@ TEST(Workload, AsksInItsProportions) {
 
 TEST(Workload, IsNamedWhereThereIsNone) {
   EXPECT_NE(find_workload("a").status().message().find("ycsb-a"), std::string::npos);
-}
-
-TEST(Workload, ScansAreOfRecordsThatFollowEachOther) {
-  Random random(1);
-  size_t keys = 0;
-  for (int i = 0; i < 1'000; ++i) {
-    std::string out;
-    write_scan(0, 1'000, random, out);
-    keys += static_cast<size_t>(std::ranges::count(out, ':'));
-  }
-  EXPECT_NEAR(static_cast<double>(keys), 50'500, 3'000);
-  std::string last;
-  write_scan(998, 1'000, random, last);
-  EXPECT_EQ(last, "*3\r\n$4\r\nMGET\r\n$16\r\nbench:0000000998\r\n$16\r\nbench:0000000999\r\n");
 }
 
 TEST(Request, HasTheRecordsKey) {

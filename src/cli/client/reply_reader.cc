@@ -60,6 +60,7 @@ bool ReplyReader::read_header(std::string_view line) {
   if (std::exchange(is_first_, false)) {
     if (type == '-') error_ = text;
     is_null_ = type == '$' && text == "-1";
+    is_empty_array_ = type == '*' && text == "0";
     items_left_.clear();
     value_bytes_ = 0;
   }

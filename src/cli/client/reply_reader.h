@@ -29,14 +29,18 @@ class ReplyReader {
 
   explicit ReplyReader(Mode mode) : builds_(mode == Mode::kBuildValues) {}
 
+  // Call it only between replies, or with the current mode.
+  void set_mode(Mode mode) { builds_ = mode == Mode::kBuildValues; }
+
   // Consumes the front of `input`: up to the end of a reply, or all of it.
   Next next(std::string_view& input);
 
-  // These three describe the reply that next() has just completed.
+  // These describe the reply that next() has just completed.
   // The text of an error reply; empty for any other reply.
   const std::string& error() const { return error_; }
   // Whether the reply is a null bulk string.
   bool is_null() const { return is_null_; }
+  bool is_empty_array() const { return is_empty_array_; }
   // Requires: kBuildValues.
   RespValue take_value() { return std::move(value_); }
 
@@ -45,13 +49,14 @@ class ReplyReader {
   bool build(char type, std::string_view text, int64_t count);
   RespValue& last_element();
 
-  const bool builds_;
+  bool builds_;
   bool is_first_ = true;          // the next element is the reply itself
   uint64_t elements_left_ = 0;    // of the current reply, at all depths
   uint64_t bulk_bytes_left_ = 0;  // of the current bulk string, with its CRLF
   std::string line_;              // a header line that is not complete yet
   std::string error_;
   bool is_null_ = false;
+  bool is_empty_array_ = false;
 
   // Only for kBuildValues.
   RespValue value_;
