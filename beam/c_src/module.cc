@@ -16,8 +16,9 @@ int load(ErlNifEnv* env, void** /*data*/, Term /*info*/) {
            .lease = make_atom(env, "lease"),
            .bad_key = make_atom(env, "bad_key"),
            .if_epoch = make_atom(env, "if_epoch"),
+           .in_reservation = make_atom(env, "in_reservation"),
            .default_table = make_atom(env, "default_table")};
-  return nif::open_watch_type(env) ? 0 : 1;
+  return nif::open_watch_type(env) && nif::open_reservation_type(env) ? 0 : 1;
 }
 
 // The node is in this library's statics. Another copy of the library, as a release upgrade would
@@ -45,6 +46,8 @@ ErlNifFunc functions[] = {
     {"table_size", 3, enter<nif::table_size>, 0},
     {"commit", 3, enter<nif::commit>, 0},
     {"commit_dirty", 3, enter<nif::commit>, kDirtyCpu},
+    {"reserve", 4, enter<nif::reserve>, 0},
+    {"release", 1, enter<nif::release>, 0},
     {"new_owner", 1, enter<nif::new_owner>, kDirtyIo},
     {"drop_owner", 0, enter<nif::drop_owner>, kDirtyIo},
     {"watch", 2, enter<nif::watch>, kDirtyIo},

@@ -25,6 +25,11 @@ Term commit(ErlNifEnv* env, const Term* arguments);
 Term new_owner(ErlNifEnv* env, const Term* arguments);
 Term drop_owner(ErlNifEnv* env, const Term* arguments);
 
+// reservations.cc
+bool open_reservation_type(ErlNifEnv* env);
+Term reserve(ErlNifEnv* env, const Term* arguments);
+Term release(ErlNifEnv* env, const Term* arguments);
+
 // watches.cc
 bool open_watch_type(ErlNifEnv* env);
 Term watch(ErlNifEnv* env, const Term* arguments);

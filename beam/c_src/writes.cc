@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "beam/c_src/instance.h"
 #include "beam/c_src/nifs.h"
+#include "beam/c_src/reservations.h"
 
 namespace ram::beam::nif {
 namespace {
@@ -139,11 +140,14 @@ Term commit(ErlNifEnv* env, const Term* arguments) {
   Batch batch;
   bool owner_holds = true;
   std::optional<uint64_t> epoch;
+  HeldReservation* reservation = nullptr;
   Term rest = arguments[2];
   for (Term operation = 0; enif_get_list_cell(env, rest, &operation, &rest) != 0;) {
     const std::span<const Term> fields = get_tuple(env, operation);
     if (const auto required = required_epoch(env, fields)) {
       epoch = required;
+    } else if (fields.size() == 2 && fields[0] == atoms.in_reservation) {
+      reservation = &get_reservation(env, fields[1]);
     } else {
       owner_holds &= add_operation(env, fields, batch);
     }
@@ -151,8 +155,10 @@ Term commit(ErlNifEnv* env, const Term* arguments) {
   if (enif_is_empty_list(env, rest) == 0) throw BadArgument();
   return ask_node(env, arguments[0], [&](Node& node, const Reply& reply) {
     if (epoch && *epoch != epoch_of(node)) return reply.send(make_atom(env, "conflict"));
-    owner_holds ? node.commit(std::move(batch), options, reply.with(make_outcome))
-                : reply.send(Status::invalid("the owner has lost its keys"));
+    if (!owner_holds) return reply.send(Status::invalid("the owner has lost its keys"));
+    reservation == nullptr
+        ? node.commit(std::move(batch), options, reply.with(make_outcome))
+        : commit_reserved(*reservation, node, std::move(batch), options, reply.with(make_outcome));
   });
 }
 

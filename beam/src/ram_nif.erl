@@ -10,7 +10,7 @@
 
 -export([encode_key/1, encode_key_dirty/1, encode_term_dirty/1, decode_term/1, send_dirty/2]).
 -export([epoch/0, fetch/3, read/3, scan/2, await_key/4, fence/2, table_size/3]).
--export([commit/3, commit_dirty/3, new_owner/1, drop_owner/0, watch/2]).
+-export([commit/3, commit_dirty/3, reserve/4, release/1, new_owner/1, drop_owner/0, watch/2]).
 -export([start/1, stop/0, available_memory/0, set_join/1, status/1, members/1, evict/3, recover/2]).
 -export_type([read_mode/0, epoch/0, revision/0, operation/0, outcome/0, failure/0]).
 
@@ -32,6 +32,7 @@
     | {if_unchanged, binary(), binary(), revision()}
     | {if_unchanged, binary(), revision()}
     | {if_epoch, epoch()}
+    | {in_reservation, reference()}
     | {own, binary(), binary(), Owner :: pos_integer()}.
 
 %% The answer is that of the first edit: a value, or else a number.
@@ -105,6 +106,14 @@ commit(_Ref, _Timeout, _Operations) -> ?NIF.
 
 -spec commit_dirty(reference(), milliseconds(), [operation()]) -> ok.
 commit_dirty(_Ref, _Timeout, _Operations) -> ?NIF.
+
+%% @doc Answers `{ok, Reservation, Revision}' once other writes are held back, or `none' if so few
+%% conflicts need no reservation. A commit with `{in_reservation, Reservation}' ends it.
+-spec reserve(reference(), milliseconds(), non_neg_integer(), milliseconds()) -> ok.
+reserve(_Ref, _Timeout, _Conflicts, _RunTime) -> ?NIF.
+
+-spec release(reference()) -> ok.
+release(_Reservation) -> ?NIF.
 
 %% @doc Replaces this VM's owner. `Pid' is sent `owner_lost' when the new one loses its keys.
 -spec new_owner(pid()) -> {ok, pos_integer()} | stopped | failure().

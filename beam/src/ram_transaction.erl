@@ -3,7 +3,8 @@
 %%
 %% No read snapshot outlives a NIF call, so a run reads the node's newest state, and starts again
 %% if what it reads has changed since its revision. A run therefore never sees two revisions. Its
-%% writes are buffered, and committed on the condition that nothing it read has changed.
+%% writes are buffered, and committed on the condition that nothing it read has changed. After
+%% a few conflicts it runs in a reservation.
 -module(ram_transaction).
 
 -export([run/2, is_running/0, read/2, scan/2, own_writes/1, write/1]).
@@ -30,7 +31,7 @@ is_running() ->
 -spec run(fun(() -> Result), ram_deadline:t()) -> Result.
 run(Fun, Deadline) ->
     case get(?TRANSACTION) of
-        undefined -> attempt(Fun, Deadline, 0);
+        undefined -> retry(Fun, ram_nif:epoch(), Deadline, ram_reservation:no_conflicts());
         Outer -> nested(Fun, Outer)
     end.
 
@@ -44,45 +45,60 @@ nested(Fun, #run{edits = Edits, written = Written}) ->
             erlang:raise(Class, Reason, Stack)
     end.
 
-attempt(Fun, Deadline, Failures) ->
-    put(?TRANSACTION, new_run(Deadline)),
+retry(Fun, Epoch, Deadline, Before) ->
+    Attempt = fun(Reservation) -> attempt(Fun, Epoch, Reservation, Deadline) end,
+    case ram_reservation:with(Before, Deadline, Attempt) of
+        {{done, Result}, _} ->
+            Result;
+        {{conflict, How, RunMs}, Conflicts} ->
+            ram_deadline:back_off(ram_reservation:count(Conflicts), Deadline),
+            ram_deadline:passed(Deadline) andalso ram_reservation:give_up(Conflicts),
+            retry(Fun, Epoch, Deadline, ram_reservation:after_conflict(How, RunMs, Conflicts))
+    end.
+
+attempt(Fun, Epoch, Reservation, Deadline) ->
+    put(?TRANSACTION, new_run(Epoch, Reservation, Deadline)),
+    Began = erlang:monotonic_time(millisecond),
     Ending =
         try
             {returned, Fun()}
         catch
             Class:Reason:Stack -> {raised, Class, Reason, Stack}
         end,
-    case finish(Ending, erase(?TRANSACTION), Deadline) of
-        {done, Result} ->
-            Result;
-        conflict ->
-            ram_deadline:back_off(Failures, Deadline),
-            ram_deadline:passed(Deadline) andalso ram_update:give_up(),
-            attempt(Fun, Deadline, Failures + 1)
+    RunMs = erlang:monotonic_time(millisecond) - Began,
+    case finish(Ending, erase(?TRANSACTION), Reservation, Deadline) of
+        {done, Result} -> {done, Result};
+        {conflict, How} -> {conflict, How, RunMs}
     end.
 
-new_run(Deadline) ->
-    Epoch = ram_nif:epoch(),
-    Revision = ram_node:fence(Deadline),
+%% A run in a reservation relies on the read barrier of an earlier run in the same epoch. Its own
+%% could wait for the removal of expired keys, which the reservation holds back.
+new_run(Epoch, Reservation, Deadline) ->
+    Revision =
+        case Reservation of
+            none -> ram_node:fence(Deadline);
+            {_, Reserved} -> Reserved
+        end,
     case ram_nif:epoch() of
         Epoch -> #run{epoch = Epoch, revision = Revision};
-        _ -> new_run(Deadline)
+        Later -> new_run(Later, none, Deadline)
     end.
 
-finish(_, #run{outdated = true}, _) ->
-    conflict;
-finish({raised, Class, Reason, Stack}, _, _) ->
+finish(_, #run{outdated = true}, _, _) ->
+    {conflict, aborted};
+finish({raised, Class, Reason, Stack}, _, _, _) ->
     erlang:raise(Class, Reason, Stack);
-finish({returned, Result}, #run{edits = []}, _) ->
+finish({returned, Result}, #run{edits = []}, _, _) ->
     {done, Result};
-finish({returned, Result}, #run{epoch = Epoch, guards = Guards, edits = Edits}, Deadline) ->
+finish({returned, Result}, #run{epoch = Epoch, guards = Guards, edits = Edits}, Reservation,
+       Deadline) ->
     ram_deadline:passed(Deadline) andalso
         ram_error:raise({not_applied, unavailable}, "the transaction ran past its timeout"),
     Add = fun(Read, Change, Operations) -> [condition(Read, Change) | Operations] end,
-    case ram_node:commit([{if_epoch, Epoch} | maps:fold(Add, lists:reverse(Edits), Guards)],
-                         Deadline) of
+    Commit = [{if_epoch, Epoch} | maps:fold(Add, lists:reverse(Edits), Guards)],
+    case ram_reservation:commit(Reservation, Commit, Deadline) of
         {ok, _, _} -> {done, Result};
-        conflict -> conflict
+        conflict -> {conflict, finished}
     end.
 
 condition({Table, Key}, Change) -> {if_unchanged, Table, Key, Change};

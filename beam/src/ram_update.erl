@@ -2,8 +2,8 @@
 %% @doc Read-modify-write of one key, as a compare-and-set. Funs never enter the log.
 %%
 %% A caller first tries by itself. After a conflict it queues at the key's combiner: a process that
-%% runs all waiting steps of this VM in turn, and commits once for all of them. The combiner exits
-%% when it is idle.
+%% runs all waiting steps of this VM in turn, and commits once for all of them, after a few
+%% conflicts in a reservation. The combiner exits when it is idle.
 -module(ram_update).
 
 -export([create_table/0, modify/5, edit/4, give_up/0]).
@@ -33,8 +33,8 @@ create_table() ->
 modify(Table, Key, Step, Ttl, Deadline) ->
     Id = {Table, Key},
     Request = #request{step = Step, ttl = Ttl, deadline = Deadline},
-    case combiner(Id) =:= none andalso attempt(Id, [Request]) of
-        [Ending] -> finish(Ending);
+    case combiner(Id) =:= none andalso attempt(Id, [Request], ram_reservation:no_conflicts()) of
+        {done, [Ending]} -> finish(Ending);
         _ -> queue(Id, Request)
     end.
 
@@ -45,23 +45,47 @@ edit(Table, Key, Value, Ttl) -> {put, Table, Key, Value, Ttl}.
 
 -spec give_up() -> no_return().
 give_up() ->
-    ram_error:raise({not_applied, conflict}, "other writes kept conflicting until the timeout").
+    ram_reservation:give_up(ram_reservation:no_conflicts()).
 
 finish({returned, Result}) -> Result;
 finish({raised, Class, Reason, Stack}) -> erlang:raise(Class, Reason, Stack).
 
 %% The read is linearizable, so endings that write nothing need no commit.
-attempt({Table, Key}, Requests) ->
+attempt({Table, Key} = Id, Requests, Before) ->
     Deadline = lists:max([Request#request.deadline || Request <- Requests]),
-    {Stored, Conditions} = ram_node:read_for_update(Table, Key, Deadline),
+    Read = ram_node:read_for_update(Table, Key, Deadline),
+    Run = fun(Reservation) -> run(Id, Requests, Read, Reservation, Deadline) end,
+    case ram_reservation:with(Before, Deadline, Run) of
+        {{conflict, RunMs}, Conflicts} ->
+            {conflict, ram_reservation:after_conflict(finished, RunMs, Conflicts)};
+        {Done, _} ->
+            Done
+    end.
+
+run({Table, Key}, Requests, Read, Reservation, Deadline) ->
+    {Stored, Conditions} = newest(Table, Key, Read, Reservation),
+    Began = erlang:monotonic_time(millisecond),
     case lists:mapfoldl(fun run_step/2, {Stored, unchanged}, Requests) of
         {Endings, {_, unchanged}} ->
-            Endings;
+            {done, Endings};
         {Endings, {Value, Ttl}} ->
-            case ram_node:commit(Conditions ++ [edit(Table, Key, Value, Ttl)], Deadline) of
-                {ok, _, _} -> Endings;
-                conflict -> conflict
+            RunMs = erlang:monotonic_time(millisecond) - Began,
+            Commit = Conditions ++ [edit(Table, Key, Value, Ttl)],
+            case ram_reservation:commit(Reservation, Commit, Deadline) of
+                {ok, _, _} -> {done, Endings};
+                conflict -> {conflict, RunMs}
             end
+    end.
+
+%% Another linearizable read could wait for the removal of an expired key, which the reservation
+%% holds back. A plain read after the first one is as good, within one epoch.
+newest(_, _, Read, none) ->
+    Read;
+newest(Table, Key, {_, [{if_epoch, Epoch} | _]} = Read, _) ->
+    {Stored, Change} = ram_node:read_now(Table, Key),
+    case ram_nif:epoch() of
+        Epoch -> {Stored, [{if_epoch, Epoch}, {if_unchanged, Table, Key, Change}]};
+        _ -> Read
     end.
 
 run_step(#request{step = Step, ttl = Ttl}, {Stored, TtlSoFar} = State) ->
@@ -116,24 +140,25 @@ in_doubt() ->
 %% certain not to have been applied.
 
 start_combiner(Id) ->
-    ets:insert_new(?COMBINERS, {Id, self()}) andalso combine(Id, []).
+    ets:insert_new(?COMBINERS, {Id, self()}) andalso await_request(Id).
 
-combine(Id, []) ->
+await_request(Id) ->
     receive
-        #request{} = Request -> combine(Id, [Request]);
-        _LeftByAStep -> combine(Id, [])
+        #request{} = Request -> combine(Id, [Request], ram_reservation:no_conflicts());
+        _LeftByAStep -> await_request(Id)
     after ?IDLE_MS -> ets:delete(?COMBINERS, Id)
-    end;
-combine(Id, Waiting) ->
+    end.
+
+combine(Id, Waiting, Before) ->
     All = Waiting ++ take_requests(?BATCH_MAX - length(Waiting)),
     Requests = [Request || Request <- All, not ram_deadline:passed(Request#request.deadline)],
-    case attempt_for_all(Id, Requests) of
-        conflict ->
-            combine(Id, Requests);
-        Endings ->
+    case attempt_for_all(Id, Requests, Before) of
+        {conflict, Conflicts} ->
+            combine(Id, Requests, Conflicts);
+        {done, Endings} ->
             Reply = fun({#request{reply_to = Ref}, Ending}) -> Ref ! {Ref, Ending} end,
             lists:foreach(Reply, lists:zip(Requests, Endings)),
-            combine(Id, [])
+            await_request(Id)
     end.
 
 take_requests(0) ->
@@ -144,11 +169,11 @@ take_requests(Room) ->
     after 0 -> []
     end.
 
-attempt_for_all(_, []) ->
-    [];
-attempt_for_all(Id, Requests) ->
+attempt_for_all(_, [], _) ->
+    {done, []};
+attempt_for_all(Id, Requests, Conflicts) ->
     try
-        attempt(Id, Requests)
+        attempt(Id, Requests, Conflicts)
     catch
-        error:Reason:Stack -> [{raised, error, Reason, Stack} || _ <- Requests]
+        error:Reason:Stack -> {done, [{raised, error, Reason, Stack} || _ <- Requests]}
     end.

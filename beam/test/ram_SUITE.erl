@@ -14,7 +14,8 @@ all() ->
      a_queued_update_times_out_without_a_late_reply, no_reply_comes_late,
      a_transaction_sees_its_own_writes, an_exception_aborts_a_transaction,
      a_transaction_never_sees_two_revisions, a_transaction_that_always_conflicts_gives_up,
-     a_transaction_never_sees_two_clusters,
+     a_transaction_never_sees_two_clusters, contended_funs_commit_in_a_reservation,
+     a_transaction_too_long_for_a_reservation_is_told_why,
      concurrent_transfers_keep_the_total, watches_send_changes_in_order,
      a_watch_ends_when_the_mailbox_is_full, a_watch_ends_with_its_subscriber,
      names_work_with_gen_server, a_name_is_free_as_soon_as_its_process_exits,
@@ -211,6 +212,35 @@ a_transaction_that_always_conflicts_gives_up(_) ->
     ?assertError({not_applied, conflict}, ram:transaction(Fun, #{timeout => 200})),
     ?assertEqual(error, ram:fetch(result)).
 
+%% Starts a write of `hot' in another process, and gives it `Patience' milliseconds to come first.
+let_another_write(Patience) ->
+    {_, Monitor} = spawn_monitor(fun() -> ram:incr(hot, 1) end),
+    receive
+        {'DOWN', Monitor, _, _, _} -> ok
+    after Patience -> demonitor(Monitor, [flush])
+    end.
+
+contended_funs_commit_in_a_reservation(_) ->
+    ok = ram:put(hot, 0),
+    Copy = fun() -> Hot = ram:get(hot), let_another_write(30), ram:put(seen, Hot) end,
+    ok = ram:transaction(Copy, #{timeout => 30000}),
+    Read = fun() -> _ = ram:get(seen), let_another_write(30), ram:get(hot) end,
+    ?assert(ram:transaction(Read, #{timeout => 30000}) > ram:get(seen)),
+    ok = ram:update(hot, 0, fun(_) -> let_another_write(30), -1000 end, #{timeout => 30000}),
+    ?assert(ram:get(hot) < 0).
+
+a_transaction_too_long_for_a_reservation_is_told_why(_) ->
+    ok = ram:await(infinity),
+    Slow = fun() ->
+        _ = ram:get(first),
+        timer:sleep(170),
+        parallel([fun() -> ram:incr(second, 1) end]),
+        ram:get(second)
+    end,
+    {'EXIT', {{not_applied, conflict}, Stack}} = (catch ram:transaction(Slow, #{timeout => 700})),
+    #{general := Text} = ram_error:format_error({not_applied, conflict}, Stack),
+    ?assertNotEqual(nomatch, string:find(Text, "a third of failover_after")).
+
 concurrent_transfers_keep_the_total(_) ->
     Accounts = [a, b, c],
     [ram:put(Account, 100) || Account <- Accounts],
@@ -374,11 +404,13 @@ explanation(Fun) ->
 the_nif_survives_any_term(_) ->
     ok = ram:put(key, value),
     Operation = fun() ->
-        Kind = ram_test:pick([put, add, own, take, clear, if_unchanged, set_ttl_if_none]),
+        Kind = ram_test:pick([put, add, own, take, clear, if_unchanged, set_ttl_if_none,
+                              in_reservation]),
         list_to_tuple([Kind, <<"fuzz">> | [argument() || _ <- lists:seq(1, rand:uniform(4) - 1)]])
     end,
     Nifs = [{fetch, 3}, {read, 3}, {scan, 2}, {await_key, 4}, {fence, 2}, {table_size, 3},
-            {commit, 3}, {watch, 2}, {new_owner, 1}, {evict, 3}, {start, 1}, {decode_term, 1}],
+            {commit, 3}, {watch, 2}, {new_owner, 1}, {evict, 3}, {start, 1}, {decode_term, 1},
+            {reserve, 4}, {release, 1}],
     lists:foreach(
       fun(_) ->
           {Nif, Arity} = ram_test:pick(Nifs),
