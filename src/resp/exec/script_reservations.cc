@@ -82,8 +82,7 @@ void ScriptReservations::on_run(std::span<const ScriptJob> jobs, const Attempt& 
 
 Status ScriptReservations::commit_preparation(Batch batch, Duration timeout) {
   Status done;
-  const auto commit_it = [&] { done = committed(node_, std::move(batch), timeout).status(); };
-  held_ ? held_->run(commit_it) : commit_it();
+  run([&] { done = committed(node_, std::move(batch), timeout).status(); });
   if (!done.ok()) release();
   return done;
 }

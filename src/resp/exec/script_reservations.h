@@ -9,6 +9,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <span>
 
@@ -32,6 +33,10 @@ class ScriptReservations {
   // Call it after `jobs` have run on `attempt`.
   void on_run(std::span<const ScriptJob> jobs, const Attempt& attempt, Duration run_time);
 
+  // As Reservation::run(), if there is one.
+  void run(const std::function<void()>& function) const {
+    held_ ? held_->run(function) : function();
+  }
   // Both commit within the reservation, if there is one. The second ends it.
   Status commit_preparation(Batch batch, Duration timeout);
   Result<BatchResult> commit(Batch batch, Duration timeout);

@@ -98,7 +98,8 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
     std::ranges::move(take_more(jobs.size()), std::back_inserter(jobs));
   }
   drop_late(jobs, tries);
-  look_up(jobs);
+  // Its read barrier may need a write, which must not wait for the reservation.
+  reservations_.run([&] { look_up(jobs); });
   tries.is_fresh = node_.may_read_all({.reads = reads_of(jobs), .timeout = std::nullopt});
   while (!jobs.empty()) {
     if (only_reads && !tries.is_fresh) {
