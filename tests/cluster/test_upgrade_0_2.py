@@ -11,6 +11,7 @@ import unittest
 from unittest import mock
 
 import clients
+import contention
 import nodes
 import released
 import resp
@@ -137,6 +138,15 @@ class Upgrade(clients.Checks, unittest.TestCase):
             node.ask("RENAME", "window", "renamed")
             self.assertIn(node.ask("TTL", "renamed"), range(500, 602))
 
+    def check_contended_scripts(self, cluster):
+        """They take turns below level 2, and reservations from then on."""
+        before = int(cluster[0].ask("GET", "hot") or 0)
+        loads = [contention.Load(node, ("EVAL", SCRIPT, "1", "hot", "1"), 2) for node in cluster]
+        contention.run(loads, 0.3)
+        self.assertEqual([error for load in loads for error in load.errors], [])
+        self.assertEqual(int(cluster[0].ask("GET", "hot")) - before,
+                         sum(len(load.latencies) for load in loads))
+
     def replace(self, node, cluster, load, program=nodes.BINARY):
         load.wait_for_more()
         replace(node, cluster, program)
@@ -167,6 +177,7 @@ class Upgrade(clients.Checks, unittest.TestCase):
 
         # While the level has not risen, a node can go back to the old version.
         self.replace(cluster[0], cluster, load)
+        self.check_contended_scripts(cluster)
         self.replace(cluster[0], cluster, load, old)
         order = random.Random(seed).sample(cluster, 3)
         for place, node in enumerate(order):
@@ -178,6 +189,7 @@ class Upgrade(clients.Checks, unittest.TestCase):
         nodes.wait_until(lambda: all(node.status().get("level") == 2 for node in cluster),
                          "all nodes are at level 2")
         self.check_features(cluster)
+        self.check_contended_scripts(cluster)
         # This node receives what the old version stored in a snapshot of level 2.
         self.replace(order[0], cluster, load)
         load.stop()
