@@ -16,6 +16,7 @@
 #include "ram/node.h"
 #include "ram/options.h"
 #include "ram/owner.h"
+#include "ram/reservation.h"
 #include "ram/score_range.h"
 #include "ram/set.h"
 #include "ram/snapshot.h"
