@@ -7,6 +7,7 @@
 
 #include "base/table_name.h"
 #include "value/editor.h"
+#include "value/generic.h"
 #include "value/once_table.h"
 #include "value/transaction_codec.h"
 
@@ -90,6 +91,7 @@ class SizeOverlay {
   const store::Store& store_;
   std::map<std::string_view, TableUse> tables_;
   bool has_cleared_all_ = false;
+  Size lifted_;  // of the value in the hand
 };
 
 bool SizeOverlay::apply(const value::Operation& operation) {
@@ -102,6 +104,11 @@ bool SizeOverlay::apply_to_key(const value::Operation& operation) {
   TableUse& use = use_of(operation.table);
   const std::string_view key = operation.key;
   const Size before = size_of(use, key);
+  if (operation.kind == value::kLift) {
+    lifted_ = before;
+    resize(use, key, before, std::nullopt);
+  }
+  if (operation.kind == value::kPlace && lifted_) resize(use, key, before, lifted_);
   switch (operation.kind) {
     case OperationKind::kIfAbsent:
       return !before;
