@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 #include <optional>
+#include <vector>
 
 #include "base/check.h"
 #include "tree/draft.h"
@@ -40,6 +41,21 @@ InlineSpot inline_range(InlineReader reader, uint64_t first, uint64_t count) {
   const size_t begin = reader.offset();
   reader.skip(count);
   return {begin, reader.offset(), {}};
+}
+
+std::vector<tree::Element> in_tree_order(Kind kind, std::string_view stored) {
+  InlineReader reader(kind, stored);
+  std::vector<tree::Element> elements;
+  elements.reserve(reader.count());
+  const bool is_hashed = order_of(kind) == tree::Order::kHashed;
+  while (reader.more()) {
+    const Element element = reader.next();
+    uint64_t prefix = is_hashed ? tree::hash_prefix(element.key) : 0;
+    if (kind == Kind::kSortedSet) prefix = tree::score_prefix(element.score);
+    elements.push_back({.prefix = prefix, .key = element.key, .value = element.value});
+  }
+  if (is_hashed) std::ranges::sort(elements, {}, &tree::Element::bound);
+  return elements;
 }
 
 // Returns whether the key is new.
@@ -162,15 +178,9 @@ tree::Draft& Editor::draft() {
   if (draft == nullptr && cell_.is_tree()) draft = &work_.drafts().open(cell_.tree());
   if (draft == nullptr) {
     draft = &work_.drafts().create(order_of(kind_));
-    work_.spend(size() * Work::kElementBytes);
-    for (InlineReader reader(kind_, stored()); reader.more();) {
-      const Element element = reader.next();
-      if (kind_ == Kind::kList) {
-        draft->insert(draft->version().count(), element.value);
-      } else {
-        put_in_tree(*draft, kind_, element);
-      }
-    }
+    const bool is_appended = draft->append(in_tree_order(kind_, stored()));
+    RAM_CHECK(is_appended);
+    if (!cell_.has_text()) work_.spend(stored().size());
   }
   cell_.change(kind_, *draft, work_);
   return *draft;
