@@ -9,6 +9,7 @@ endif()
 foreach(target IN ITEMS
     access_rules:access:api
     authorization:http:api
+    collections:machine
     config:cli
     frame:net
     load_commands:cli

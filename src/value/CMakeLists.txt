@@ -8,4 +8,5 @@ ram_layer(NAME value
 ram_test(NAME value
   SOURCES answer_test.cc decimal_test.cc key_events_test.cc key_test.cc operation_table_test.cc
           sets_test.cc string_test.cc transaction_codec_test.cc
+          editor_test.cc
   DEPENDS value)

@@ -62,8 +62,32 @@ TEST(AnswerCodec, TrailingNothingsTakeNoBytes) {
   EXPECT_TRUE(reader.finished());
 }
 
+TEST(AnswerCodec, ListsNest) {
+  AnswerList inner;
+  inner.number(-1);
+  AnswerList outer;
+  outer.value("a");
+  outer.list(inner);
+  outer.nothing();
+  std::string bytes;
+  AnswerWriter(bytes).list(outer);
+  EXPECT_EQ(bytes, from_hex("04 06 08  020161  04 02 02 0101"));
+
+  Answer list;
+  ASSERT_TRUE(AnswerReader(1, bytes).next(list));
+  AnswerReader elements = AnswerReader::of_list(list);
+  EXPECT_EQ(elements.left(), 3U);
+  Answer element;
+  ASSERT_TRUE(elements.next(element) && elements.next(element));
+  Answer number;
+  ASSERT_TRUE(AnswerReader::of_list(element).next(number));
+  EXPECT_EQ(number.number, -1);
+  EXPECT_TRUE(elements.next(element) && !element.value && elements.finished());
+}
+
 TEST(AnswerCodec, BadBytesAreNoAnswers) {
-  for (const char* hex : {"03", "0300", "0307", "04", "01", "0205", "00 00 00"}) {
+  for (const char* hex :
+       {"03", "0300", "03ff", "04", "0400", "040002", "05", "01", "0205", "00 00 00"}) {
     const std::string bytes = from_hex(hex);
     AnswerReader reader(2, bytes);
     for (Answer answer; reader.next(answer);) {

@@ -75,6 +75,17 @@ TEST(OperationTable, OperationsAreDocumentedAsTheyAre) {
   EXPECT_EQ(documented("| kind | operation | operands | answer | level |"), rows);
 }
 
+TEST(OperationTable, OperationsOfFamiliesAreDocumentedAsTheyAre) {
+  std::string rows;
+  for (size_t number = kBasicOperations; number <= UINT8_MAX; ++number) {
+    const OperationRow& row = row_of(static_cast<OperationKind>(number));
+    if (row.name.empty()) continue;
+    rows += head_of(number, row.name, row.operands) + " " + std::to_string(row.arguments.words) +
+            " | " + std::string(row.answer) + " |\n";
+  }
+  EXPECT_EQ(documented("| kind | operation | operands | strings in an argument | answer |"), rows);
+}
+
 TEST(OperationTable, ConditionsAreDocumentedAsTheyAre) {
   std::string rows;
   for (const ConditionRow& row : rows::kConditions) {

@@ -3,6 +3,7 @@ if(NOT TARGET ram OR NOT RAM_TESTS)
   return()
 endif()
 foreach(part IN ITEMS access transcripts differential clients deadlines events import ioredis
+                      hashes
                       listeners messages migration own scripts sentinel sets three_nodes tracking
                       watches)
   ram_script_test(NAME resp_${part}

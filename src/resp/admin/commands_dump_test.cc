@@ -183,7 +183,7 @@ TEST_F(Dump, InWritesToATableByName) {
             "-ERR wrong number of arguments for 'setex' command\r\n");
   EXPECT_EQ(ask("RAM.IN other SET sky red NX GET"), "$-1\r\n");
   EXPECT_EQ(ask("RAM.IN other SET sky green NX GET"), "$3\r\nred\r\n");
-  EXPECT_TRUE(ask("RAM.IN colors HSET a b c").starts_with("-ERR unknown command 'HSET'"));
+  EXPECT_TRUE(ask("RAM.IN colors NOSUCH a").starts_with("-ERR unknown command 'NOSUCH'"));
   ask("SELECT colors");
   EXPECT_EQ(ask("GET sky"), "$5\r\nblue!\r\n");
 }
