@@ -1,5 +1,6 @@
 ram_layer(NAME api
-  SOURCES async.cc attempt.cc batch.cc lock.cc memory_limit.cc moment.cc node.cc reads.cc
+  SOURCES async.cc attempt.cc batch.cc blocking.cc list.cc list_edits.cc
+          lock.cc memory_limit.cc moment.cc node.cc reads.cc
           reservation.cc snapshot.cc table.cc table_expiry.cc table_update.cc transact.cc
           set.cc sorted_set.cc watch.cc
           collection.cc hash.cc

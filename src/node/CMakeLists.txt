@@ -1,6 +1,8 @@
 ram_layer(NAME node
-  SOURCES core_lead.cc core_membership.cc core_pass.cc core_reads.cc core_receive.cc
+  SOURCES core_blocking.cc
+          core_lead.cc core_membership.cc core_pass.cc core_reads.cc core_receive.cc
           core_reservations.cc core_time.cc local_node.cc node_core.cc outbox.cc
+          blocking/waiters.cc
           ephemeral/ephemeral_keys.cc ephemeral/loss_watch.cc ephemeral/sweep.cc
           expiry/expiry.cc expiry/overdue_keys.cc
           listeners/listeners.cc listeners/subscriber_counts.cc
@@ -18,6 +20,7 @@ ram_layer(NAME node
           report/reporter.cc report/text.cc
           snapshots/backpressure.cc snapshots/log_claims.cc snapshots/remains.cc
           snapshots/snapshot_fetch.cc snapshots/snapshot_transfer.cc snapshots/state_transfer.cc
+          writes/work_estimate.cc
           writes/own_records.cc writes/own_reservations.cc writes/replication_waits.cc
           writes/reservation_grants.cc
   DEPENDS changes channels owners consensus lease machine store base)
@@ -27,6 +30,7 @@ ram_test(NAME node
           core_long_values_test.cc core_members_test.cc core_memory_test.cc core_receivers_test.cc
           core_records_test.cc core_recovery_test.cc core_survivors_test.cc core_upkeep_test.cc
           core_reservations_test.cc core_watches_test.cc node_core_test.cc
+          blocking/waiters_test.cc
           ephemeral/ephemeral_keys_test.cc
           expiry/cluster_clock_test.cc
           membership/admin_requests_test.cc membership/admission_test.cc membership/recovery_test.cc

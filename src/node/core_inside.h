@@ -15,6 +15,7 @@
 #include <utility>
 
 #include "consensus/ports.h"
+#include "node/blocking/waiters.h"
 #include "node/ephemeral/ephemeral_keys.h"
 #include "node/expiry/cluster_clock.h"
 #include "node/expiry/expiry.h"
@@ -45,7 +46,8 @@ namespace ram::node {
 
 class NodeCore::Inside final : public consensus::Transport,
                                public consensus::StateMachine,
-                               public machine::ReplySink {
+                               public machine::ReplySink,
+                               public Waiters::Port {
  public:
   Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& gate,
          channels::Subscriptions& audience, changes::Watches& watches, const Clock& clock,
@@ -57,6 +59,7 @@ class NodeCore::Inside final : public consensus::Transport,
   const Reporter& reporter() const { return reporter_; }
   const MemoryBudget& memory() const { return memory_; }
   Membership& membership() { return membership_; }
+  Waiters& waiters() { return waiters_; }
   QuorumRecovery& recovery() { return recovery_; }
 
   // Inputs (node_core.h).
@@ -93,8 +96,14 @@ class NodeCore::Inside final : public consensus::Transport,
  private:
   // ---- calls (node_core.cc) ----
   // Why a call cannot be taken now; OK if it can.
-  Status refusal(Instant now) const;
+  Status refusal(Instant now) const override;
   static Status no_majority();
+
+  // ---- the port of the waiters (core_blocking.cc) ----
+  bool is_leaving() const override;
+  void submit_pop(Instant now, HeadroomBuffer transaction, WriteDone done) override;
+  void submit_repair(HeadroomBuffer transaction, WriteDone done) override;
+  void read_barrier(Instant now, Instant deadline, FenceDone done) override;
 
   // ---- passes (core_pass.cc) ----
   void follow_leadership(Instant now);
@@ -191,6 +200,7 @@ class NodeCore::Inside final : public consensus::Transport,
   ReplicationWaits replication_waits_;
   std::set<NodeId> closing_;  // sessions whose end was submitted
   Outbox outbox_;
+  Waiters waiters_{*this};
 
   // Expiry, ephemeral keys, pub/sub and watches.
   ClusterClock cluster_clock_;

@@ -77,6 +77,7 @@ void NodeCore::Inside::turn(Instant now) {
     install_snapshot(now);
     node_.wake();
   }
+  waiters_.turn(now);
   give_back();
 }
 

@@ -7,6 +7,7 @@
 #include "base/table_name.h"
 #include "consensus/entry_log.h"
 #include "node/core_inside.h"
+#include "node/writes/work_estimate.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {
@@ -24,7 +25,7 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
       reads_(node_.options().mistakes.lease),
       expiry_(node_.options().limits.expired_per_round),
       ephemeral_(node_.id(), node_.options().owners, silence_marks_, log, [this] { node_.wake(); }),
-      listeners_(audience, watches, node_.options().mistakes),
+      listeners_(audience, watches, waiters_, node_.options().mistakes),
       subscriber_counts_(audience),
       snapshots_(
           node_, remains_,
@@ -46,6 +47,7 @@ NodeCore::Inside::~Inside() {
   own_.fail_all(Status::unavailable("the node stopped; not applied"));
   own_reservations_.fail_all(Status::unavailable("the node stopped"));
   reads_.fail_all(Status::unavailable("the node stopped"));
+  waiters_.close();
   admin_.stop();
   recovery_.stop();
   replication_waits_.stop();
@@ -106,8 +108,9 @@ void NodeCore::Inside::submit(Instant now, HeadroomBuffer transaction, Instant d
   if (node_.slot().is_expiry_near() && !(is_reserved && in.is_prepared)) {
     remove_overdue(transaction.view(), deadline, is_reserved);
   }
+  const size_t work = estimate_work(node_.slot().current(), transaction.view());
   own_.add(std::move(transaction), deadline, std::move(done), allow_oom, std::move(writers),
-           is_reserved);
+           is_reserved, work);
 }
 
 void NodeCore::Inside::wait_for_copies(Instant now, size_t wanted, Instant deadline,
@@ -204,6 +207,7 @@ Instant NodeCore::Inside::next_deadline() const {
   if (membership_.spent() || membership_.departure().over()) return kNever;
   if (node_.is_woken()) return Instant::min();
   Instant next = std::min({next_heartbeat_, next_call_deadline_, expiry_.next_look()});
+  next = std::min(next, waiters_.next_deadline());
   if (membership_.founding().phase() != Phase::kMember)
     next = std::min(next, membership_.founding().next_deadline());
   if (node_.has_replica()) {

@@ -160,6 +160,8 @@ struct InReservation {
   bool is_prepared = false;  // by Attempt::prepare(), so its overdue keys are not removed first
 };
 
+class Waiters;
+
 class NodeCore {
  public:
   // Ends a write: OK with its reply, which lives as long as the call, or why not with null.
@@ -216,6 +218,9 @@ class NodeCore {
   // deadline.
   void wait_for_copies(Instant now, size_t wanted, Instant deadline,
                        std::function<void(size_t)> done);
+
+  // The blocking calls of this node (blocking/waiters.h). A turn() must follow each use.
+  Waiters& waiters();
 
   // Some have gone (Owners::take_ended()), and all that they wrote was handed in: what they have
   // goes, too.

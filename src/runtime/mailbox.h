@@ -44,7 +44,7 @@ class Mailbox {
       const std::lock_guard lock(mutex_);
       if (closed_) return Pushed::kClosed;
       was_empty = waiting_.empty();
-      if (items.size() > items_max_ - waiting_.size()) return Pushed::kFull;
+      if (waiting_.size() + items.size() > items_max_) return Pushed::kFull;
       if (!was_empty && (bytes_ >= bytes_max_ || bytes > bytes_max_ - bytes_)) {
         return Pushed::kFull;
       }
@@ -57,6 +57,19 @@ class Mailbox {
   Pushed push(Item& item, size_t bytes) {
     std::span<Item> one(&item, 1);
     return push_all(one, bytes);
+  }
+
+  // Like push(), even if the mailbox is full. The caller bounds the number of such items.
+  Pushed force(Item& item) {
+    bool was_empty = false;
+    {
+      const std::lock_guard lock(mutex_);
+      if (closed_) return Pushed::kClosed;
+      was_empty = waiting_.empty();
+      waiting_.push_back(std::move(item));
+    }
+    if (was_empty) wake_();
+    return Pushed::kYes;
   }
 
   // Moves everything that waits to `out`, whose memory is used for what comes next: the consumer

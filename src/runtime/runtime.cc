@@ -405,6 +405,10 @@ void Runtime::feed(Instant now, Call call) {
                    news_ = true;
                  },
                  [&](Look& look) { look(Status(), core_.get(), now); },
+                 [&](ForWaiters& one) {
+                   one.call(Status(), &core_->waiters(), now);
+                   news_ = true;
+                 },
                  [&](Alarm& alarm) {
                    alarms_.push_back(std::move(alarm));
                    news_ = true;
@@ -464,6 +468,7 @@ void Runtime::refuse(Call& call, const Status& why) {
                  [](const Release&) {},
                  [&](OkWait& wait) { wait.done(why); },
                  [&](Look& look) { look(why, nullptr, Instant()); },
+                 [&](ForWaiters& one) { one.call(why, nullptr, Instant()); },
                  [&](Alarm& alarm) { alarm.done(why); },
              },
              call);
@@ -611,6 +616,15 @@ void Runtime::stop_telling() {
   }
   watches_->stop();
   if (teller_.joinable()) teller_.join();
+}
+
+void Runtime::add_waiter(WaiterCall call) {
+  push(ForWaiters{std::move(call)}, 0);
+}
+
+void Runtime::change_waiter(WaiterCall call) {
+  Call item = ForWaiters{std::move(call)};
+  if (const Status status = status_of(mailbox_.force(item)); !status.ok()) refuse(item, status);
 }
 
 void Runtime::look(Look look) {

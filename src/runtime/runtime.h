@@ -86,6 +86,9 @@ class Runtime {
   // Unless `status` is OK there is no core to look at.
   using Look = std::function<void(const Status& status, const NodeCore* core, Instant now)>;
 
+  // Unless `status` is OK there are no waiters.
+  using WaiterCall = std::function<void(const Status& status, Waiters* waiters, Instant now)>;
+
   // Returns once it listens.
   // Errors: kInvalid, an option is out of range; kUnavailable, the address is taken or not ours.
   static Result<std::unique_ptr<Runtime>> start(NodeOptions options);
@@ -120,6 +123,10 @@ class Runtime {
   // changes::Watches, and a thread that tells them.
   Result<Watch> watch(changes::Topic topic, const std::optional<Place>& after,
                       changes::Watches::Listener listener);
+  // Both run `call` in the next pass. A full mailbox refuses only the first, since a waiter whose
+  // cancellation is lost would pop an element for nobody.
+  void add_waiter(WaiterCall call);
+  void change_waiter(WaiterCall call);
   // Calls `look` between passes.
   void look(Look look);
   // OK at `when`, and not before.
@@ -171,12 +178,15 @@ class Runtime {
   struct Release {
     Nonce reservation;
   };
+  struct ForWaiters {
+    WaiterCall call;
+  };
   struct Listener {
     std::shared_ptr<Listening::Inside> ear;
     EventWatch watch;
   };
-  using Call = std::variant<Write, Fence, Wait, Copies, OkWait, AdminCall, Recover, Listener, Look,
-                            Alarm, NodeCore::Reserve, Release>;
+  using Call = std::variant<Write, ForWaiters, Fence, Wait, Copies, OkWait, AdminCall, Recover,
+                            Listener, Look, Alarm, NodeCore::Reserve, Release>;
 
   Runtime(NodeOptions options, ReadClocks read_clocks);
   Status listen();

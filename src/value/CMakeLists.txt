@@ -1,12 +1,12 @@
 ram_layer(NAME value
   SOURCES answer.cc cell.cc key.cc key_events.cc now.cc owned_rows.cc string.cc transaction_codec.cc
-          set.cc sorted_set.cc
+          list.cc set.cc sorted_set.cc
           editor.cc generic.cc inline_collection.cc operation_families.cc views.cc work.cc
           hash.cc
   DEPENDS tree base)
 
 ram_test(NAME value
   SOURCES answer_test.cc decimal_test.cc key_events_test.cc key_test.cc operation_table_test.cc
-          sets_test.cc string_test.cc transaction_codec_test.cc
+          list_test.cc sets_test.cc string_test.cc transaction_codec_test.cc
           editor_test.cc
   DEPENDS value)

@@ -34,6 +34,7 @@ static RowsByNumber all_family_rows() {
   RAM_OPERATIONS(hash_operations);
   RAM_OPERATIONS(set_operations);
   RAM_OPERATIONS(sorted_set_operations);
+  RAM_OPERATIONS(list_operations);
   return rows;
 }
 

@@ -42,6 +42,10 @@ def with_older_payloads(reply):
     return reply
 
 
+# Redis has key specs of the type "unknown" for their patterns and for STORE.
+SORT_COMMANDS = {b"sort", b"sort_ro"}
+
+
 class Differential(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
@@ -398,10 +402,15 @@ class Differential(unittest.TestCase):
             if mine[0] in (b"zrank", b"zrevrank"):
                 redis[1] = -3  # WITHSCORE, as in Redis 7.2
             with self.subTest(mine[0]):
+                if mine[0] in SORT_COMMANDS:
+                    self.assertEqual(mine[:2] + mine[3:7], redis[:2] + redis[3:7])
+                    continue
                 self.assertEqual(described(mine), described(redis))
                 # Scripts cannot read or reset the slow log.
                 refused = b"noscript" in redis[2] or re.match(rb"slowlog\|[glr]", mine[0])
-                self.assertEqual(b"noscript" in mine[2], bool(refused))
+                # As from Redis 7.2 on, they can call all blocking pops, which do not wait there.
+                is_pop = b"@blocking" in redis[6] and b"@write" in redis[6]
+                self.assertEqual(b"noscript" in mine[2], bool(refused) and not is_pop)
 
     def test_key_arguments_name_their_key_spec(self):
         ours, theirs, names = self.shared_commands()
@@ -411,7 +420,7 @@ class Differential(unittest.TestCase):
             own = {fields[b"key_spec_index"]} if b"key_spec_index" in fields else set()
             return own.union(*map(spec_indexes, fields.get(b"arguments", ())))
 
-        for name in names:
+        for name in sorted(set(names) - SORT_COMMANDS):
             with self.subTest(name):
                 self.assertEqual(spec_indexes(ours.call("COMMAND", "DOCS", name)[1]),
                                  spec_indexes(theirs.call("COMMAND", "DOCS", name)[1]))
@@ -421,7 +430,7 @@ class Differential(unittest.TestCase):
                      "EVAL s 2 a b c", "EVAL_RO s 1 a", "EVAL s 0", "EVAL s 5 a", "EVAL s x a",
                      "MSET a 1 b 2", "BITOP AND a b c", "RENAME a b", "COPY a b DB 1", "DEL a b",
                      "LCS a b", "OBJECT ENCODING a", "SPUBLISH a b", "PING a", "GET a b",
-                     "nosuch a"):
+                     "nosuch a", "SORT a STORE b", "BLPOP a b 0", "BLMPOP 0 2 a b LEFT"):
             for subcommand in ("GETKEYS", "GETKEYSANDFLAGS"):
                 with self.subTest(line):
                     self.same("COMMAND", subcommand, *line.split())

@@ -43,6 +43,7 @@ void Listeners::enter(ClusterId cluster, Revision revision) {
 }
 
 void Listeners::on_state(ClusterId cluster, Revision revision) {
+  waiters_.on_all_changed();
   const std::string why = "this node fell behind and installed a snapshot; ";
   if (!mistakes_.tells_no_gaps) {
     audience_.end_all(Status::unavailable(why + "messages were missed"));
@@ -70,7 +71,9 @@ void Listeners::close() {
 machine::ChangeSink* Listeners::begin(const SharedBytes& record, const machine::Machine& machine) {
   machine_ = &machine;
   watches_.history().begin(record);
-  return watches_.history().keeps_any() || !audience_.is_empty() ? this : nullptr;
+  const bool is_heard =
+      watches_.history().keeps_any() || !audience_.is_empty() || !waiters_.empty();
+  return is_heard ? this : nullptr;
 }
 
 void Listeners::end() {
@@ -113,6 +116,7 @@ void Listeners::on_done(const value::KeyEffect& deed) {
 void Listeners::on_changed(Revision revision, std::string_view table, std::string_view key,
                            const value::Cell& cell) {
   if (is_system_table(table)) return;
+  if (!waiters_.empty()) waiters_.on_changed(table, key);
   const std::optional<std::string_view> value =
       cell.exists() && !cell.is_collection() ? std::optional(cell.value()) : std::nullopt;
   watches_.history().note(revision, table, key, value, cause_of(cell), cell.whole());
@@ -124,6 +128,7 @@ void Listeners::on_changed(Revision revision, std::string_view table, std::strin
 
 void Listeners::on_cleared(Revision revision, std::string_view table) {
   if (is_system_table(table)) return;
+  waiters_.on_cleared(table);
   watches_.history().note(revision, table, {}, std::nullopt, Cause::kCleared);
 }
 

@@ -1,5 +1,5 @@
 // Who listens at this node: to messages and to events of keys (channels/subscriptions.h), and to
-// all that changes (changes/watches.h).
+// all that changes (changes/watches.h, node/blocking/waiters.h).
 //
 // They are told what a record says when it is visible. Where something was missed, since a state
 // took the place of entries, or the cluster is another, all of them end, and hear why.
@@ -16,6 +16,7 @@
 #include "channels/subscriptions.h"
 #include "machine/change_sink.h"
 #include "machine/machine.h"
+#include "node/blocking/waiters.h"
 #include "node/node_core.h"
 #include "ram/status.h"
 
@@ -23,9 +24,10 @@ namespace ram::node {
 
 class Listeners final : public machine::ChangeSink {
  public:
-  // Both outlive this.
-  Listeners(channels::Subscriptions& audience, changes::Watches& watches, const Mistakes& mistakes)
-      : audience_(audience), watches_(watches), mistakes_(mistakes) {}
+  // The first three outlive this.
+  Listeners(channels::Subscriptions& audience, changes::Watches& watches, Waiters& waiters,
+            const Mistakes& mistakes)
+      : audience_(audience), watches_(watches), waiters_(waiters), mistakes_(mistakes) {}
 
   // ---- a state ----
 
@@ -65,6 +67,7 @@ class Listeners final : public machine::ChangeSink {
 
   channels::Subscriptions& audience_;
   changes::Watches& watches_;
+  Waiters& waiters_;
   const Mistakes mistakes_;
   const machine::Machine* machine_ = nullptr;  // of the record at hand
   std::vector<value::KeyEffect> deeds_;        // in it, messages too, and not told yet

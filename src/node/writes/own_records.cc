@@ -12,9 +12,15 @@
 #include "value/answer.h"
 
 namespace ram::node {
+namespace {
+
+// Of estimated work. The rest of kRecordWorkBytesMax is for estimates that are too low.
+constexpr size_t kRecordWorkBytesWanted = kRecordWorkBytesMax / 16;
+
+}  // namespace
 
 void OwnRecords::add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom,
-                     owners::Writers writers, bool is_reserved) {
+                     owners::Writers writers, bool is_reserved, size_t work) {
   // The writes that a reservation has paused do not keep its own write out.
   const bool is_exempt = is_reserved && !has_reserved_writes();
   if (!is_exempt &&
@@ -27,13 +33,13 @@ void OwnRecords::add(HeadroomBuffer transaction, Instant deadline, Done done, bo
   waiting_bytes_ += transaction.size();
   next_deadline_ = std::min(next_deadline_, deadline);
   if (is_reserved) {
-    waiting_.insert(
-        std::ranges::find(waiting_, false, &Waiting::is_reserved),
-        {std::move(transaction), deadline, std::move(done), allow_oom, std::move(writers), true});
+    waiting_.insert(std::ranges::find(waiting_, false, &Waiting::is_reserved),
+                    {std::move(transaction), deadline, std::move(done), allow_oom,
+                     std::move(writers), true, work});
     return;
   }
-  waiting_.push_back(
-      {std::move(transaction), deadline, std::move(done), allow_oom, std::move(writers)});
+  waiting_.push_back({std::move(transaction), deadline, std::move(done), allow_oom,
+                      std::move(writers), false, work});
 }
 
 bool OwnRecords::has_room(size_t records_max) const {
@@ -78,10 +84,12 @@ void OwnRecords::send_next(Instant now, Footprint first, size_t transactions_max
                            const MemoryGate* gate, const Send& send) {
   machine::RecordWriter writer(self_, (applied_ + unanswered_.size()).next(), floor(), level_);
   Footprint all;
+  size_t work = 0;
   for (std::optional<Footprint> next = first; next;) {
     Waiting& write = waiting_.front();
     const size_t bytes = write.transaction.size() + machine::kRecordPerTransactionBytesMax;
     const bool fits = writer.bytes() + bytes <= limits_.record_bytes &&
+                      work + write.work <= kRecordWorkBytesWanted &&
                       unanswered_.size() < limits_.transactions_in_flight;
     if (writer.count() > 0 && !fits) break;
     if (writer.count() == 1) {
@@ -89,6 +97,7 @@ void OwnRecords::send_next(Instant now, Footprint first, size_t transactions_max
       writer.expect(std::min(rest, limits_.record_bytes));
     }
     waiting_bytes_ -= write.transaction.size();
+    work += write.work;
     writer.add(std::move(write.transaction));
     unanswered_.push_back({write.deadline, std::move(write.done), std::move(write.writers)});
     waiting_.pop_front();
@@ -96,7 +105,7 @@ void OwnRecords::send_next(Instant now, Footprint first, size_t transactions_max
     footprint_.add(*next);
     next = writer.count() < transactions_max ? admit_next(gate) : std::nullopt;
   }
-  records_.push_back({applied_ + unanswered_.size(), writer.finish(), now, all});
+  records_.push_back({applied_ + unanswered_.size(), writer.finish(), now, all, work});
   record_bytes_ += records_.back().bytes.size();
   send(records_.back().bytes);
 }
@@ -106,14 +115,16 @@ OwnRecords::Record OwnRecords::merged(std::span<const Record> records) const {
   // A record that was merged before may be partly applied.
   machine::RecordWriter writer(self_, first, std::min(floor(), first.previous()), level_);
   Footprint footprint;
+  size_t work = 0;
   for (const Record& record : records) {
+    work += record.work;
     footprint.add(record.footprint);
     machine::RecordReader reader(record.bytes.view());
     for (std::string_view transaction; reader.next(transaction);) {
       writer.add(std::string(transaction));
     }
   }
-  return {records.back().last, writer.finish(), records.front().sent, footprint};
+  return {records.back().last, writer.finish(), records.front().sent, footprint, work};
 }
 
 void OwnRecords::merge_records_after(Sequence logged) {
@@ -123,8 +134,12 @@ void OwnRecords::merge_records_after(Sequence logged) {
   records_.erase(unlogged, records_.end());
   for (auto begin = rest.begin(), end = begin; begin != rest.end(); begin = end) {
     size_t bytes = begin->bytes.size();
-    for (++end; end != rest.end() && bytes + end->bytes.size() <= limits_.record_bytes; ++end) {
+    size_t work = begin->work;
+    for (++end; end != rest.end() && bytes + end->bytes.size() <= limits_.record_bytes &&
+                work + end->work <= kRecordWorkBytesWanted;
+         ++end) {
       bytes += end->bytes.size();
+      work += end->work;
     }
     records_.push_back(end - begin == 1 ? std::move(*begin) : merged({begin, end}));
     record_bytes_ = record_bytes_ - bytes + records_.back().bytes.size();

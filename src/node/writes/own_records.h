@@ -45,8 +45,9 @@ class OwnRecords {
   void raise_to(Level level) { level_ = level; }
   // Takes a write in; kOverloaded at once if too many wait. The writes of a reservation's holder
   // (`is_reserved`) go ahead of the others.
+  // `work`: as estimate_work() gives it.
   void add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom = false,
-           owners::Writers writers = {}, bool is_reserved = false);
+           owners::Writers writers = {}, bool is_reserved = false, size_t work = 0);
   // While paused, only reserved writes are packed. The others have no number yet, and leave no gap.
   void set_paused(bool is_paused) { is_paused_ = is_paused; }
   bool has_reserved_writes() const { return !waiting_.empty() && waiting_.front().is_reserved; }
@@ -104,6 +105,7 @@ class OwnRecords {
     bool allow_oom = false;
     owners::Writers writers = {};
     bool is_reserved = false;
+    size_t work = 0;
   };
   struct Unanswered {
     Instant deadline;
@@ -115,6 +117,7 @@ class OwnRecords {
     SharedBytes bytes;
     Instant sent;
     Footprint footprint;
+    size_t work;
   };
 
   // Ends the first waiting writes, as long as `gate` refuses them. Returns the footprint of the

@@ -1,5 +1,6 @@
 ram_folder(
-  SOURCES commands_acl.cc commands_client.cc commands_cluster.cc commands_config.cc
+  SOURCES commands_acl.cc commands_blocking.cc
+          commands_client.cc commands_cluster.cc commands_config.cc
           commands_connection.cc commands_dump.cc commands_introspection.cc commands_latency.cc
           commands_memory.cc commands_messages.cc commands_ram.cc commands_scripts.cc
           commands_sentinel.cc commands_server.cc commands_slowlog.cc commands_subscriptions.cc

@@ -92,6 +92,7 @@ std::string client_line(const Connection& connection, Instant now) {
     return std::to_string(std::chrono::duration_cast<std::chrono::seconds>(now - since).count());
   };
   std::string flags;
+  if (connection.is_blocked()) flags.push_back('b');
   if (connection.closing()) flags.push_back('c');
   if (client.no_evict) flags.push_back('e');
   if (client.no_touch) flags.push_back('T');
@@ -276,6 +277,32 @@ void client_kill(ControlCall& call, Reply& reply) {
   });
 }
 
+void client_unblock(ControlCall& call, Reply& reply) {
+  if (call.words.size() > 4) {
+    return reply.error("ERR unknown subcommand or wrong number of arguments for '" +
+                       std::string(call.words[1]) + "'. Try CLIENT HELP.");
+  }
+  Args args(call.words, reply, 2);
+  const std::string_view id_word = args.next();
+  std::string_view error;
+  if (args.more()) {
+    error = args.choice<std::string_view>(
+        {{"TIMEOUT", ""}, {"ERROR", "UNBLOCKED client unblocked via CLIENT UNBLOCK"}},
+        "ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+  }
+  const auto id = static_cast<uint64_t>(args.to_integer(id_word));
+  if (!args.finish()) return;
+  const auto unblock = [id, error](Front& front) -> uint64_t {
+    Connection* const connection = front.find(id);
+    if (connection == nullptr || connection->gone() || !connection->is_blocked()) return 0;
+    connection->pipeline().blocked()->interrupt(error);
+    return 1;
+  };
+  ask_every_front(call, reply, unblock, [](const std::vector<uint64_t>& fronts, Reply& to) {
+    to.integer(std::accumulate(fronts.begin(), fronts.end(), uint64_t{0}));
+  });
+}
+
 constexpr uint32_t kAboutUs = kLoading | kStale | kKeepsCaching;
 
 const Command kRows[] = {
@@ -310,6 +337,10 @@ const Command kRows[] = {
         "Records the name or version of the client library.", "OK", client_setinfo),
     row("client|setname", "name", 3, kAboutUs, "O(1)", "Names this connection.", "OK",
         client_setname),
+    row("client|unblock", "id [TIMEOUT|ERROR]", -3, kAboutUs | kAdmin, "O(log n), n: connections",
+        "Ends the wait of a blocked client of this node. If its pop has been sent already, it "
+        "still gets the element.",
+        "integer: 1 if the client was blocked, otherwise 0", client_unblock, "0.3.0"),
 };
 
 }  // namespace client_family

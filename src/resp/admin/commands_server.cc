@@ -95,8 +95,11 @@ void wait(ControlCall& call, Reply& error) {
       call.later());
   waiting->start();
   if (call.may_wait()) {
-    call.connection().pipeline().block(
-        std::make_unique<BlockedCommand>(most, [waiting] { waiting->cancel(); }));
+    call.connection().pipeline().block(std::make_unique<BlockedCommand>(
+        BlockedCommand::Handlers{
+            .cancel = [waiting] { waiting->cancel(); },
+            .interrupt = [waiting](std::string_view why) { waiting->interrupt(why); }},
+        most));
   }
 }
 

@@ -315,7 +315,7 @@ constexpr Metric kMetrics[] = {
      .help = "The largest output buffer of a client, in bytes.",
      .of_server = reported<&FrontReport::output_bytes_max>},
     {.section = Section::kClients, .redis = "blocked_clients", .prometheus = "clients_blocked",
-     .help = "Connections blocked in WAIT.",
+     .help = "Connections blocked in WAIT, BLPOP or a similar command.",
      .of_server = reported<&FrontReport::blocked_clients>},
     {.section = Section::kClients, .redis = "tracking_clients",
      .help = "Connections that use client-side caching (CLIENT TRACKING).",

@@ -8,12 +8,15 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string>
+#include <string_view>
 
 #include "base/clock.h"
 #include "ram/node.h"
@@ -36,9 +39,20 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
         wanted_, slice,
         [self = shared_from_this(), asked = clock_.now()](const Result<size_t>& copies) {
           if (copies.ok() && self->continues(*copies, asked)) return;
-          answer_with(self->finish_,
-                      [](size_t count, Reply& reply) { reply.integer(uint64_t{count}); })(copies);
+          self->answer(copies);
         });
+  }
+
+  // Replies now: with `error`, or with the current count if that is empty.
+  void interrupt(std::string_view error) {
+    cancel();
+    if (error.empty()) {
+      node_.wait_for_copies(
+          wanted_, Duration::zero(),
+          [self = shared_from_this()](const Result<size_t>& copies) { self->answer(copies); });
+    } else if (!is_answered_.exchange(true)) {
+      finish_([line = std::string(error)](Reply& reply) { reply.error(line); });
+    }
   }
 
   void cancel() {
@@ -48,6 +62,11 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
 
  private:
   static constexpr Duration kSlice = std::chrono::seconds(10);
+
+  void answer(const Result<size_t>& copies) {
+    if (is_answered_.exchange(true)) return;
+    answer_with(finish_, [](size_t count, Reply& to) { to.integer(uint64_t{count}); })(copies);
+  }
 
   bool continues(size_t copies, Instant asked) {
     const std::lock_guard lock(mutex_);
@@ -63,6 +82,7 @@ class ReplicaWait : public std::enable_shared_from_this<ReplicaWait> {
   const size_t wanted_;
   std::optional<Duration> left_;
   const Finish finish_;
+  std::atomic<bool> is_answered_ = false;
   std::mutex mutex_;
   bool is_cancelled_ = false;  // under mutex_
 };

@@ -68,7 +68,7 @@ access::Verdict AccessRequest::check_one(const access::Rights& rights, const Com
   }
   request.destination_table = needs.destination_table;
   request.all_tables = command.has(kAllTables);
-  request.all_keys = command.has(kReadsAllKeys);
+  request.all_keys = command.has(kReadsAllKeys) || needs.reads_all_keys;
   keys_.clear();
   if (rights.depend_on_keys()) {
     for_each_named_key(command, words, [&](string_view key, KeyUse widest) {

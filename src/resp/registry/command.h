@@ -82,6 +82,7 @@ enum class Group : uint8_t {
 struct AccessNeeds {
   std::optional<KeyUse> key_use;  // replaces a use that has use::kVariable
   bool keys_are_prefixes = false;
+  bool reads_all_keys = false;                        // it reads keys that its words do not name
   std::optional<std::string_view> destination_table;  // a second table that it writes to
   Words channels;
   bool channels_are_patterns = false;

@@ -112,7 +112,10 @@ TEST(CommandTable, KeysAreWithinTheWords) {
       EXPECT_TRUE((spec.use & use::kVariable) == 0 || row.inspect != nullptr) << row.name;
     }
     EXPECT_TRUE(!row.has(kInScripts) || row.is<ControlHandler>()) << row.name;
-    EXPECT_TRUE(row.shortcut == nullptr || (row.is<ReadHandler>() && row.has(kSolo))) << row.name;
+    EXPECT_TRUE(row.blocks == nullptr || row.has(kBlocks)) << row.name;
+    EXPECT_TRUE(row.shortcut == nullptr || row.blocks != nullptr ||
+                (row.is<ReadHandler>() && row.has(kSolo)))
+        << row.name;
     // A message touches nothing, nor does what would erase functions.
     if (row.group == Group::kPubsub || row.group == Group::kScripting) continue;
     const bool writes = std::holds_alternative<WriteHandler>(row.handler) ||
@@ -122,7 +125,9 @@ TEST(CommandTable, KeysAreWithinTheWords) {
     if (about_keys) {
       EXPECT_NE(keyed, row.has(kSolo)) << row.name;
     }
-    EXPECT_EQ(writes, row.has(kWrite)) << row.name;
+    // An Update may be read-only, if it reads keys that its words do not name.
+    const bool only_reads = row.is<UpdateHandler>() && row.has(kReadonly) && row.inspect != nullptr;
+    EXPECT_EQ(writes && !only_reads, row.has(kWrite)) << row.name;
   }
 }
 

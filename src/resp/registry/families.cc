@@ -31,6 +31,11 @@ std::vector<Family> all_families() {
   RAM_FAMILY(kSortedSet, sorted_set_commands);
   RAM_FAMILY(kSortedSet, sorted_set_range_commands);
   RAM_FAMILY(kSortedSet, sorted_set_combination_commands);
+  RAM_FAMILY(kList, list_commands);
+  RAM_FAMILY(kList, list_read_commands);
+  RAM_FAMILY(kList, sort_commands);
+  RAM_FAMILY(kList, blocking_list_commands);
+  RAM_FAMILY(kSortedSet, blocking_sorted_set_commands);
   RAM_FAMILY(kGeneric, key_commands);
   RAM_FAMILY(kGeneric, expiry_commands);
   RAM_FAMILY(kGeneric, rename_commands);

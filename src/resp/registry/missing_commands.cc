@@ -14,11 +14,9 @@ constexpr string_view kNotYet = "(not supported by ram yet)";
 
 constexpr MissingCommands kMissing[] = {
     {.why = kNotYet,
-     .names = "BLMPOP LINDEX LINSERT LLEN LMOVE LMPOP LPOP LPOS LPUSH LPUSHX LRANGE LREM LSET "
-              "LTRIM RPOP RPOPLPUSH RPUSH RPUSHX "
-              "SADD SCARD SDIFF SDIFFSTORE SINTER SINTERCARD SINTERSTORE SISMEMBER SMEMBERS "
+     .names = "SADD SCARD SDIFF SDIFFSTORE SINTER SINTERCARD SINTERSTORE SISMEMBER SMEMBERS "
               "SMISMEMBER SMOVE SPOP SRANDMEMBER SREM SSCAN SUNION SUNIONSTORE "
-              "BZMPOP ZADD ZCARD ZCOUNT ZDIFF ZDIFFSTORE ZINCRBY ZINTER ZINTERCARD ZINTERSTORE "
+              "ZADD ZCARD ZCOUNT ZDIFF ZDIFFSTORE ZINCRBY ZINTER ZINTERCARD ZINTERSTORE "
               "ZLEXCOUNT ZMPOP ZMSCORE ZPOPMAX ZPOPMIN ZRANDMEMBER ZRANGE ZRANGEBYLEX "
               "ZRANGEBYSCORE ZRANGESTORE ZRANK ZREM ZREMRANGEBYLEX ZREMRANGEBYRANK "
               "ZREMRANGEBYSCORE ZREVRANGE ZREVRANGEBYLEX ZREVRANGEBYSCORE ZREVRANK ZSCAN ZSCORE "
@@ -28,15 +26,10 @@ constexpr MissingCommands kMissing[] = {
               "PFADD PFCOUNT PFDEBUG PFMERGE PFSELFTEST "
               "GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO "
               "GEORADIUS_RO GEOSEARCH GEOSEARCHSTORE"},
-    {.why = kNotYet,
-     .names = "BLMOVE BLPOP BRPOP BRPOPLPUSH BZPOPMAX BZPOPMIN",
-     .for_scripts = false},
     {.why = "(not supported by ram yet)",
      .names = "DEBUG FCALL FCALL_RO FUNCTION|DELETE FUNCTION|KILL "
               "FUNCTION|LOAD FUNCTION|RESTORE "
-              "LOLWUT MONITOR RAM.CREATE RAM.RANGE SORT SORT_RO"},
-    {.why = "(not supported by ram yet: only WAIT blocks; give it a timeout)",
-     .names = "CLIENT|UNBLOCK"},
+              "LOLWUT MONITOR RAM.CREATE RAM.RANGE"},
     {.why = "(not supported by ram: nodes can leave and leadership can move while clients write)",
      .names = "CLIENT|PAUSE CLIENT|UNPAUSE"},
     {.why = "(not supported by ram: users are replicated with the data)",

@@ -1,8 +1,8 @@
-// A command that waits for an event that may never come, such as WAIT.
+// A command that waits for an event that may never come, such as WAIT or BLPOP.
 //
 // When a client's input ends, the server cannot tell whether it has gone or only waits for its
-// replies, as `nc` does after a pipeline. So the command may still finish if that takes little
-// time, and is cancelled otherwise.
+// replies, as `nc` does after a pipeline. So WAIT may still finish if that takes little time. A
+// command that waits for keys is cancelled at once, or it could pop an element that nobody reads.
 //
 // Loop thread only.
 #pragma once
@@ -11,11 +11,14 @@
 #include <chrono>
 #include <functional>
 #include <optional>
+#include <string_view>
 #include <utility>
 
 #include "base/clock.h"
 
 namespace ram::resp {
+
+struct Transaction;
 
 class BlockedCommand {
  public:
@@ -24,25 +27,39 @@ class BlockedCommand {
   // A timeout up to this is waited out, unless the connection owns keys that others may need.
   static constexpr Duration kShortTimeout = std::chrono::seconds(10);
 
-  // `timeout` is the command's own, or empty if it has none. `cancel` is called when this is
-  // destroyed, also after the reply. The command must still call its Finish, at the latest soon
-  // after that.
-  BlockedCommand(std::optional<Duration> timeout, std::function<void()> cancel)
-      : is_short_(timeout && *timeout <= kShortTimeout), cancel_(std::move(cancel)) {}
-  ~BlockedCommand() { cancel_(); }
+  struct Handlers {
+    // Called when the BlockedCommand is destroyed, also after the reply. The command must still
+    // call its Finish, at the latest soon after that.
+    std::function<void()> cancel;
+    // Ends the wait early: with `error`, or like a timeout if that is empty.
+    std::function<void(std::string_view error)> interrupt;
+    // Of a command that waits for keys, so that its rights can be checked again; otherwise null.
+    const Transaction* request = nullptr;
+  };
+
+  // `timeout` is the command's own, or empty if it has none.
+  explicit BlockedCommand(Handlers handlers, std::optional<Duration> timeout = std::nullopt)
+      : handlers_(std::move(handlers)), is_short_(timeout && *timeout <= kShortTimeout) {}
+  ~BlockedCommand() { handlers_.cancel(); }
   BlockedCommand(const BlockedCommand&) = delete;
   BlockedCommand& operator=(const BlockedCommand&) = delete;
 
+  bool waits_for_keys() const { return handlers_.request != nullptr; }
+  // Requires: waits_for_keys().
+  const Transaction& request() const { return *handlers_.request; }
+  void interrupt(std::string_view error) const { handlers_.interrupt(error); }
+
   // When to cancel it, given that the input has ended by `now`; kNever: it ends by itself.
   Instant deadline_after_end(Instant now, bool owns_keys) {
+    if (waits_for_keys()) return now;
     if (is_short_ && !owns_keys) return kNever;
     deadline_ = std::min(deadline_, now + kGrace);
     return deadline_;
   }
 
  private:
+  const Handlers handlers_;
   const bool is_short_;
-  const std::function<void()> cancel_;
   Instant deadline_ = kNever;
 };
 

@@ -72,6 +72,10 @@ void Connection::pump() {
   // Perhaps nobody could say so: this process stood still.
   if (owner_ && !owner_->holds()) return kill();
   if ((login_.user() == nullptr) != is_unauthenticated_) apply_login_limits();
+  // Also before the run, which would hand a popped element to a client that has gone.
+  if (ended_ && pipeline_.blocked() != nullptr && pipeline_.blocked()->waits_for_keys()) {
+    return cancel_blocked();
+  }
   pipeline_.run(/*may_parse=*/!holds_output());
   if (pipeline_.blocked() != nullptr && (ended_ || stopped_)) cancel_blocked();
   update_reading();
@@ -79,6 +83,11 @@ void Connection::pump() {
 
 // Once its time is over. As in Redis, the commands behind it are not run.
 void Connection::cancel_blocked() {
+  if (!ended_ && pipeline_.blocked()->waits_for_keys()) {
+    // The client is still there, and gets its element if the pop has been sent.
+    return pipeline_.blocked()->interrupt(
+        "CLUSTERDOWN this node is stopping; nothing was taken. Connect to another node");
+  }
   const Instant now = front_.clock().now();
   const Instant deadline = pipeline_.blocked()->deadline_after_end(now, owner_ != nullptr);
   if (deadline == kNever) return;
@@ -201,6 +210,11 @@ void Connection::apply_login_limits() {
 }
 
 void Connection::recheck_rights() {
+  if (const BlockedCommand* const blocked = pipeline_.blocked();
+      blocked != nullptr && blocked->waits_for_keys()) {
+    const std::string why = login_.lost_rights(blocked->request());
+    if (!why.empty()) blocked->interrupt(why);
+  }
   if ((client_.listens() || owner_) && !gone_ && !login_.may_listen()) stop();
 }
 

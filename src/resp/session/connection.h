@@ -42,6 +42,7 @@ class Connection final : public Subscriber {
   const Login& login() const { return login_; }
   Pipeline& pipeline() { return pipeline_; }
   RunQueue::Entry& run_entry() { return run_entry_; }
+  bool is_blocked() const { return pipeline_.is_blocked(); }
   NodeCalls::Caller& caller() { return caller_; }
 
   // For the wire: the buffer for the client's input, and how many bytes of it were filled.
@@ -55,7 +56,7 @@ class Connection final : public Subscriber {
   // For the front, about once a second: closes a client that does not read, and releases memory.
   void sweep(Instant now);
   // Closes a client that has lost the right to a subscription or watch, or that owns ephemeral keys
-  // and has lost its user.
+  // and has lost its user. Ends a blocked command that is no longer allowed.
   void recheck_rights();
 
   // ---- buffers ----

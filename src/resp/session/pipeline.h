@@ -75,6 +75,7 @@ class Pipeline {
   void block(std::unique_ptr<BlockedCommand> command) { blocked_ = std::move(command); }
   // Null: the first command is not blocked.
   BlockedCommand* blocked() { return blocked_.get(); }
+  bool is_blocked() const { return blocked_ != nullptr; }
   // Ends the blocked command with an error. The caller must close the connection.
   void cancel_blocked();
 

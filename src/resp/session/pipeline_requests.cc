@@ -160,7 +160,11 @@ bool Pipeline::dispatch() {
   client_.last_command = command;
   const uint64_t last_queued = number_;
   const uint64_t errors_before = front_.stats().errors_replied;
-  if (!std::visit(Run{*this, *command, words}, command->handler)) return false;
+  if (command->blocks != nullptr && command->blocks(words)) [[unlikely]] {
+    if (!dispatch_control(*command, command->shortcut, words)) return false;
+  } else if (!std::visit(Run{*this, *command, words}, command->handler)) {
+    return false;
+  }
   if (client_.tracked != nullptr && !client_.in_multi() && !command->has(kKeepsCaching)) {
     client_.tracked->caching.reset();
   }
@@ -185,7 +189,7 @@ bool Pipeline::dispatch_control(const Command& command, ControlHandler handler, 
   if (!queue_.empty()) return false;
   ClientCall call(front_, connection_, words, /*in_transaction=*/false);
   const auto run = [&](Reply& to) {
-    handler(call, to);
+    if (command.blocks == nullptr || check_numkeys(command, words, to)) handler(call, to);
     return !call.deferred();
   };
   if (command.has(kSubscribes)) {
@@ -215,7 +219,7 @@ bool Pipeline::dispatch_read(const Command& command, Words words) {
       command.has(kSolo) ||
       count_keys(command, words) > std::min(front_.options().keys_per_turn, kReadKeysAtOnce);
   if (solo && !queue_.empty()) return false;
-  if (solo && command.shortcut != nullptr)
+  if (solo && command.shortcut != nullptr && command.blocks == nullptr)
     return dispatch_control(command, command.shortcut, words);
   if (must_wait(command, words) || !has_room()) return false;
   const bool now = may_read_now(front_.node(), client_, command, words);

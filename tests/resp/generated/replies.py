@@ -130,3 +130,5 @@ class Command:
     # Whether it may also be sent with a word missing, added or replaced. A command with `before`
     # or `instead` never is.
     may_damage: bool = True
+    # Redis 7.0 refuses some commands in scripts that ram and later versions of Redis allow.
+    in_scripts: bool = True

@@ -80,6 +80,8 @@ class Sequence:
             commands += self.next_commands(damage=0.02 if mode == "multi" else 0.1)
         if any(len(command.words) > SCRIPT_WORDS_MAX for command in commands):
             mode = "pipeline"
+        if mode.startswith("script") and not all(command.in_scripts for command in commands):
+            mode = "multi"
         return self.batch(mode, commands)
 
     def next_commands(self, damage: float) -> list[Command]:

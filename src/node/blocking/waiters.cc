@@ -1,0 +1,262 @@
+#include "node/blocking/waiters.h"
+
+#include <algorithm>
+#include <iterator>
+
+namespace ram::node {
+
+bool Waiter::has_any() const {
+  return std::ranges::any_of(request_.keys,
+                             [this](const std::string& key) { return available(key) > 0; });
+}
+
+// ---- calls ----
+
+void Waiters::add(Instant now, Pointer waiter) {
+  const Waiter::Request& request = waiter->request_;
+  if (request.keys.empty()) return waiter->done(Status::invalid("there is no key to wait for"));
+  if (const Status refusal = port_.refusal(now); !refusal.ok()) return waiter->done(refusal);
+  if (waited_keys_ + request.keys.size() > kWaitedKeysMax) {
+    return waiter->done(Status::overloaded("the blocked clients of this node wait for " +
+                                           std::to_string(kWaitedKeysMax) +
+                                           " keys, which is the limit; use another node"));
+  }
+  for (const std::string& key : request.keys) {
+    const auto queue =
+        queues_.try_emplace({request.table, key, request.count == 0, request.group}).first;
+    std::list<Place>& places = queue->second.places;
+    if (!places.empty() && places.back().waiter == waiter) continue;  // it names the key twice
+    waiter->links_.push_back({queue, places.insert(places.end(), {waiter})});
+    if (request.count > 0) mark(queue);
+  }
+  waited_keys_ += waiter->links_.size();
+  waiter->by_deadline_ = by_deadline_.emplace(request.deadline, waiter);
+  arrived_.push_back(std::move(waiter));
+}
+
+void Waiters::stop(const Pointer& waiter) {
+  waiter->is_stopped_ = true;
+  unsettled_.push_back(waiter);
+}
+
+void Waiters::cancel(const Pointer& waiter) {
+  if (waiter->is_queued()) end(waiter, false);
+  repair(*waiter);
+}
+
+void Waiters::close() {
+  // The result of a pop that the node has just failed says whether it was sent.
+  for (const Pointer& waiter : std::exchange(unsettled_, {})) {
+    if (waiter->is_queued() && waiter->result_) end(waiter, *waiter->result_);
+  }
+  end_all(Status::unavailable("the node stopped; nothing was taken"), /*awaits_pops=*/false);
+}
+
+// ---- changes ----
+
+void Waiters::mark(Queues::iterator queue) {
+  if (!std::exchange(queue->second.is_changed, true)) changed_.push_back(queue);
+}
+
+void Waiters::on_changed(std::string_view table, std::string_view key) {
+  for (auto queue = queues_.lower_bound(std::tuple(table, key, false, std::string_view()));
+       queue != queues_.end() && std::get<0>(queue->first) == table &&
+       std::get<1>(queue->first) == key;
+       ++queue) {
+    mark(queue);
+  }
+}
+
+void Waiters::on_cleared(std::string_view table) {
+  const std::string_view none;
+  for (auto queue = queues_.lower_bound(std::tuple(table, none, false, none));
+       queue != queues_.end() && std::get<0>(queue->first) == table; ++queue) {
+    mark(queue);
+  }
+}
+
+void Waiters::on_all_changed() {
+  for (auto queue = queues_.begin(); queue != queues_.end(); ++queue) mark(queue);
+}
+
+// ---- a turn ----
+
+void Waiters::turn(Instant now) {
+  if (queues_.empty() && unsettled_.empty() && arrived_.empty() && repairs_.empty()) return;
+  ++turns_;
+  turned_at_ = now;
+  for (const Pointer& waiter : std::exchange(unsettled_, {})) settle(waiter, now);
+  if (const Status refusal = port_.refusal(now); !refusal.ok()) {
+    end_all(refusal, /*awaits_pops=*/false);
+  } else {
+    if (port_.is_leaving()) {
+      end_all(Status::unavailable("this node is leaving the cluster; nothing was taken"),
+              /*awaits_pops=*/true);
+    }
+    send_repairs();
+  }
+  expire(now);
+  for (const auto queue : std::exchange(changed_, {})) look(queue, now);
+  for (const Pointer& waiter : std::exchange(arrived_, {})) greet(waiter, now);
+}
+
+Instant Waiters::next_deadline() const {
+  if (!arrived_.empty() || !unsettled_.empty() || !changed_.empty()) return Instant::min();
+  // Those that are overdue wait for a reply or a change, either of which brings a turn.
+  const auto next = by_deadline_.upper_bound(turned_at_);
+  return next == by_deadline_.end() ? kNever : next->first;
+}
+
+void Waiters::settle(const Pointer& waiter, Instant now) {
+  if (!waiter->is_queued() || waiter->popped_in_) return;
+  if (waiter->result_) return end(waiter, *waiter->result_);
+  if (waiter->is_stopped_) return end(waiter, false);
+  if (!waiter->is_started_ && waiter->is_current_) {
+    waiter->is_started_ = true;
+    if (waiter->start()) return pop(waiter, now, /*all_keys=*/true);
+  }
+  if (waiter->request_.count == 0) {
+    if (waiter->has_any()) pop(waiter, now, /*all_keys=*/true);
+    return;
+  }
+  for (const Link& link : waiter->links_) mark(link.queue);
+}
+
+void Waiters::expire(Instant now) {
+  for (auto next = by_deadline_.begin(); next != by_deadline_.end() && next->first <= now;) {
+    const Pointer waiter = (next++)->second;
+    if (!waiter->is_started_ || waiter->popped_in_ || waiter->result_) continue;
+    if (!waiter->has_any()) end(waiter, false);
+  }
+}
+
+void Waiters::look(Queues::iterator queue, Instant now) {
+  queue->second.is_changed = false;
+  if (queue->second.places.empty()) {
+    queues_.erase(queue);
+    return;
+  }
+  const std::string& key = std::get<1>(queue->first);
+  uint64_t claimed = 0;  // by the pops in flight
+  for (const Place& place : queue->second.places) {
+    const Waiter& waiter = *place.waiter;
+    if (waiter.request_.count == 0) {
+      const bool is_waiting = waiter.is_started_ && !waiter.result_ && !waiter.popped_in_;
+      if (is_waiting && waiter.available(key) > 0) pop(place.waiter, now, /*all_keys=*/true);
+      continue;
+    }
+    if (!waiter.popped_in_) {
+      if (waiter.result_ || waiter.available(key) <= claimed) return;
+      pop(place.waiter, now, /*all_keys=*/false);
+    }
+    // An earlier pop can lose its element to another node, and a later one could then overtake it
+    // with a new element. So waiters that are already blocked pop together, or one after the other.
+    if (!place.is_popped || (waiter.is_started_ && waiter.popped_in_ != turns_)) return;
+    claimed += std::min(waiter.request_.count, UINT64_MAX - claimed);
+  }
+}
+
+// A new waiter must learn the current state of its keys. If nobody is ahead of it, a pop does that
+// in the same round trip that serves it.
+void Waiters::greet(const Pointer& waiter, Instant now) {
+  if (!waiter->is_queued() || waiter->popped_in_ || waiter->result_) return;
+  const auto is_first = [](const Link& link) {
+    return link.place == link.queue->second.places.begin();
+  };
+  if (waiter->request_.count > 0 && std::ranges::all_of(waiter->links_, is_first)) {
+    return pop(waiter, now, /*all_keys=*/true);
+  }
+  port_.read_barrier(now, waiter->request_.barrier_deadline, [this, waiter](const Status& status) {
+    if (waiter->is_current_ || waiter->popped_in_ || waiter->result_) return;
+    waiter->is_current_ = status.ok();
+    if (!status.ok()) waiter->result_ = status;
+    unsettled_.push_back(waiter);
+  });
+}
+
+// ---- pops ----
+
+void Waiters::pop(const Pointer& waiter, Instant now, bool all_keys) {
+  std::vector<std::string_view> keys;
+  for (const Link& link : waiter->links_) {
+    link.place->is_popped = all_keys || link.place == link.queue->second.places.begin() ||
+                            std::prev(link.place)->is_popped;
+    if (link.place->is_popped) keys.emplace_back(std::get<1>(link.queue->first));
+  }
+  Result<HeadroomBuffer> transaction = waiter->take(keys);
+  if (!transaction.ok() || transaction->size() == 0) {
+    for (const Link& link : waiter->links_) link.place->is_popped = false;
+    waiter->result_ = transaction.ok() ? Result<bool>(true) : Result<bool>(transaction.status());
+    unsettled_.push_back(waiter);
+    return;
+  }
+  waiter->popped_in_ = turns_;
+  port_.submit_pop(now, std::move(*transaction),
+                   [this, waiter](const Status& status, const value::Reply* reply) {
+                     on_popped(waiter, status, reply);
+                   });
+}
+
+void Waiters::on_popped(const Pointer& waiter, const Status& status, const value::Reply* reply) {
+  waiter->popped_in_.reset();
+  for (const Link& link : waiter->links_) link.place->is_popped = false;
+  unsettled_.push_back(waiter);
+  if (!status.ok()) {
+    waiter->result_ = status;
+    return;
+  }
+  waiter->is_current_ = true;
+  if (reply->outcome == value::Outcome::kOverloaded) return;  // it took nothing, and tries again
+  Result<bool> served = waiter->accept(*reply);
+  waiter->holds_elements_ = served.ok() && *served;
+  if (!served.ok() || *served) waiter->result_ = std::move(served);
+  if (!waiter->is_queued()) repair(*waiter);
+}
+
+// ---- the end of a waiter ----
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): it may erase the caller's pointer
+void Waiters::end(Pointer waiter, const Result<bool>& result) {
+  waited_keys_ -= waiter->links_.size();
+  for (const Link& link : std::exchange(waiter->links_, {})) {
+    std::list<Place>& places = link.queue->second.places;
+    places.erase(link.place);
+    if (waiter->request_.count > 0 || places.empty()) mark(link.queue);
+  }
+  by_deadline_.erase(waiter->by_deadline_);
+  waiter->done(result);
+}
+
+void Waiters::end_all(const Status& why, bool awaits_pops) {
+  for (auto next = by_deadline_.begin(); next != by_deadline_.end();) {
+    const Pointer waiter = (next++)->second;
+    if (!waiter->popped_in_) {
+      end(waiter, waiter->result_.value_or(why));
+    } else if (!awaits_pops) {
+      end(waiter, Status::unknown_outcome(
+                      "this node lost its quorum after it had sent the pop, which may yet be "
+                      "applied; the node then pushes a popped element back, if it still runs"));
+    }
+  }
+}
+
+void Waiters::repair(Waiter& waiter) {
+  if (!std::exchange(waiter.holds_elements_, false)) return;
+  std::string transaction = waiter.give_back();
+  if (!transaction.empty()) repairs_.push_back(std::move(transaction));
+}
+
+// The last one first, which restores the order of a list.
+void Waiters::send_repairs() {
+  std::vector<std::string> repairs = std::exchange(repairs_, {});
+  for (auto repair = repairs.rbegin(); repair != repairs.rend(); ++repair) {
+    port_.submit_repair(
+        *repair, [this, again = *repair](const Status& status, const value::Reply* reply) {
+          const bool is_refused = status.ok() ? reply->outcome == value::Outcome::kOverloaded
+                                              : !status.perhaps_applied();
+          if (is_refused) repairs_.insert(repairs_.begin(), again);
+        });
+  }
+}
+
+}  // namespace ram::node

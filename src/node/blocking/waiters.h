@@ -1,0 +1,177 @@
+// The blocking calls of this node: BLPOP and its relatives, and blocking reads of streams. They are
+// not replicated. docs/internals/blocking.md explains the rules.
+//
+// Each key has a queue for each group of competing waiters. When a key changes, the first waiters
+// of its queues send one pop for each element that no pop in flight accounts for. A pop is an
+// ordinary transaction without a deadline, so it is applied at most once, and its reply is awaited
+// through failovers. A waiter whose pop finds nothing keeps its place.
+//
+// Invariant: a waiter has at most one pop in flight. The callbacks of the Port only record what
+// happened, and turn() acts on it, so they may run at any time.
+//
+// Loop thread only.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/headroom_buffer.h"
+#include "ram/status.h"
+#include "value/answer.h"
+
+namespace ram::node {
+
+// The most keys that the waiters of one node may wait for together.
+inline constexpr size_t kWaitedKeysMax = size_t{1} << 20;
+
+class Waiter;
+
+class Waiters {
+ public:
+  // What the waiters need of their node.
+  class Port {
+   public:
+    using PopDone = std::function<void(const Status&, const value::Reply*)>;
+
+    // Not OK: the node is no member, or has no quorum.
+    virtual Status refusal(Instant now) const = 0;
+    virtual bool is_leaving() const = 0;
+    // Without a deadline, and even if memory is full. A repair is also sent while the node leaves.
+    virtual void submit_pop(Instant now, HeadroomBuffer transaction, PopDone done) = 0;
+    virtual void submit_repair(HeadroomBuffer transaction, PopDone done) = 0;
+    virtual void read_barrier(Instant now, Instant deadline,
+                              std::function<void(const Status&)> done) = 0;
+
+   protected:
+    ~Port() = default;
+  };
+
+  // `port` outlives this.
+  explicit Waiters(Port& port) : port_(port) {}
+
+  // ---- calls ----
+
+  void add(Instant now, std::shared_ptr<Waiter> waiter);
+  // Ends it unserved, unless a pop in flight serves it.
+  void stop(const std::shared_ptr<Waiter>& waiter);
+  // Ends it now if it has not ended, and gives back what it has taken or will take.
+  void cancel(const std::shared_ptr<Waiter>& waiter);
+  // Ends all waiters. Requires: the Port has called all its callbacks.
+  void close();
+
+  // ---- changes, which are visible by the next turn() ----
+
+  bool empty() const { return by_deadline_.empty(); }
+  void on_changed(std::string_view table, std::string_view key);
+  void on_cleared(std::string_view table);
+  // A snapshot was installed.
+  void on_all_changed();
+
+  void turn(Instant now);
+  Instant next_deadline() const;
+
+ private:
+  friend class Waiter;
+  using Pointer = std::shared_ptr<Waiter>;  // shared with the caller and the Port's callbacks
+  struct Place {
+    Pointer waiter;
+    bool is_popped = false;  // the waiter's pop in flight names this key
+  };
+  struct Queue {
+    std::list<Place> places;
+    bool is_changed = false;  // it is in changed_
+  };
+  // Table, key, whether its waiters only read, and their group.
+  using Queues =
+      std::map<std::tuple<std::string, std::string, bool, std::string>, Queue, std::less<>>;
+  struct Link {
+    Queues::iterator queue;
+    std::list<Place>::iterator place;
+  };
+  using Deadlines = std::multimap<Instant, Pointer>;
+
+  void mark(Queues::iterator queue);
+  void settle(const Pointer& waiter, Instant now);
+  void expire(Instant now);
+  void look(Queues::iterator queue, Instant now);
+  void greet(const Pointer& waiter, Instant now);
+  // `all_keys`: also those for which earlier waiters are ahead of it.
+  void pop(const Pointer& waiter, Instant now, bool all_keys);
+  void on_popped(const Pointer& waiter, const Status& status, const value::Reply* reply);
+  void end(Pointer waiter, const Result<bool>& result);
+  void end_all(const Status& why, bool awaits_pops);
+  void repair(Waiter& waiter);
+  void send_repairs();
+
+  Port& port_;
+  Queues queues_;  // an empty one is removed when it is looked at
+  Deadlines by_deadline_;
+  size_t waited_keys_ = 0;
+
+  // The work of the next turn.
+  std::vector<Pointer> arrived_;
+  std::vector<Pointer> unsettled_;
+  std::vector<Queues::iterator> changed_;
+  std::vector<std::string> repairs_;  // transactions that give elements back
+
+  uint64_t turns_ = 0;
+  Instant turned_at_ = Instant::min();
+};
+
+// One blocking call. The functions are those of ram::Consumer (include/ram/blocking.h), and read
+// the node's store. None of them may call Waiters.
+class Waiter {
+ public:
+  struct Request {
+    std::string table;
+    std::vector<std::string> keys;
+    uint64_t count = 1;  // 0: it only reads
+    std::string group = {};
+    Instant deadline = kNever;
+    Instant barrier_deadline = kNever;  // for the read barrier that it may need first
+  };
+
+  explicit Waiter(Request request) : request_(std::move(request)) {}
+  virtual ~Waiter() = default;
+  Waiter(const Waiter&) = delete;
+  Waiter& operator=(const Waiter&) = delete;
+
+  virtual bool start() = 0;
+  virtual uint64_t available(std::string_view key) const = 0;
+  // An empty transaction: it is served without one.
+  virtual Result<HeadroomBuffer> take(std::span<const std::string_view> keys) = 0;
+  virtual Result<bool> accept(const value::Reply& reply) = 0;
+  // Empty: there is nothing to give back.
+  virtual std::string give_back() = 0;
+  // Called once. True: it was served.
+  virtual void done(const Result<bool>& result) = 0;
+
+ private:
+  friend class Waiters;
+  bool is_queued() const { return !links_.empty(); }
+  bool has_any() const;
+
+  const Request request_;
+  std::vector<Waiters::Link> links_;
+  Waiters::Deadlines::iterator by_deadline_;
+  std::optional<uint64_t> popped_in_;   // the turn in which its pop in flight was sent
+  std::optional<Result<bool>> result_;  // with which it is about to end
+  bool is_current_ = false;             // the store has all writes acknowledged before the call
+  bool is_started_ = false;             // it has been current, and found no reason to fail
+  bool is_stopped_ = false;
+  bool holds_elements_ = false;  // that have not been given back
+};
+
+}  // namespace ram::node

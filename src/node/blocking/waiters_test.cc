@@ -1,0 +1,311 @@
+#include "node/blocking/waiters.h"
+
+#include <gtest/gtest.h>
+
+#include <deque>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "node/testing/test_hamlet.h"
+
+namespace ram::node {
+namespace {
+namespace waiters_test {
+
+// Records how it has ended: its element, "nil", or the name of the error code.
+class Recorder : public Waiter {
+ public:
+  using Waiter::Waiter;
+
+  bool start() override { return false; }
+  Result<bool> accept(const value::Reply& reply) override {
+    value::Answer answer;
+    if (!value::AnswerReader(reply).next(answer) || !answer.value) return false;
+    element = *answer.value;
+    return true;
+  }
+  void done(const Result<bool>& result) override {
+    EXPECT_EQ(outcome, "");
+    outcome = result.ok() ? (*result ? element : "nil") : code_name(result.status().code());
+  }
+
+  std::string element;
+  std::string outcome;
+};
+
+// ---- the rules of the queue, with a log that the test advances ----
+
+// Keys and elements are single characters. A pop is the text of its keys, and a repair is "+", the
+// key and the element.
+class WaiterQueues : public ::testing::Test, public Waiters::Port {
+ protected:
+  struct Popper final : Recorder {
+    Popper(Request request, WaiterQueues& its_test)
+        : Recorder(std::move(request)), test(its_test) {}
+    uint64_t available(std::string_view key) const override { return test.lists[key[0]].size(); }
+    Result<HeadroomBuffer> take(std::span<const std::string_view> keys) override {
+      std::string pop;
+      for (const std::string_view key : keys) pop += key;
+      return HeadroomBuffer(pop);
+    }
+    std::string give_back() override { return "+" + element; }
+    WaiterQueues& test;
+  };
+
+  Status refusal(Instant) const override { return refused; }
+  bool is_leaving() const override { return leaves; }
+  void submit_pop(Instant, HeadroomBuffer transaction, PopDone done) override {
+    submit_repair(std::move(transaction), std::move(done));
+  }
+  void submit_repair(HeadroomBuffer transaction, PopDone done) override {
+    log.emplace_back(transaction.view(), std::move(done));
+  }
+  void read_barrier(Instant, Instant, std::function<void(const Status&)> done) override {
+    barriers.push_back(std::move(done));
+  }
+
+  std::shared_ptr<Popper> arrive(std::string_view keys, Instant deadline = kNever) {
+    Waiter::Request request{.table = "t", .keys = {}, .deadline = deadline};
+    for (const char key : keys) request.keys.emplace_back(1, key);
+    auto waiter = std::make_shared<Popper>(std::move(request), *this);
+    waiters.add(now, waiter);
+    waiters.turn(now);
+    return waiter;
+  }
+  std::shared_ptr<Popper> block(std::string_view keys, Instant deadline = kNever) {
+    auto waiter = arrive(keys, deadline);
+    settle();
+    return waiter;
+  }
+  void set(char key, std::string_view elements) {
+    lists[key] = elements;
+    waiters.on_changed("t", std::string(1, key));
+    waiters.turn(now);
+  }
+  void apply_next() {
+    const auto [text, done] = std::move(log.front());
+    log.pop_front();
+    value::Reply reply{.revision = {}, .answers = 1, .answer_bytes = {}};
+    if (text[0] == '+') {
+      lists[text[1]].insert(0, text.substr(2));
+      waiters.on_changed("t", text.substr(1, 1));
+    } else if (const auto key = std::ranges::find_if(text, [&](char k) { return has_any(k); });
+               key != text.end()) {
+      value::AnswerWriter(reply.answer_bytes).value(std::string{*key, lists[*key][0]});
+      lists[*key].erase(0, 1);
+    }
+    done(Status(), &reply);
+  }
+  void settle() {
+    waiters.turn(now);
+    while (!log.empty() || !barriers.empty()) {
+      while (!log.empty()) apply_next();
+      for (const auto& barrier : std::exchange(barriers, {})) barrier(Status());
+      waiters.turn(now);
+    }
+  }
+  bool has_any(char key) { return !lists[key].empty(); }
+
+  Instant now{1s};
+  Status refused;
+  bool leaves = false;
+  std::map<char, std::string> lists;
+  std::deque<std::pair<std::string, PopDone>> log;
+  std::vector<std::function<void(const Status&)>> barriers;
+  Waiters waiters{*this};
+
+  void TearDown() override { waiters.close(); }
+};
+
+TEST_F(WaiterQueues, SendsOnePopForEachElementInOrderOfArrival) {
+  const auto first = block("a"), second = block("a"), third = block("a");
+  set('a', "xy");
+  EXPECT_EQ(log.size(), 2U);
+  settle();
+  EXPECT_EQ(first->outcome + second->outcome + third->outcome, "axay");
+}
+
+TEST_F(WaiterQueues, ANewWaiterDoesNotOvertakeABlockedOne) {
+  const auto first = block("a");
+  const auto second = arrive("a");
+  EXPECT_TRUE(log.empty());  // a pop could find an element that is not visible here yet
+  set('a', "x");
+  settle();
+  EXPECT_EQ(first->outcome, "ax");
+  EXPECT_EQ(second->outcome, "");
+}
+
+TEST_F(WaiterQueues, AWaiterThatLosesToAnotherNodeKeepsItsPlace) {
+  const auto first = block("a"), second = block("a");
+  set('a', "x");
+  set('a', "xy");
+  set('a', "");
+  apply_next();
+  set('a', "z");
+  settle();
+  EXPECT_EQ(first->outcome, "az");
+  EXPECT_EQ(second->outcome, "");
+}
+
+TEST_F(WaiterQueues, APopLeavesOutKeysForWhichOthersAreAhead) {
+  const auto first = block("a"), second = block("ab");
+  set('b', "y");
+  lists['a'] = "x";  // in the log before the pop, and not visible yet
+  apply_next();
+  set('a', lists['a']);
+  settle();
+  EXPECT_EQ(first->outcome + second->outcome, "axby");
+}
+
+TEST_F(WaiterQueues, TimesOutOnlyAfterFindingItsKeysEmpty) {
+  const auto first = block("a");
+  const auto hasty = arrive("a", now);
+  EXPECT_EQ(hasty->outcome, "");
+  set('a', "xy");  // acknowledged before the call, and applied here only now
+  settle();
+  EXPECT_EQ(first->outcome + hasty->outcome, "axay");
+  EXPECT_EQ(block("a", now)->outcome, "nil");
+}
+
+TEST_F(WaiterQueues, APopIsAwaitedBeyondTheTimeoutAndAStop) {
+  const auto late = block("a", now + 1s), stopped = block("a");
+  EXPECT_EQ(waiters.next_deadline(), now + 1s);
+  set('a', "xy");
+  now += 2s;
+  waiters.stop(stopped);
+  waiters.turn(now);
+  EXPECT_EQ(waiters.next_deadline(), kNever);
+  settle();
+  EXPECT_EQ(late->outcome + stopped->outcome, "axay");
+}
+
+TEST_F(WaiterQueues, CancelledPopsAreGivenBackInOrder) {
+  const auto first = block("a"), second = block("a");
+  set('a', "xyz");
+  waiters.cancel(first);
+  waiters.cancel(second);
+  EXPECT_EQ(first->outcome, "nil");
+  settle();
+  EXPECT_EQ(lists['a'], "xyz");
+}
+
+TEST_F(WaiterQueues, ACancelAfterTheResultGivesBackOnce) {
+  lists['a'] = "x";
+  const auto served = block("a");
+  waiters.cancel(served);
+  waiters.cancel(served);
+  settle();
+  EXPECT_EQ(lists['a'], "x");
+}
+
+TEST_F(WaiterQueues, ARefusedRepairIsSentAgain) {
+  lists['a'] = "x";
+  waiters.cancel(block("a"));
+  waiters.turn(now);
+  log.front().second(Status::unavailable("no quorum"), nullptr);
+  log.clear();
+  settle();
+  EXPECT_EQ(lists['a'], "x");
+}
+
+TEST_F(WaiterQueues, ALeavingNodeAwaitsItsPops) {
+  const auto popping = block("a"), idle = block("a");
+  set('a', "x");
+  leaves = true;
+  settle();
+  EXPECT_EQ(popping->outcome, "ax");
+  EXPECT_EQ(idle->outcome, "unavailable");
+}
+
+// ---- in a cluster, without a watch history; the string "k" is a queue of one element ----
+
+class WaitersInACluster : public ::testing::Test {
+ protected:
+  struct Taker final : Recorder {
+    Taker(Hamlet& its_cluster, size_t its_node)
+        : Recorder({.table = "t", .keys = {"k"}}), cluster(its_cluster), node(its_node) {}
+    static std::string transaction(value::OperationKind kind, std::string_view text = {}) {
+      std::string operations;
+      value::encode(operations,
+                    value::Operation{.kind = kind, .table = "t", .key = "k", .value = text});
+      return value::encode_transaction(0, {}, 1, operations);
+    }
+    uint64_t available(std::string_view key) const override {
+      return cluster.value(node, key) == "(absent)" ? 0 : 1;
+    }
+    Result<HeadroomBuffer> take(std::span<const std::string_view>) override {
+      ++pops;
+      return HeadroomBuffer(transaction(value::OperationKind::kTake));
+    }
+    std::string give_back() override { return transaction(value::OperationKind::kPut, element); }
+    Hamlet& cluster;
+    size_t node;
+    int pops = 0;
+  };
+
+  void SetUp() override {
+    ASSERT_TRUE(cluster.until([&] { return cluster.all_ok(); }));
+    node = cluster.followers()[0];
+    other = cluster.followers()[1];
+    taker = std::make_shared<Taker>(cluster, node);
+    cluster.core(node).waiters().add(cluster.now(), taker);
+    cluster.run(50ms);
+    ASSERT_EQ(taker->pops, 1);
+  }
+  auto is_served() {
+    return cluster.until([&] { return !taker->outcome.empty(); });
+  }
+  // Until the waiter's second pop has left its node.
+  void push_and_run_until_the_pop_is_sent() {
+    cluster.write(other, "k", "job");
+    ASSERT_TRUE(cluster.until([&] { return taker->pops == 2; }));
+    cluster.run(1ms);
+  }
+
+  std::shared_ptr<Taker> taker;
+  Hamlet cluster{3, {.log_entries = 16}};
+  size_t node = 0;
+  size_t other = 0;
+};
+
+TEST_F(WaitersInACluster, APopInFlightSurvivesAFailover) {
+  push_and_run_until_the_pop_is_sent();
+  cluster.kill(cluster.leader());
+  ASSERT_TRUE(is_served());
+  EXPECT_EQ(taker->outcome, "job");
+  EXPECT_EQ(taker->pops, 2);
+}
+
+TEST_F(WaitersInACluster, WithoutAQuorumAnIdleWaiterHasTakenNothing) {
+  cluster.passes = [](size_t, size_t, PeerMessage&) { return false; };
+  ASSERT_TRUE(is_served());
+  EXPECT_EQ(taker->outcome, "unavailable");
+}
+
+TEST_F(WaitersInACluster, APopInDoubtIsPushedBackWhenItsReplyComes) {
+  push_and_run_until_the_pop_is_sent();
+  cluster.passes = [&](size_t from, size_t to, PeerMessage&) { return from != node && to != node; };
+  ASSERT_TRUE(is_served());
+  EXPECT_EQ(taker->outcome, "unknown outcome");
+  EXPECT_EQ(cluster.value(other, "k"), "(absent)");
+  cluster.passes = [](size_t, size_t, PeerMessage&) { return true; };
+  EXPECT_TRUE(cluster.until([&] { return cluster.value(other, "k") == "job"; }));
+}
+
+TEST_F(WaitersInACluster, AnElementThatArrivesInASnapshotIsFound) {
+  cluster.passes = [&](size_t, size_t to, PeerMessage& message) {
+    return to != node || !holds_entries(message);
+  };
+  ASSERT_TRUE(cluster.write_and_wait(other, "k", "job"));
+  ASSERT_TRUE(cluster.write_some(other, 60));
+  ASSERT_GT(cluster.replica(cluster.leader()).log().offset(), cluster.visible(node));
+  cluster.passes = [](size_t, size_t, PeerMessage&) { return true; };
+  ASSERT_TRUE(is_served());
+  EXPECT_EQ(taker->outcome, "job");
+}
+
+}  // namespace waiters_test
+}  // namespace
+}  // namespace ram::node

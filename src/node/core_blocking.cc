@@ -1,0 +1,30 @@
+// What the blocking calls of a NodeCore need of it (blocking/waiters.h).
+
+#include <utility>
+
+#include "node/core_inside.h"
+
+namespace ram::node {
+
+bool NodeCore::Inside::is_leaving() const {
+  return membership_.departure().closed();
+}
+
+void NodeCore::Inside::submit_pop(Instant now, HeadroomBuffer transaction, WriteDone done) {
+  submit(now, std::move(transaction), kNever, std::move(done), /*allow_oom=*/true, {}, {});
+}
+
+void NodeCore::Inside::submit_repair(HeadroomBuffer transaction, WriteDone done) {
+  node_.wake();
+  own_.add(std::move(transaction), kNever, std::move(done), /*allow_oom=*/true);
+}
+
+void NodeCore::Inside::read_barrier(Instant now, Instant deadline, FenceDone done) {
+  fence(now, deadline, Trust::kLeader, std::move(done));
+}
+
+Waiters& NodeCore::waiters() {
+  return inside_->waiters();
+}
+
+}  // namespace ram::node

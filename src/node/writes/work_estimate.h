@@ -1,0 +1,18 @@
+// The origin's estimate of how much of a record's work limit (kRecordWorkBytesMax) a transaction
+// will use. Records are closed by it, so that a pipeline of searches or large pops neither fails
+// with kOverloaded nor stalls the nodes that apply it.
+//
+// Loop thread only.
+#pragma once
+
+#include <cstddef>
+#include <string_view>
+
+#include "store/store.h"
+
+namespace ram::node {
+
+// Counts only the work that grows with the size of a collection, by the sizes in `store`.
+size_t estimate_work(const store::Store& store, std::string_view transaction);
+
+}  // namespace ram::node

@@ -1,0 +1,27 @@
+// A connection that is blocked until a key has something for it: BLPOP, XREAD BLOCK and their
+// relatives. The node keeps the queue (ram/blocking.h). This ties a call in it to a connection.
+//
+// Loop thread only.
+#pragma once
+
+#include <memory>
+#include <string_view>
+
+#include "ram/blocking.h"
+#include "resp/protocol/reply.h"
+#include "resp/registry/calls.h"
+
+namespace ram::resp {
+
+// The blocking form of a command. It must copy what it needs of the request's words.
+class BlockingCommand : public Consumer {
+ public:
+  // On the connection's thread, after it was served.
+  virtual void write_reply(Reply& reply) = 0;
+};
+
+// Blocks the connection of `call`, and defers its reply. A timeout replies with a null array.
+// Requires: call.may_wait().
+void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, KeyWait options);
+
+}  // namespace ram::resp

@@ -1,0 +1,217 @@
+"""Blocking pops on three real nodes: order, disconnects, rights, full memory and failovers."""
+
+import collections
+import contextlib
+import signal
+import threading
+import unittest
+
+import resp
+from nodes import Nodes, leader_of, wait_until
+
+
+def blocked_clients(node):
+    return sum("flags=b" in line for line in node.ask("CLIENT", "LIST").decode().splitlines())
+
+
+class BlockingCase(unittest.TestCase):
+    def block(self, node, *words, before=()):
+        """A client that has sent `words`, and that `node` shows as blocked."""
+        client = node.connect()
+        self.addCleanup(client.close)
+        client.call_all(before)
+        client.id = client.call("CLIENT", "ID")
+        client.send(*words)
+        wait_until(lambda: b"flags=b" in node.ask("CLIENT", "LIST", "ID", client.id), "blocked")
+        return client
+
+
+class SharedCluster(BlockingCase):
+    @classmethod
+    def setUpClass(cls):
+        stack = contextlib.ExitStack()
+        cls.addClassCleanup(stack.close)
+        flags = ("--watch-history", "0", "--failover-after", "3s")
+        cls.nodes = stack.enter_context(Nodes()).cluster(3, flags)
+
+    def setUp(self):
+        leader = leader_of(self.nodes)
+        self.node, self.other = [node for node in self.nodes if node is not leader]
+        self.leader = leader
+        for node in self.nodes:
+            wait_until(lambda: blocked_clients(node) == 0, "earlier clients have gone")
+        self.other.ask("FLUSHALL")
+
+    def test_clients_of_a_node_are_served_in_order_of_arrival(self):
+        clients = [self.block(self.node, "BLPOP", "unused", "q", 0) for _ in range(5)]
+        self.assertIn(b"blocked_clients:5\r\n", self.node.ask("INFO", "clients"))
+        self.other.ask("RPUSH", "q", 0, 1, 2)
+        self.other.ask("RPUSH", "q", 3, 4, 5)
+        self.assertEqual([client.reply() for client in clients],
+                         [[b"q", b"%d" % i] for i in range(5)])
+        self.assertEqual(self.node.ask("LRANGE", "q", 0, -1), [b"5"])
+
+    def test_every_command_is_woken_by_its_kind(self):
+        push, add = ("RPUSH", "q", "a", "b"), ("ZADD", "q", 1, "a", 2, "b")
+        for words, write, reply in (
+                (("BRPOP", "q", 0), push, [b"q", b"b"]),
+                (("BLMOVE", "q", "to", "LEFT", "LEFT", 0), push, b"a"),
+                (("BRPOPLPUSH", "q", "q", 0), push, b"b"),
+                (("BLMPOP", 0, 2, "p", "q", "RIGHT", "COUNT", 5), push, [b"q", [b"b", b"a"]]),
+                (("BZPOPMIN", "p", "q", 0), add, [b"q", b"a", b"1"]),
+                (("BZPOPMAX", "q", 0), add, [b"q", b"b", b"2"]),
+                (("BZMPOP", 0, 1, "q", "MAX"), add, [b"q", [[b"b", b"2"]]])):
+            with self.subTest(words[0]):
+                self.other.ask("DEL", "q")
+                client = self.block(self.node, *words)
+                self.other.ask(*write)
+                self.assertEqual(client.reply(), reply)
+
+    def test_a_key_of_another_kind_fails_only_a_new_client(self):
+        client = self.block(self.node, "BLPOP", "q", "r", 0)
+        self.node.ask("BLPOP", "r", 0.001)  # the first client has found its keys empty
+        self.other.ask("SET", "q", "text")
+        with self.assertRaisesRegex(resp.CommandError, "WRONGTYPE"):
+            self.node.ask("BLPOP", "q", 0)
+        self.other.ask("RPUSH", "made", "a")
+        self.other.ask("RENAME", "made", "r")
+        self.assertEqual(client.reply(), [b"r", b"a"])
+
+    def test_the_shortest_timeout_sees_an_acknowledged_push(self):
+        with self.node.connect() as worker, self.other.connect() as producer:
+            self.assertIsNone(worker.call("BLPOP", "q", 0.001))
+            for number in range(50):
+                producer.call("RPUSH", "q", number)
+                self.assertEqual(worker.call("BLPOP", "q", 0.001), [b"q", b"%d" % number])
+
+    def test_nothing_waits_in_multi_or_in_a_script(self):
+        with self.node.connect() as client:
+            replies = client.call_all([("MULTI",), ("BLPOP", "q", 0), ("RPUSH", "q", "a"),
+                                       ("BLPOP", "q", 0), ("EXEC",)])
+            self.assertEqual(replies[-1], [None, 1, [b"q", b"a"]])
+            self.assertIsNone(client.call("EVAL", "return redis.call('BLPOP', 'q', 0)", 0))
+
+    def test_commands_behind_a_blocked_one_wait_for_it(self):
+        client = self.block(self.node, "BLPOP", "q", 0)
+        client.send("SET", "later", 1)
+        self.assertIsNone(self.node.ask("GET", "later"))
+        self.other.ask("RPUSH", "q", "a")
+        self.assertEqual([client.reply(), client.reply()], [[b"q", b"a"], b"OK"])
+
+    def test_client_unblock(self):
+        for words, timed_out in ((("BLPOP", "q", 0), None), (("WAIT", 5, 0), 2)):
+            client = self.block(self.node, *words)
+            self.assertEqual(self.node.ask("CLIENT", "UNBLOCK", client.id, "ERROR"), 1)
+            with self.assertRaisesRegex(resp.CommandError, "^UNBLOCKED"):
+                client.reply()
+            self.assertEqual(self.node.ask("CLIENT", "UNBLOCK", client.id), 0)
+            client = self.block(self.node, *words)
+            self.assertEqual(self.node.ask("CLIENT", "UNBLOCK", client.id), 1)
+            self.assertIn(client.reply(), (timed_out, 0, 1))
+
+    def test_a_disconnect_ends_the_wait_and_frees_the_locks(self):
+        self.block(self.node, "BLPOP", "q", 9, before=[("RAM.OWN", "lock", "me")]).close()
+        wait_until(lambda: self.other.ask("EXISTS", "lock") == 0, "the lock is free", patience=8)
+        self.other.ask("RPUSH", "q", "a")
+        self.assertEqual(self.node.ask("BLPOP", "q", 0.001), [b"q", b"a"])
+
+    def test_a_pop_for_a_client_that_has_gone_is_pushed_back(self):
+        self.other.ask("RPUSH", "q", "a", "b", "c")
+        self.other.ask("ZADD", "z", 1, "a", 2, "b")
+        self.node.ask("EXISTS", "q", "z")
+        before = self.node.status()["revision"]
+        self.leader.pause()
+        try:
+            self.block(self.node, "BLMPOP", 0, 1, "q", "LEFT", "COUNT", 2).close()
+            self.block(self.node, "BZPOPMIN", "z", 0).close()
+            wait_until(lambda: blocked_clients(self.node) == 0, "the clients have gone")
+        finally:
+            self.leader.resume()
+        wait_until(lambda: self.node.status()["revision"] == before + 4, "two pops and two pushes")
+        self.assertEqual(self.node.ask("LRANGE", "q", 0, -1), [b"a", b"b", b"c"])
+        self.assertEqual(self.node.ask("ZSCORE", "z", "a"), b"1")
+
+    def test_a_user_that_loses_its_right_gets_no_element(self):
+        self.other.ask("ACL", "SETUSER", "worker", "reset", "on", ">secret", "~q", "+@all")
+        client = self.block(self.node, "BLPOP", "q", 0, before=[("AUTH", "worker", "secret")])
+        self.other.ask("ACL", "SETUSER", "worker", "resetkeys")
+        self.other.ask("RPUSH", "q", "a")
+        with self.assertRaisesRegex(resp.CommandError, "^NOPERM"):
+            client.reply()
+        self.assertEqual(self.other.ask("BLPOP", "q", 60), [b"q", b"a"])
+
+    def test_a_full_cluster_can_be_drained(self):
+        self.other.ask("RPUSH", "q", *[b"%d" % i * 100_000 for i in range(20)])
+        limit = self.node.ask("CONFIG", "GET", "maxmemory")[1]
+        self.node.ask("CONFIG", "SET", "maxmemory", "1mb")
+        self.addCleanup(self.node.ask, "CONFIG", "SET", "maxmemory", limit)
+        with self.assertRaisesRegex(resp.NotApplied, "^OOM"):
+            self.node.ask("RPUSH", "q", "more")
+        job = self.node.ask("BLMOVE", "q", "working", "LEFT", "LEFT", 0)
+        self.assertEqual(self.node.ask("LREM", "working", 1, job), 1)
+        self.assertIsNotNone(self.node.ask("LMOVE", "q", "working", "LEFT", "LEFT"))
+        self.assertIsNotNone(self.node.ask("BLPOP", "q", 0))
+
+
+class Failures(BlockingCase):
+    def test_no_job_is_lost_or_doubled_when_the_leader_is_killed(self):
+        with Nodes() as all_nodes:
+            nodes = all_nodes.cluster(3)
+            leader = leader_of(nodes)
+            survivors = [node for node in nodes if node is not leader]
+            received, errors = [], []
+
+            def work(node):
+                with node.connect() as client:
+                    while True:
+                        try:
+                            popped = client.call("BLPOP", "jobs", "stop", 0.05)
+                        except (resp.NotApplied, resp.Unknown) as error:
+                            errors.append(error)
+                            if str(error).startswith("connection"):
+                                return
+                            continue
+                        if popped and popped[0] == b"stop":
+                            return
+                        received.extend(popped[1:] if popped else ())
+
+            workers = [threading.Thread(target=work, args=(node,), daemon=True)
+                       for node in survivors * 3]
+            for worker in workers:
+                worker.start()
+            idle = self.block(survivors[0], "BLPOP", "idle", 0)
+            acknowledged = set()
+            with survivors[1].connect() as producer:
+                for batch in range(40):
+                    jobs = [b"%d.%d" % (batch, i) for i in range(10)]
+                    with contextlib.suppress(resp.NotApplied, resp.Unknown):
+                        producer.call("RPUSH", "jobs", *jobs)
+                        acknowledged.update(jobs)
+                    if batch == 20:
+                        leader.kill()
+                wait_until(lambda: acknowledged <= set(received), "all jobs are done")
+                producer.call("RPUSH", "stop", *range(len(workers)))
+                producer.call("RPUSH", "idle", "a")
+            for worker in workers:
+                worker.join()
+            self.assertEqual([job for job, n in collections.Counter(received).items() if n > 1], [])
+            if not errors:  # a very busy machine can take long enough to report no quorum
+                self.assertEqual(idle.reply(), [b"idle", b"a"])
+
+    def test_clients_are_told_when_their_node_stops_or_has_no_quorum(self):
+        with Nodes() as all_nodes:
+            nodes = all_nodes.cluster(3)
+            clients = [self.block(node, "BLPOP", "q", 0) for node in nodes[:2]]
+            for node in nodes[:2]:
+                node.ask("BLPOP", "q", 0.001)  # the clients have no pop in flight any more
+            nodes[0].kill(signal.SIGTERM)
+            nodes[2].kill()
+            if wait_until(nodes[1].status, "it answers")["voters"] == 1:
+                nodes[1].kill(signal.SIGTERM)
+            for client in clients:
+                with self.assertRaisesRegex(resp.NotApplied, "^CLUSTERDOWN"):
+                    client.reply()
+
+
+if __name__ == "__main__":
+    unittest.main()
