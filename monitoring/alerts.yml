@@ -95,7 +95,7 @@ groups:
         annotations:
           summary: "The data takes {{ $value | humanizePercentage }} of the memory limit"
           description: >-
-            At 100 % writes are refused (OOM), or keys with a TTL are evicted, as --when-full
+            At 100 % writes are refused (OOM), or keys are evicted, as --when-full
             says. The lowest --max-memory of all nodes counts.
 
       - alert: RamWritesWait

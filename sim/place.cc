@@ -84,6 +84,7 @@ void Place::live() {
                             .evict_after = swarm_.evict_after,
                             .level = level_,
                             .memory_bytes_max = swarm_.memory_bytes_max,
+                            .when_full = swarm_.when_full,
                             .non_voting = swarm_.non_voting.contains(setup_.number),
                             .seed = random_.next(),
                             .hash_seed = random_.next(),

@@ -90,6 +90,7 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"owner-unaware", &mistakes.owners_never_know, true},
       {"owner-early", &mistakes.ends_owners_early, true},
       {"memory-in-flight", &mistakes.memory.ignores_writes_in_flight, true},
+      {"evict-ephemeral", &mistakes.memory.evicts_ephemeral_keys, true},
       {"owner-marked", &mistakes.ignores_silence_mark, true},
       {"owner-robbed", &mistakes.ignores_lost_keys, true},
       {"overdue-seen", &mistakes.writes_see_overdue, true},

@@ -62,6 +62,7 @@ struct Swarm {
   Duration request_timeout = std::chrono::seconds(5);
   Duration evict_after = std::chrono::minutes(5);
   size_t memory_bytes_max = size_t{4} << 30;
+  WhenFull when_full = WhenFull::kRefuse;
   std::vector<node::CoreLimits> limits;  // by place
   Duration pass_max{};    // how long inputs gather for one pass; 0: each input is a pass
   Duration timer_late{};  // how late timers are, at most

@@ -36,6 +36,9 @@ enum class WhenFull : uint8_t {
   // Keys that have an end go before it, nearest first, so that there is room; where none has one,
   // as kRefuse.
   kExpireFirst,
+  // Evicts the least recently written keys, with or without a TTL, chosen by sampling. Reads do not
+  // count, so this is not LRU. Keys that have an Owner are never evicted.
+  kEvictOldest,
 };
 
 // What the server around a node reports to the other members, for display (Member::server).

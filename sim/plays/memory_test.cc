@@ -2,13 +2,16 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <chrono>
 #include <memory>
 #include <optional>
 #include <string>
 #include <variant>
 #include <vector>
 
+#include "owners/owners.h"
 #include "sim/plays/test_play.h"
+#include "value/transaction_codec.h"
 
 namespace ram::sim {
 namespace {
@@ -62,6 +65,60 @@ TEST(MemoryLimit, WritesThatArriveAfterAFailoverOvershootByASixteenthAtMost) {
   Swarm swarm = Script::swarm();
   swarm.memory_bytes_max = kLimit;
   expect_caught("memory-in-flight", late_writes, swarm);
+}
+
+bool has_key(Place& place, const std::string& key) {
+  const store::Store& store = place.slot().current();
+  const store::Table* const table = store.find_table("script");
+  return table != nullptr && store.find(*table, store.key(key)) != nullptr;
+}
+
+void write_ephemeral(Place& place, const std::string& key, const Owner& owner) {
+  std::string edits;
+  value::encode(edits, {.kind = value::OperationKind::kPut, .table = "script", .key = key});
+  const Level level = value::encode(edits, {.kind = value::OperationKind::kOwn,
+                                            .table = "script",
+                                            .key = key,
+                                            .owner = owners::Owners::number_of(owner)});
+  place.deliver([transaction = value::encode_transaction(0, {}, 2, edits, level)](
+                    node::NodeCore& core, Instant now) {
+    core.submit(now, transaction, kNever, [](const Status&, const value::Reply*) {});
+  });
+}
+
+// The oldest key of a cache is ephemeral. Two nodes each write more than fits, and the leader is
+// cut off while they evict.
+bool cache_turns_over(Script& s) {
+  if (!s.found()) return false;
+  Place& old = s.leader();
+  Place& first = s.other(0, {&old});
+  Place& second = s.other(1, {&old});
+  const Owner owner = first.owners().begin(nullptr);
+  write_ephemeral(first, "ephemeral", owner);
+  if (!s.written(first, "oldest", "") || !has_key(first, "ephemeral")) return false;
+  const Writes of_first = flood(s, first);
+  const Writes of_second = flood(s, second);
+  if (!s.pass_until([&] { return of_first[of_first.size() * 2 / 3]->has_value(); })) return false;
+  s.isolate(old);
+  if (!have_ended(s, of_first) || !have_ended(s, of_second)) return false;
+  for (const auto& write : of_first) {
+    s.expect((*write)->code() != Code::kOutOfMemory, "a write was refused for memory");
+  }
+  if (!s.written(first, "newest", "")) return false;
+  s.pass(std::chrono::milliseconds(200));
+  const store::Store& store = first.slot().current();
+  const size_t bytes = store.memory_bytes() - store.limbo_bytes();
+  s.expect(bytes <= kLimit && bytes > kLimit * 7 / 8, "the data takes " + std::to_string(bytes));
+  s.expect(has_key(first, "newest") && !has_key(first, "oldest"), "the wrong keys were evicted");
+  s.expect(has_key(first, "ephemeral"), "an ephemeral key was evicted");
+  return true;
+}
+
+TEST(MemoryLimit, EvictOldestSparesEphemeralKeysAndGoesOnAfterAFailover) {
+  Swarm swarm = Script::swarm();
+  swarm.memory_bytes_max = kLimit;
+  swarm.when_full = WhenFull::kEvictOldest;
+  expect_caught("evict-ephemeral", cache_turns_over, swarm);
 }
 
 }  // namespace memory_play

@@ -188,9 +188,10 @@ void NodeCore::Inside::send_own_records(Instant now) {
 }
 
 void NodeCore::Inside::evict_keys(Instant now, const OwnRecords::Send& carry) {
-  std::string eviction = memory_.next_eviction(
-      node_.slot().current(),
-      {.waiting_bytes = own_.waiting_bytes(), .are_in_flight = own_.footprint().bound > 0});
+  std::string eviction =
+      memory_.next_eviction(node_.slot().current(), {.waiting_bytes = own_.waiting_bytes(),
+                                                     .are_in_flight = own_.footprint().bound > 0,
+                                                     .level = node_.machine().level()});
   if (eviction.empty()) return;
   const auto done = [this](const Status&, const value::Reply* reply) {
     memory_.on_evicted(reply);

@@ -23,7 +23,7 @@ constexpr std::array<std::string_view, 4> kSeverities = {"debug", "info", "warni
 constexpr std::array<std::string_view, 2> kLogFormats = {"text", "json"};
 constexpr std::array<std::string_view, 3> kReads = {"local", "leader", "quorum"};
 constexpr std::array<std::string_view, 2> kLeases = {"on", "off"};
-constexpr std::array<std::string_view, 2> kWhenFull = {"refuse", "expire-first"};
+constexpr std::array<std::string_view, 3> kWhenFull = {"refuse", "expire-first", "evict-oldest"};
 constexpr std::array<std::string_view, 2> kRequired = {"optional", "required"};
 
 // An enumeration whose words stand in its own order.
@@ -264,7 +264,8 @@ constexpr OptionRow kRows[] = {
      "at least 1MiB"},
     {"when-full", kLimits, choice<&NodeOptions::when_full>(kWhenFull), "HOW",
      "refuse: writes fail (OOM). expire-first: evict keys with a\n"
-     "TTL, soonest expiry first. Use the same value on all nodes",
+     "TTL, soonest expiry first. evict-oldest: evict the least\n"
+     "recently written keys. Use the same value on all nodes",
      ""},
     {"watch-history", kLimits, SizeField{&NodeOptions::watch_history_bytes}, "",
      "Memory for recent changes, so that a watch (RAM.WATCH) can\n"

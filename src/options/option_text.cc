@@ -29,7 +29,8 @@ constexpr Alias kAliases[] = {{"true", "on"},
                               {"warn", "warning"},
                               {"err", "error"},
                               {"noeviction", "refuse"},
-                              {"volatile-ttl", "expire-first"}};
+                              {"volatile-ttl", "expire-first"},
+                              {"allkeys-lrm", "evict-oldest"}};
 
 bool is_number(std::string_view text) {
   return !text.empty() && std::ranges::all_of(text, [](char c) { return c >= '0' && c <= '9'; });
@@ -139,10 +140,12 @@ struct Reader {
     }
     const std::string lower = to_lower(typed);
     const bool is_policy = lower.starts_with("allkeys-") || lower.starts_with("volatile-");
-    return wrong(std::string(is_policy ? "is not supported: ram evicts only keys with a TTL, "
-                                         "soonest expiry first, and has no LRU or LFU"
-                                       : "is not a valid value") +
-                 "; write " + joined(field.words, " or "));
+    return wrong(
+        std::string(
+            is_policy ? "is not supported: ram has no LRU, LFU or random eviction; "
+                        "the nearest is evict-oldest, which evicts the least recently written keys"
+                      : "is not a valid value") +
+        "; write " + joined(field.words, " or "));
   }
 };
 

@@ -26,6 +26,7 @@ TEST(OptionText, ReadsWhatPeopleWrite) {
   EXPECT_EQ(read("log-level", "warn"), "warning");
   EXPECT_EQ(read("log-level", "notice"), "info");
   EXPECT_EQ(read("when-full", "volatile-ttl"), "expire-first");
+  EXPECT_EQ(read("when-full", "allkeys-lrm"), "evict-oldest");
   EXPECT_EQ(read("leases", "Off"), "off");
   EXPECT_EQ(read("leases", "false"), "off");
   EXPECT_EQ(read("leases", "true"), "on");

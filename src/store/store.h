@@ -72,6 +72,11 @@ class Store {
     table.root().index.prefetch_entries(key.hash);
   }
 
+  // Hands out the newest versions in the rest of one bucket, as HashIndex::walk() does.
+  uint64_t walk(const Table& table, uint64_t position, FunctionRef<void(const Entry&)> each) const {
+    return table.root().index.walk(position, each);
+  }
+
   // Writes. Each has a revision above the published one; several may share it. A new store is
   // filled with the revisions that the state says, in any order, before its first publish. `value`
   // may lie in an entry; O(1) where it is the one that the key has, however large. `type` is at

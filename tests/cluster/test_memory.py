@@ -325,5 +325,46 @@ class Evicting(FullCluster):
         self.wait_for_data_below(1.2 * MIB)
 
 
+class EvictingOldest(FullCluster):
+    FLAGS = (*FullCluster.FLAGS, "--when-full", "evict-oldest")
+    VALUE = "v" * 4_000
+
+    def count(self, keys):
+        return self.node.ask("EXISTS", *keys)
+
+    def test_every_way_of_writing_evicts_old_keys_and_spares_the_rest(self):
+        self.assertEqual(self.node.ask("CONFIG", "GET", "maxmemory-policy")[1], b"allkeys-lrm")
+        self.node.ask("FUNCTION", "LOAD", "REPLACE", "#!lua name=l\nredis.register_function('set', "
+                      "function(keys, args) return redis.call('SET', keys[1], args[1]) end)")
+        owner = self.enterContext(self.cluster[1].connect())
+        owner.call("RAM.OWN", "owned", self.VALUE)
+        ways = (lambda key: [("SET", key, self.VALUE)],
+                lambda key: [("MULTI",), ("SET", key, self.VALUE), ("EXEC",)],
+                lambda key: [("FCALL", "set", 1, key, self.VALUE)])
+        for turn in range(15):
+            commands = [one for i in range(100) for one in ways[turn % 3](100 * turn + i)]
+            self.assertNotIn(None, pipeline(self.cluster[turn // 5], commands))
+            self.node.ask("SET", "hot", turn)
+        self.wait_for_data_below(4 * MIB)
+        self.assertGreater(self.node.ask("DBSIZE"), 800)
+        self.assertLess(self.count(range(200)), 50)
+        self.assertGreater(self.count(range(1_200, 1_500)), 295)
+        self.assertEqual(self.count(["hot", "owned"]), 2)
+
+    def test_a_write_that_can_never_fit_is_refused_and_evicts_nothing(self):
+        pipeline(self.node, [("SET", i, self.VALUE) for i in range(100)])
+        with self.assertRaisesRegex(resp.NotApplied, "^OOM .*Eviction cannot make room"):
+            self.node.ask("SET", "large", "v" * 5 * MIB)
+        self.assertEqual(self.node.ask("DBSIZE"), 100)
+
+    def test_ephemeral_keys_fill_the_memory_and_stay(self):
+        with self.node.connect() as owner:
+            with self.assertRaisesRegex(resp.NotApplied, "^OOM .*ephemeral keys"):
+                for count in range(100):
+                    owner.call("RAM.OWN", count, "v" * 100_000)
+            self.assertEqual(self.node.ask("DBSIZE"), count)
+            self.assertLess(count, 48)
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "cli/common/flags.h"
+#include "options/option_text.h"
 #include "options/spelling.h"
 
 namespace ram::cli {
@@ -22,6 +23,12 @@ std::string instead_of(const std::string& flag, const std::string& value, const 
   if (const std::optional<Meant> meant = meant_by(flag, value)) {
     const std::string option = "--" + std::string(meant->option);
     if (app.get_option_no_throw(option) != nullptr) {
+      // Most of Redis' eviction policies would only lead to the next error.
+      if (meant->option == "when-full" && !value.empty()) {
+        ServeOptions ignored;
+        const std::string wrong = read_option(*find_option(meant->option), value, ignored);
+        if (!wrong.empty()) return "it is " + option + ", but " + wrong;
+      }
       return "write " + option + (meant->value.empty() ? "" : " " + meant->value);
     }
     if (meant->option == "listen" && app.get_name() != "ram") {

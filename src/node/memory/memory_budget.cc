@@ -23,33 +23,53 @@ uint64_t removed_by(const value::Reply& reply) {
   return removed;
 }
 
-// A removal of the keys that expire next, as many as take `bytes` and fit a record; empty: there
-// are none. Adds their size to `given_back`. A few keys are usually enough, so each walk asks for
-// twice as many as the one before, and skips those that it has seen.
-std::string eviction_of(const store::Store& store, size_t bytes, size_t& given_back) {
-  std::string operations;
-  size_t count = 0;
-  Level level{};
-  const auto is_enough = [&] {
-    return given_back >= bytes || count == kExpiredPerRecordMax ||
-           operations.size() >= kRecordBytesWanted;
-  };
-  for (size_t asked = 4; !is_enough(); asked = std::min(2 * asked, kExpiredPerRecordMax)) {
-    size_t seen = 0;
-    const auto add = [&](const store::Table& table, const store::Entry& entry) {
-      if (seen++ < count || is_enough()) return;
-      level = value::encode(operations, {.kind = value::OperationKind::kRemove,
+// Builds the transaction that evicts keys.
+class Eviction {
+ public:
+  explicit Eviction(size_t bytes_wanted) : bytes_wanted_(bytes_wanted) {}
+
+  // Whether its keys take the bytes wanted, or fill a record.
+  bool is_enough() const {
+    return bytes_ >= bytes_wanted_ || count_ == kExpiredPerRecordMax ||
+           operations_.size() >= kRecordBytesWanted;
+  }
+  // Does nothing once it is enough.
+  void add(const store::Table& table, const store::Entry& entry) {
+    if (is_enough()) return;
+    level_ = value::encode(operations_, {.kind = value::OperationKind::kRemove,
                                          .why = value::Gone::kEvicted,
                                          .table = table.name(),
                                          .key = entry.key(),
                                          .revision = entry.revision()});
-      ++count;
-      given_back += entry.cost();
+    ++count_;
+    bytes_ += entry.cost();
+  }
+  size_t count() const { return count_; }
+  size_t bytes() const { return bytes_; }
+  // Empty if it has no keys.
+  std::string transaction() const {
+    if (count_ == 0) return {};
+    return value::encode_transaction(0, {}, count_, operations_, level_);
+  }
+
+ private:
+  size_t bytes_wanted_;
+  std::string operations_;
+  size_t count_ = 0;
+  size_t bytes_ = 0;
+  Level level_{};
+};
+
+// Adds the keys that expire next. A few keys are usually enough, so each walk asks for twice as
+// many as the one before, and skips those that it has seen.
+void add_expiring_keys(const store::Store& store, Eviction& eviction) {
+  for (size_t asked = 4; !eviction.is_enough(); asked = std::min(2 * asked, kExpiredPerRecordMax)) {
+    size_t seen = 0;
+    const auto add = [&](const store::Table& table, const store::Entry& entry) {
+      if (seen++ >= eviction.count()) eviction.add(table, entry);
     };
     if (store.due(kWheneverItEnds, asked, add, store::Store::Whose::kClients) < asked) break;
   }
-  if (count == 0) return {};
-  return value::encode_transaction(0, {}, count, operations, level);
 }
 
 size_t data_bytes(const store::Store& store) {
@@ -72,11 +92,20 @@ void MemoryBudget::look(const consensus::Configuration& members, const store::St
                         Log& log) {
   follow(members, store, log);
   warn(data_bytes(store), log);
+  if (when_full_ == WhenFull::kEvictOldest && store.revision() != sampled_at_) sample(store, 0);
+}
+
+OldestKeys MemoryBudget::sample(const store::Store& store, size_t bytes) {
+  OldestKeys oldest = oldest_keys(store, bytes, random_, !faults_.evicts_ephemeral_keys);
+  pinned_bytes_ = data_bytes(store) - std::min(oldest.evictable_bytes, data_bytes(store));
+  sampled_at_ = store.revision();
+  return oldest;
 }
 
 void MemoryBudget::follow(const consensus::Configuration& members, const store::Store& store,
                           Log& log) {
   limits_changed_at_ = limits_changed_at(store);
+  members_ = std::max<size_t>(members.servers.size(), 1);
   MemoryLimit limit = least_memory(members, store, self_, own_limit(store));
   if (limit == limit_) return;
   if (limit.bytes == SIZE_MAX) {
@@ -94,7 +123,7 @@ void MemoryBudget::follow(const consensus::Configuration& members, const store::
 void MemoryBudget::warn(size_t bytes, Log& log) {
   const size_t hundredth = limit_.bytes / 100;
   const bool was = std::exchange(nearly_full_, bytes > (nearly_full_ ? 80U : 90U) * hundredth);
-  if (!nearly_full_ || was || when_full_ == WhenFull::kExpireFirst) return;
+  if (!nearly_full_ || was || when_full_ != WhenFull::kRefuse) return;
   log.warning("the data takes " + std::to_string(bytes / hundredth) +
               " % of the memory limit; at the limit, writes are refused: delete keys, or raise the "
               "limit on all nodes (CONFIG SET maxmemory, --max-memory)");
@@ -123,20 +152,32 @@ MemoryGate MemoryBudget::gate(const consensus::Configuration& members, const sto
           limit_,
           {.members = members.servers.size(),
            .when_full = when_full_,
+           .may_evict = may_evict_,
+           .pinned_bytes = pinned_bytes_,
            .evicting_bytes = evicting_bytes_,
            .faults = faults_}};
 }
 
 std::string MemoryBudget::next_eviction(const store::Store& store, const Writes& writes) {
-  if (when_full_ != WhenFull::kExpireFirst) return {};
+  may_evict_ = writes.level > kLevelZero;
+  if (when_full_ == WhenFull::kRefuse || !may_evict_) return {};
   const bool is_writing = writes.waiting_bytes > 0 || writes.are_in_flight;
   may_have_to_evict_ |= is_writing;
   if (!may_have_to_evict_ || evicting_bytes_ > 0) return {};
   const size_t bytes = data_bytes(store) + (faults_.evicts_for_requests ? writes.waiting_bytes : 0);
-  std::string eviction;
-  if (bytes > limit_.bytes) eviction = eviction_of(store, bytes - limit_.bytes, evicting_bytes_);
-  if (eviction.empty()) may_have_to_evict_ = is_writing;
-  return eviction;
+  const size_t excess = bytes - std::min(bytes, limit_.bytes);
+  const bool samples = when_full_ == WhenFull::kEvictOldest && excess > 0;
+  const size_t share = samples ? (excess + members_ - 1) / members_ : excess;
+  Eviction eviction(share);
+  if (!samples) {
+    add_expiring_keys(store, eviction);
+  } else if (store.revision() != found_nothing_at_) {
+    for (const auto& [table, entry] : sample(store, share).keys) eviction.add(*table, *entry);
+    if (eviction.count() == 0) found_nothing_at_ = store.revision();
+  }
+  evicting_bytes_ = eviction.bytes();
+  if (eviction.count() == 0) may_have_to_evict_ = is_writing;
+  return eviction.transaction();
 }
 
 void MemoryBudget::on_evicted(const value::Reply* reply) {

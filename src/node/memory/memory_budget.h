@@ -1,9 +1,11 @@
 // The memory limit as this node applies it, and eviction.
 //
-// With --when-full expire-first, a node whose writes took the data over the limit evicts keys with
-// a TTL, soonest expiry first, until the data fits again. It evicts for what was applied, never for
-// what was requested. Each removal is conditional on the revision of its key, so nodes that choose
-// the same keys do no harm.
+// In a cache (--when-full), a node whose writes took the data over the limit evicts keys until the
+// data fits again. It evicts for what was applied, never for what was requested. Each removal is
+// conditional on the revision of its key, so it never takes a key that was written meanwhile.
+//
+// With expire-first all nodes choose the same keys, which does no harm. With evict-oldest their
+// samples differ, so each node evicts only its share of the excess at a time.
 //
 // Loop thread only.
 #pragma once
@@ -13,11 +15,14 @@
 #include <string>
 
 #include "base/ids.h"
+#include "base/level.h"
 #include "base/log.h"
+#include "base/random.h"
 #include "consensus/configuration.h"
 #include "node/memory/memory_faults.h"
 #include "node/memory/memory_gate.h"
 #include "node/memory/memory_limit.h"
+#include "node/memory/oldest_keys.h"
 #include "ram/node.h"
 #include "ram/options.h"
 #include "store/store.h"
@@ -33,7 +38,8 @@ class MemoryBudget {
         started_with_(bytes_max),
         when_full_(when_full),
         faults_(faults),
-        limit_{.bytes = bytes_max, .whose = {}} {}
+        limit_{.bytes = bytes_max, .whose = {}},
+        random_(self.value) {}
 
   // Call with each heartbeat.
   void look(const consensus::Configuration& members, const store::Store& store, Log& log);
@@ -53,13 +59,14 @@ class MemoryBudget {
   struct Writes {
     size_t waiting_bytes = 0;
     bool are_in_flight = false;
+    Level level = kLevelOfThis;  // of the cluster
   };
   // Call in each pass, before gate(). Returns a transaction that evicts keys, to be sent at once;
   // empty if none is needed or possible, or one is in flight.
   std::string next_eviction(const store::Store& store, const Writes& writes);
   // Whether this node is a cache that has to evict.
   bool must_evict(const store::Store& store) const {
-    return when_full_ == WhenFull::kExpireFirst && may_have_to_evict_ &&
+    return when_full_ != WhenFull::kRefuse && may_have_to_evict_ &&
            store.memory_bytes() - store.limbo_bytes() > limit_.bytes;
   }
   // The eviction has ended. Null: it may have had no effect.
@@ -68,6 +75,8 @@ class MemoryBudget {
  private:
   void follow(const consensus::Configuration& members, const store::Store& store, Log& log);
   void warn(size_t bytes, Log& log);
+  // Samples the store, which also updates pinned_bytes_.
+  OldestKeys sample(const store::Store& store, size_t bytes);
 
   const NodeId self_;
   const size_t started_with_;
@@ -80,6 +89,13 @@ class MemoryBudget {
   bool may_have_to_evict_ = false;
   size_t evicting_bytes_ = 0;  // that the eviction in flight frees; 0: there is none
   uint64_t evicted_keys_ = 0;
+  size_t members_ = 1;
+  bool may_evict_ = true;  // nodes of 0.1.0 cannot read an eviction
+  // For evict-oldest: the data that cannot be evicted, as estimated at that revision.
+  size_t pinned_bytes_ = 0;
+  Revision sampled_at_;
+  Revision found_nothing_at_;  // so that refused writes do not repeat a futile search
+  Random random_;
 };
 
 }  // namespace ram::node

@@ -6,6 +6,7 @@ namespace ram::node {
 struct MemoryFaults {
   bool ignores_writes_in_flight = false;  // admits by the applied data alone
   bool evicts_for_requests = false;       // makes room for the size of the waiting writes
+  bool evicts_ephemeral_keys = false;
 };
 
 }  // namespace ram::node

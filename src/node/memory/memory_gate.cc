@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/table_name.h"
 #include "node/memory/growth.h"
+#include "value/function_tables.h"
 #include "value/memory_tables.h"
 #include "value/once_table.h"
 
@@ -39,12 +40,15 @@ bool has_keys_of_clients(const store::Store& store) {
 MemoryGate::MemoryGate(const store::Store& store, const MemoryLimit& limit, const Rules& rules)
     : store_(store),
       limit_(limit),
-      faults_(rules.faults),
+      rules_(rules),
       data_(signed_bytes(store.memory_bytes() - store.limbo_bytes())) {
   const int64_t most = signed_bytes(limit.bytes);
   const int64_t members = std::max<int64_t>(signed_bytes(rules.members), 1);
-  const bool is_cache = rules.when_full == WhenFull::kExpireFirst;
-  ceiling_ = most + (is_cache ? signed_bytes(store.ending_bytes()) : 0);
+  ceiling_ = most;
+  if (rules.when_full == WhenFull::kExpireFirst) ceiling_ += signed_bytes(store.ending_bytes());
+  if (rules.when_full == WhenFull::kEvictOldest && rules.may_evict) {
+    ceiling_ += std::max<int64_t>(data_ - signed_bytes(rules.pinned_bytes), 0);
+  }
   window_ = most / (kWindowsDivisor * members);
   // All nodes may be evicting the same keys.
   window_when_over_ = signed_bytes(rules.evicting_bytes) / (2 * members);
@@ -58,7 +62,7 @@ MemoryGate::MemoryGate(const store::Store& store, const MemoryLimit& limit, cons
 
 MemoryGate::Verdict MemoryGate::judge(std::string_view transaction, bool allow_oom,
                                       Footprint in_flight) const {
-  if (faults_.ignores_writes_in_flight) in_flight = {};
+  if (rules_.faults.ignores_writes_in_flight) in_flight = {};
   const int64_t bound = growth_bound_of(transaction);
   const int64_t all = in_flight.bound + bound;
   if (in_flight.bound > 0 && all > window_) return {Action::kWait};
@@ -111,8 +115,23 @@ Status MemoryGate::refusal(Action action) const {
   if (scripts > data_ / 4) {
     message += "scripts take " + kibibytes(scripts) + ": run SCRIPT FLUSH, or ";
   }
+  const int64_t libraries = table_bytes(store_, value::kLibrariesTable);
+  if (libraries > data_ / 4) {
+    message += "function libraries take " + kibibytes(libraries) + ": run FUNCTION DELETE, or ";
+  }
   if (has_keys_of_clients(store_)) message += "delete keys, or ";
-  return Status::out_of_memory(message + raise);
+  return Status::out_of_memory(message + raise + ". " + std::string(why_nothing_is_evicted()));
+}
+
+std::string_view MemoryGate::why_nothing_is_evicted() const {
+  if (rules_.when_full == WhenFull::kRefuse) return "Eviction is off (--when-full refuse)";
+  if (!rules_.may_evict) return "Eviction needs ram 0.2 on all nodes";
+  if (rules_.when_full == WhenFull::kEvictOldest) {
+    return "Eviction cannot make room: the write is too large, or the rest is ephemeral keys and "
+           "system data, which are never evicted";
+  }
+  return "Eviction cannot make room: --when-full expire-first evicts only keys with a TTL, and "
+         "evict-oldest also the others";
 }
 
 }  // namespace ram::node

@@ -8,7 +8,7 @@
 // net growth decides (growth.h), so a write that does not grow the data is always sent. A write is
 // refused only when no write in flight may have been overestimated; until then it waits.
 //
-// A cache admits a write if evicting keys with a TTL can make room. The eviction follows the write
+// A cache admits a write if evicting keys can make room. The eviction follows the write
 // (memory_budget.h), so only real growth evicts.
 //
 // A gate is valid until the store changes. Loop thread only.
@@ -44,6 +44,8 @@ class MemoryGate {
   struct Rules {
     size_t members = 1;
     WhenFull when_full = WhenFull::kRefuse;
+    bool may_evict = true;      // false: the cluster level is too low
+    size_t pinned_bytes = 0;    // with evict-oldest: the data that cannot be evicted
     size_t evicting_bytes = 0;  // that this node's eviction in flight frees
     MemoryFaults faults = {};
   };
@@ -65,10 +67,11 @@ class MemoryGate {
  private:
   Verdict judge_by_growth(std::string_view transaction, int64_t bound, bool allow_oom,
                           const Footprint& in_flight) const;
+  std::string_view why_nothing_is_evicted() const;
 
   const store::Store& store_;
   const MemoryLimit& limit_;
-  MemoryFaults faults_;
+  Rules rules_;
   int64_t data_;
   int64_t ceiling_;  // the limit, plus what can be evicted
   int64_t window_;

@@ -6,6 +6,8 @@
 #include <algorithm>
 #include <functional>
 #include <string>
+#include <string_view>
+#include <utility>
 
 #include "base/hex.h"
 #include "node/testing/test_village.h"
@@ -127,6 +129,41 @@ size_t evicted_without_growth(MemoryFaults faults) {
 TEST(MemoryAdmission, NothingIsEvictedWithoutGrowth) {
   EXPECT_EQ(evicted_without_growth({}), 0U);
   EXPECT_GT(evicted_without_growth({.evicts_for_requests = true}), 0U);
+}
+
+// Keys without a TTL, in the order of their numbers.
+size_t write_plain(LimitedCluster& cluster, size_t count, size_t bytes) {
+  return cluster.pipeline(
+      count, [&](size_t i) { return Transaction().put(key_of(i), std::string(bytes, 'v')); });
+}
+
+TEST(EvictOldest, PipelinesAtAllNodesAreAdmittedAndOvershootByAnEighthAtMost) {
+  LimitedCluster cluster(WhenFull::kEvictOldest);
+  constexpr size_t kCount = 4 * kLimit / kValueBytes;
+  EXPECT_EQ(write_plain(cluster, kCount, kValueBytes), kCount);
+  EXPECT_LE(cluster.peak, kLimit + kLimit / 8);
+  EXPECT_LE(cluster.village.state_bytes(0), kLimit);
+  EXPECT_GT(cluster.village.state_bytes(0), kLimit - kLimit / 16);
+}
+
+TEST(EvictOldest, NodesThatSeeALowerLimitTogetherDoNotEachEvictTheWholeExcess) {
+  LimitedCluster cluster(WhenFull::kEvictOldest);
+  write_plain(cluster, 4'000, 200);
+  cluster.set_limit(0, kLimit * 7 / 8);
+  EXPECT_LE(cluster.village.state_bytes(0), kLimit * 7 / 8);
+  EXPECT_GT(cluster.village.state_bytes(0), kLimit * 13 / 16);
+}
+
+TEST(EvictOldest, TheErrorSaysWhyNothingWasEvicted) {
+  const std::pair<WhenFull, std::string_view> cases[] = {
+      {WhenFull::kRefuse, "Eviction is off"},
+      {WhenFull::kExpireFirst, "only keys with a TTL"},
+      {WhenFull::kEvictOldest, "the write is too large"}};
+  for (const auto& [when_full, why] : cases) {
+    LimitedCluster cluster(when_full);
+    EXPECT_EQ(write_plain(cluster, 1, kLimit + 1), 0U);
+    EXPECT_NE(cluster.refusal.message().find(why), std::string::npos) << cluster.refusal.message();
+  }
 }
 
 TEST(MemoryAdmission, AFullClusterTakesWritesThatDoNotGrowIt) {

@@ -225,6 +225,7 @@ bool is_wanted(const Part& part, std::span<const std::string> names) {
 }  // namespace
 
 std::string_view policy_of(const FrontOptions& options) {
+  if (options.when_full == WhenFull::kEvictOldest) return "allkeys-lrm";
   return options.when_full == WhenFull::kRefuse ? "noeviction" : "volatile-ttl";
 }
 

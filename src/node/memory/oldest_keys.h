@@ -1,0 +1,36 @@
+// Finds the least recently written keys by sampling, for --when-full evict-oldest.
+//
+// Every key of the clients' tables has the same chance to be in a sample. Ephemeral keys are left
+// out: their owners rely on them.
+//
+// Loop thread only.
+#pragma once
+
+#include <cstddef>
+#include <vector>
+
+#include "base/random.h"
+#include "store/store.h"
+
+namespace ram::node {
+
+// Keys that are sampled for each one that is evicted.
+inline constexpr size_t kSamplesPerEviction = 16;
+
+struct OldestKeys {
+  struct Key {
+    const store::Table* table;
+    const store::Entry* entry;
+  };
+  // Oldest first. Valid until the store changes.
+  std::vector<Key> keys;
+  // An estimate of what evicting every key that can be evicted would free.
+  size_t evictable_bytes = 0;
+};
+
+// Chooses keys that take about `bytes`, at most kExpiredPerRecordMax. They may take less, but there
+// is at least one unless the sample has only ephemeral keys. Cost: O(tables + sample).
+OldestKeys oldest_keys(const store::Store& store, size_t bytes, Random& random,
+                       bool spares_ephemeral = true);
+
+}  // namespace ram::node
