@@ -50,6 +50,7 @@ struct Inside {
   uint64_t chance = 0;  // of math.random
   const std::string_view redis_version;
   std::vector<Shown> shown;
+  Registration* registration = nullptr;  // while a library loads
 };
 
 // `lua` was made with an Inside for its allocator.

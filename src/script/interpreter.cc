@@ -1,6 +1,7 @@
 #include "script/interpreter.h"
 
 #include <lua.hpp>
+#include <utility>
 
 #include "base/check.h"
 #include "base/random.h"
@@ -69,7 +70,7 @@ int describe_error(lua_State* lua) {
     lua_getinfo(lua, "Sl", &where);
     if (*where.what != 'C') break;
   }
-  lua_pushfstring(lua, " script: %s, on %s:%d.", run.program.sha.c_str(), where.source,
+  lua_pushfstring(lua, " script: %s, on %s:%d.", run.program.name().c_str(), where.source,
                   where.currentline);
   lua_concat(lua, 2);
   return 1;
@@ -100,7 +101,7 @@ struct Interpreter::State {
   // In the registry.
   int globals = LUA_NOREF;
   int describe = LUA_NOREF;
-  int compiled = LUA_NOREF;  // functions, by the names of their scripts
+  int compiled = LUA_NOREF;  // by SHA-1: scripts, and the callbacks of libraries
   size_t compiled_count = 0;
 };
 
@@ -109,6 +110,7 @@ struct Interpreter::Task {
   const Program& program;
   const Run* run;  // null: it is only compiled
   std::string& reply;
+  Registration* registration = nullptr;  // not null: a library is only loaded
   Ending ending = Ending::kDone;
   State* state = nullptr;
 
@@ -122,25 +124,41 @@ struct Interpreter::Task {
     if (state->globals == LUA_NOREF) open(lua);
     lua_rawgeti(lua, LUA_REGISTRYINDEX, state->describe);
     const int handler = lua_gettop(lua);
-    if (!push_function(lua)) {
-      Output output(lua);
-      write_error("ERR Error compiling script (new function): " + std::string(string_at(lua, -1)),
-                  output);
-      return finish(output, Ending::kFailed);
+    const bool is_library = run != nullptr && !run->library.empty();
+    if (is_library) set_keys_and_arguments(lua, /*are_globals=*/false);
+    if (!push_compiled(lua, is_library)) return fail(lua);
+    if (run == nullptr || registration != nullptr) return;
+    if (is_library) {
+      lua_getfield(lua, -1, program.function.c_str());
+      push_array(lua, run->keys);
+      push_array(lua, run->arguments);
+    } else {
+      set_keys_and_arguments(lua, /*are_globals=*/true);
     }
-    if (run == nullptr) return;
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, state->globals);
-    push_array(lua, run->keys);
-    lua_setfield(lua, -2, "KEYS");
-    push_array(lua, run->arguments);
-    lua_setfield(lua, -2, "ARGV");
-    lua_pop(lua, 1);
-    const bool failed = lua_pcall(lua, 0, 1, handler) != 0;
+    const bool failed = lua_pcall(lua, is_library ? 2 : 0, 1, handler) != 0;
     // It had an end, and caught that at the last moment.
     if (state->inside.budget.end() != Budget::End::kNone) return;
     Output output(lua);
     failed ? write_error(string_at(lua, -1), output) : write_reply(lua, run->version, output);
     finish(output, failed ? Ending::kFailed : Ending::kDone);
+  }
+
+  // A function gets them as its parameters instead.
+  void set_keys_and_arguments(lua_State* lua, bool are_globals) const {
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, state->globals);
+    are_globals ? push_array(lua, run->keys) : lua_pushnil(lua);
+    lua_setfield(lua, -2, "KEYS");
+    are_globals ? push_array(lua, run->arguments) : lua_pushnil(lua);
+    lua_setfield(lua, -2, "ARGV");
+    lua_pop(lua, 1);
+  }
+
+  // With the error line on the stack.
+  void fail(lua_State* lua) {
+    if (state->inside.budget.end() != Budget::End::kNone) return;
+    Output output(lua);
+    write_error(string_at(lua, -1), output);
+    finish(output, Ending::kFailed);
   }
 
   void finish(const Output& output, Ending how) {
@@ -157,16 +175,27 @@ struct Interpreter::Task {
     state->compiled = luaL_ref(lua, LUA_REGISTRYINDEX);
   }
 
-  // False: why there is none is on the stack.
-  bool push_function(lua_State* lua) const {
+  bool compile_script(lua_State* lua) const {
+    const std::string_view source = program.source;
+    if (compile(lua, source.substr(program.code_begins), kChunk)) return true;
+    lua_pushfstring(lua, "ERR Error compiling script (new function): %s", lua_tostring(lua, -1));
+    return false;
+  }
+
+  bool compile_library(lua_State* lua) const {
+    Registration unused;
+    return push_library(lua, run->library, registration != nullptr ? *registration : unused);
+  }
+
+  // Pushes the script, or the callbacks of the library. False: an error line instead.
+  bool push_compiled(lua_State* lua, bool is_library) const {
     const auto push_sha = [&] { lua_pushlstring(lua, program.sha.data(), program.sha.size()); };
     lua_rawgeti(lua, LUA_REGISTRYINDEX, state->compiled);
     push_sha();
     lua_rawget(lua, -2);
-    if (lua_isfunction(lua, -1)) return true;
+    if (!lua_isnil(lua, -1) && registration == nullptr) return true;
     lua_pop(lua, 1);
-    const std::string_view source = program.source;
-    if (!compile(lua, source.substr(program.code_begins), kChunk)) return false;
+    if (!(is_library ? compile_library(lua) : compile_script(lua))) return false;
     if (++state->compiled_count > kCompiledMax) {
       state->compiled_count = 1;
       lua_newtable(lua);
@@ -193,6 +222,15 @@ Ending Interpreter::run(const Run& run, std::string& reply) {
 Ending Interpreter::check(const Program& program, Instant deadline, std::string& reply) {
   Task task{.program = program, .run = nullptr, .reply = reply};
   return perform(task, deadline, nullptr);
+}
+
+Ending Interpreter::load(const Run& run, std::vector<RegisteredFunction>& functions,
+                         std::string& reply) {
+  Registration registration;
+  Task task{.program = run.program, .run = &run, .reply = reply, .registration = &registration};
+  const Ending ending = perform(task, run.deadline, run.stop);
+  functions = std::move(registration.functions);
+  return ending;
 }
 
 Ending Interpreter::perform(Task& task, Instant deadline, const std::atomic<bool>* stop) {

@@ -1,8 +1,8 @@
 // Runs scripts as Redis 7 does: Lua 5.1, in a sandbox, with its libraries (libraries.h).
 //
 // A script sees no files, processes or other scripts: what it can reach beside its own values is
-// read-only, and what it leaves behind is gone. It ends at its limits, wherever it is. What it
-// does to data is up to its Host.
+// read-only, and what it leaves behind is gone, except in the locals of a function library. It ends
+// at its limits, wherever it is. What it does to data is up to its Host.
 //
 // The library's variant that raises errors as exceptions is linked: so what is on the stack of ours
 // is cleaned up on the way.
@@ -18,10 +18,12 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "base/clock.h"
 #include "ram/severity.h"
 #include "script/budget.h"
+#include "script/library.h"
 #include "script/program.h"
 
 namespace ram::script {
@@ -47,6 +49,7 @@ struct Run {
   Host& host;
   Instant deadline = kNever;
   const std::atomic<bool>* stop = nullptr;  // ends it as well, from any thread
+  std::string_view library = {};            // the source, if the program is a function
 };
 
 enum class Ending : uint8_t {
@@ -79,6 +82,10 @@ class Interpreter {
 
   // Whether it is a script at all. If not, the reply is why.
   Ending check(const Program& program, Instant deadline, std::string& reply);
+
+  // Runs `run.library` to see which functions it registers. If it fails, the reply is why.
+  // Requires: library_name() accepts it, and run.program has its SHA-1.
+  Ending load(const Run& run, std::vector<RegisteredFunction>& functions, std::string& reply);
 
  private:
   struct State;

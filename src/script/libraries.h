@@ -14,6 +14,8 @@ void push_bit(lua_State* lua);
 void push_cjson(lua_State* lua);
 void push_cmsgpack(lua_State* lua);
 void push_redis(lua_State* lua);
+// What a function library sees as `redis` while it loads.
+void push_redis_for_loading(lua_State* lua);
 void push_struct(lua_State* lua);
 
 // Into Lua's own library, which is on the stack: what there may take for ever.

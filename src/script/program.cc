@@ -3,17 +3,15 @@
 #include <openssl/sha.h>
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 namespace ram::script {
 namespace {
 
-// What others have reasons for, and means nothing here, is understood.
-constexpr std::string_view kNoWrites = "no-writes";
-constexpr std::string_view kAllowOom = "allow-oom";
-constexpr std::string_view kFlags[] = {kNoWrites, kAllowOom, "allow-stale", "no-cluster",
-                                       "allow-cross-slot-keys"};
+void set_flags(Flags flags, Program& program) {
+  program.no_writes |= (flags & flag_named("no-writes")) != 0;
+  program.allows_oom |= (flags & flag_named("allow-oom")) != 0;
+}
 
 // Cuts the first piece off `text`.
 std::string_view next_piece(std::string_view& text, char separator) {
@@ -26,11 +24,10 @@ std::string_view next_piece(std::string_view& text, char separator) {
 Status read_flags(std::string_view names, Program& program) {
   while (!names.empty()) {
     const std::string_view name = next_piece(names, ',');
-    if (std::ranges::find(kFlags, name) == std::end(kFlags)) {
+    if (flag_named(name) == 0) {
       return Status::invalid("Unexpected flag in script shebang: " + std::string(name));
     }
-    program.no_writes |= name == kNoWrites;
-    program.allows_oom |= name == kAllowOom;
+    set_flags(flag_named(name), program);
   }
   return {};
 }
@@ -64,6 +61,20 @@ std::string sha1_of(std::string_view bytes) {
     digits.push_back("0123456789abcdef"[byte & 15U]);
   }
   return digits;
+}
+
+Flags flag_named(std::string_view name) {
+  const auto* const found = std::ranges::find(kFlagNames, name);
+  return found == kFlagNames.end() ? 0 : static_cast<Flags>(1U << (found - kFlagNames.begin()));
+}
+
+Program Program::of_function(std::string_view name, std::string_view sha, Flags flags) {
+  Program program;
+  program.function = name;
+  program.sha = sha;
+  program.has_flags = true;
+  set_flags(flags, program);
+  return program;
 }
 
 Result<Program> Program::read(std::string source) {

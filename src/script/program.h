@@ -3,6 +3,8 @@
 // Immutable.
 #pragma once
 
+#include <array>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -13,10 +15,24 @@ namespace ram::script {
 // In hexadecimal, lower case.
 std::string sha1_of(std::string_view bytes);
 
+// The flags of scripts and functions. Only the first two have an effect in ram.
+inline constexpr std::array<std::string_view, 5> kFlagNames = {
+    "no-writes", "allow-oom", "allow-stale", "no-cluster", "allow-cross-slot-keys"};
+// One bit for each name, in that order.
+using Flags = uint8_t;
+// 0: there is no such flag.
+Flags flag_named(std::string_view name);
+
 struct Program {
   // Errors: kInvalid, the first line is one of "#!" and makes no sense.
   static Result<Program> read(std::string source);
+  // A function of the library whose source has that SHA-1. It has no source of its own.
+  static Program of_function(std::string_view name, std::string_view sha, Flags flags);
 
+  // For messages.
+  const std::string& name() const { return function.empty() ? sha : function; }
+
+  std::string function;  // empty for a script
   std::string sha;
   std::string source;
   // "#!lua flags=..." begins it. Such a one writes unless it says that it does not.

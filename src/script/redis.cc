@@ -11,6 +11,7 @@
 
 #include "script/inside.h"
 #include "script/libraries.h"
+#include "script/library.h"
 #include "script/program.h"
 #include "script/replies.h"
 
@@ -220,6 +221,17 @@ void push_redis(lua_State* lua) {
   lua_setfield(lua, -2, "REDIS_VERSION");
   lua_pushinteger(lua, number_of(version));
   lua_setfield(lua, -2, "REDIS_VERSION_NUM");
+}
+
+void push_redis_for_loading(lua_State* lua) {
+  push_functions(lua, {{"register_function", register_function}});
+  push_redis(lua);
+  for (const char* const name : {"log", "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING",
+                                 "REDIS_VERSION", "REDIS_VERSION_NUM"}) {
+    lua_getfield(lua, -1, name);
+    lua_setfield(lua, -3, name);
+  }
+  lua_pop(lua, 1);
 }
 
 }  // namespace ram::script

@@ -30,6 +30,18 @@ int refuse_name(lua_State* lua) {
                     lua_tostring(lua, 2));
 }
 
+// Makes it an error to read a name that the table on the stack does not have.
+void refuse_other_names(lua_State* lua) {
+  lua_newtable(lua);
+  lua_pushcfunction(lua, refuse_name);
+  lua_setfield(lua, -2, "__index");
+  lua_setmetatable(lua, -2);
+}
+
+const char* registry_key(Globals globals) {
+  return globals == Globals::kForRunning ? "globals for running" : "globals for loading";
+}
+
 // Puts an empty table in the place of the one on the stack, which shows what is in that.
 void show(lua_State* lua) {
   lua_newtable(lua);
@@ -325,6 +337,13 @@ bool compile(lua_State* lua, std::string_view source, const char* name) {
   return wrong == 0;
 }
 
+void show_globals(lua_State* lua, Globals globals) {
+  lua_getmetatable(lua, LUA_GLOBALSINDEX);
+  lua_getfield(lua, LUA_REGISTRYINDEX, registry_key(globals));
+  lua_setfield(lua, -2, "__index");
+  lua_pop(lua, 1);
+}
+
 void open_sandbox(lua_State* lua) {
   open(lua, "", luaopen_base);
   open(lua, LUA_TABLIBNAME, luaopen_table);
@@ -394,11 +413,17 @@ void open_sandbox(lua_State* lua) {
   lua_setfield(lua, -2, "__metatable");
   lua_pop(lua, 2);
 
-  // A name that is none is an error.
   lua_newtable(lua);
-  lua_pushcfunction(lua, refuse_name);
-  lua_setfield(lua, -2, "__index");
-  lua_setmetatable(lua, -2);
+  push_redis_for_loading(lua);
+  refuse_other_names(lua);
+  show(lua);
+  lua_setfield(lua, -2, "redis");
+  refuse_other_names(lua);
+  lua_setfield(lua, LUA_REGISTRYINDEX, registry_key(Globals::kForLoading));
+
+  refuse_other_names(lua);
+  lua_pushvalue(lua, -1);
+  lua_setfield(lua, LUA_REGISTRYINDEX, registry_key(Globals::kForRunning));
   lua_pushvalue(lua, -1);
   show(lua);
   lua_pushvalue(lua, -1);

@@ -4,6 +4,7 @@
 // The thread that runs scripts.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 struct lua_State;
@@ -13,6 +14,11 @@ namespace ram::script {
 // In a new state. Leaves the table of globals on the stack: the true one, of which scripts see
 // another that they cannot change.
 void open_sandbox(lua_State* lua);
+
+// Switches the globals that Lua code sees. A function library that is loading sees only a part of
+// `redis`, so it can neither reach the data nor register different functions on different nodes.
+enum class Globals : uint8_t { kForRunning, kForLoading };
+void show_globals(lua_State* lua, Globals globals);
 
 // Compiles `source`, and leaves the function, or what is wrong with it, on the stack. Bytecode,
 // which Lua believes whatever it says, is read as text. Returns whether it did.

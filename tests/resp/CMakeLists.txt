@@ -5,7 +5,7 @@ endif()
 foreach(part IN ITEMS access transcripts differential clients deadlines events import ioredis
                       hashes
                       listeners messages migration own scripts sentinel sets three_nodes tracking
-                      lists watches)
+                      lists watches functions)
   ram_script_test(NAME resp_${part}
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py
     LABELS process TIMEOUT 300)

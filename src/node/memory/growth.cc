@@ -7,6 +7,7 @@
 
 #include "base/table_name.h"
 #include "value/editor.h"
+#include "value/function_tables.h"
 #include "value/generic.h"
 #include "value/once_table.h"
 #include "value/transaction_codec.h"
@@ -166,7 +167,7 @@ Growth SizeOverlay::total() const {
   int64_t value_bytes = 0;
   for (const auto& [name, use] : tables_) {
     if (name == value::kOnceTable) growth.replies = use.name_bytes + use.value_bytes;
-    if (is_system_table(name)) continue;
+    if (is_system_table(name) && name != value::kLibrariesTable) continue;
     growth.data += use.name_bytes + use.value_bytes;
     keys += use.keys;
     value_bytes += use.value_bytes;
@@ -196,7 +197,7 @@ Growth growth_of(const store::Store& store, std::string_view transaction) {
     has_failed = true;
   }
   Growth growth = overlay.total();
-  growth.stores = none.stores;
+  growth.stores = none.stores || growth.data > 0;
   return growth;
 }
 

@@ -16,8 +16,9 @@ namespace ram::node {
 inline constexpr int64_t kKeyOverheadBytes = 128;
 
 struct Growth {
-  // Bytes in the clients' tables; negative if the transaction frees memory. Never positive for a
-  // transaction that adds neither keys nor value bytes, such as RENAME to a longer name.
+  // Bytes in the clients' tables and function libraries; negative if the transaction frees memory.
+  // Never positive for a transaction that adds neither keys nor value bytes, such as RENAME to a
+  // longer name.
   int64_t data = 0;
   // Bytes of RAM.ONCE replies. Other system tables have small bounds of their own, and do not
   // count: revoking a right must not fail for lack of memory.

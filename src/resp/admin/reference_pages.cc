@@ -112,6 +112,9 @@ Differences from Redis:
   flag, because their reply is a revision that is known only after the commit. `INFO` and `PUBSUB`
   do not see the script's own writes.
 - Settings of `cjson`, such as `cjson.encode_sparse_array`, last until the script ends.
+
+All of this also applies to [functions](../../concepts/functions.md). `FUNCTION LOAD`, `DELETE`,
+`FLUSH` and `RESTORE` apply to all nodes.
 )";
 
 struct GroupPage {
@@ -146,7 +149,7 @@ GroupPage page_of(Group group) {
     case Group::kPubsub:
       return {"Pub/sub", kPubsubIntro};
     case Group::kScripting:
-      return {"Lua scripts", kScriptingIntro};
+      return {"Lua scripts and functions", kScriptingIntro};
     case Group::kServer:
       return {"Server, ACL and Sentinel"};
     case Group::kRam:

@@ -70,7 +70,7 @@ ReplyRow find_reply(const UpdateCall& call, std::string_view token) {
 std::string name_of(std::string_view table, const Command& command, Words words) {
   std::vector<std::string_view> meant(words.begin(), words.end());
   std::string sha;
-  if (runs_script(command)) {
+  if (runs_script(command) && std::get<Scripted>(command.handler) != Scripted::kFunction) {
     sha = std::get<Scripted>(command.handler) == Scripted::kSource ? script::sha1_of(words[1])
                                                                    : to_lower(words[1]);
     meant[0] = "evalsha";
@@ -133,7 +133,8 @@ void once(UpdateCall& call, Reply& reply) {
                                          : reply_on_attempt(*command, run, Version::k2);
   // An error has changed nothing, and may be another one the next time; but a script may have done
   // something before it.
-  const bool did_nothing = answer.starts_with(is_scripted ? "-NOSCRIPT" : "-");
+  const bool did_nothing = answer.starts_with(is_scripted ? "-NOSCRIPT" : "-") ||
+                           answer == "-ERR Function not found\r\n";
   if (!did_nothing) {
     if (answer.size() <= kKeptReplyMax) kept += answer;
     call.attempt.put(value::kOnceTable, place.key, kept, kKeptFor);

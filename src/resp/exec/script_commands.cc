@@ -7,8 +7,12 @@
 #include <utility>
 
 #include "base/ascii.h"
+#include "base/level.h"
 #include "base/limits.h"
 #include "resp/exec/attempt_run.h"
+#include "resp/exec/function_commands.h"
+#include "resp/exec/function_store.h"
+#include "resp/exec/loop_link.h"
 #include "resp/exec/script_store.h"
 #include "resp/protocol/numbers.h"
 #include "resp/protocol/words.h"
@@ -17,8 +21,6 @@
 namespace ram::resp {
 namespace {
 
-// What a script may have in memory, of its own values.
-constexpr size_t kScriptBytesMax = size_t{128} << 20;
 // What took long will do so again: it is put aside at once, for so long.
 constexpr Duration kStaysSlow = std::chrono::seconds(10);
 // Unless it was only kept waiting by a busy machine: each quick run takes so much off.
@@ -27,8 +29,12 @@ constexpr size_t kSlowMax = 1'000;
 // To read a longer source takes long by itself.
 constexpr size_t kQuickSourceBytesMax = size_t{256} << 10;
 
-bool is_named(const Command& command) {
-  return std::get<Scripted>(command.handler) == Scripted::kName;
+// A node of 0.2.0 could store libraries, but would neither list, flush nor dump them.
+Status check_level_for_functions(Node& node) {
+  const Result<NodeStatus> status = node.status();
+  if (!status.ok() || status->level >= static_cast<uint64_t>(kLevelTwo)) return status.status();
+  return Status::invalid("needs ram 0.3 on all nodes" +
+                         (status->level_waits_for.empty() ? "" : "; " + status->level_waits_for));
 }
 
 // Whether it is a write that full memory must refuse. A script that RAM.ONCE runs decides for
@@ -157,6 +163,7 @@ ScriptCommands::End ScriptCommands::run_scripted(ScriptJob& job, const Deferred&
   switch (scripted) {
     case Scripted::kSource:
     case Scripted::kName:
+    case Scripted::kFunction:
       return run_script(job, command, job.version, reply);
     case Scripted::kLoad:
       return load(job, words[2], reply);
@@ -170,11 +177,18 @@ ScriptCommands::End ScriptCommands::run_scripted(ScriptJob& job, const Deferred&
       has_begun_ = job.writes = true;
       flush(words.subspan(2), to);
       break;
+    case Scripted::kFunctionLoad:
+    case Scripted::kFunctionDelete:
+    case Scripted::kFunctionFlush:
+    case Scripted::kFunctionList:
+    case Scripted::kFunctionDump:
+    case Scripted::kFunctionRestore:
+      return manage_functions(job, command, reply);
   }
   return End::kDone;
 }
 
-// ---- EVAL and its like: source or name, numkeys [key ...] [argument ...] ----
+// ---- EVAL, EVALSHA and FCALL: source or name, numkeys [key ...] [argument ...] ----
 
 ScriptCommands::End ScriptCommands::run_script(ScriptJob& job, const Deferred& command,
                                                Version version, std::string& reply) {
@@ -183,14 +197,23 @@ ScriptCommands::End ScriptCommands::run_script(ScriptJob& job, const Deferred& c
     Reply(reply, version).error(line);
     return End::kDone;
   };
+  const Scripted scripted = std::get<Scripted>(command.command().handler);
+  std::optional<StoredFunction> function;
+  if (scripted == Scripted::kFunction) {
+    function = stored_function(*attempt_, words[1]);
+    if (!function) return answer_with_error("ERR Function not found");
+    if (has_slice(job) && function->source.size() > kQuickSourceBytesMax) return End::kSlow;
+  }
   const std::optional<int64_t> keys = parse_i64(words[2]);
-  if (!keys) return answer_with_error(kNotAnInteger);
+  if (!keys) return answer_with_error(function ? "ERR Bad number of keys provided" : kNotAnInteger);
   if (*keys < 0) return answer_with_error("ERR Number of keys can't be negative");
   if (static_cast<size_t>(*keys) > words.size() - 3) {
     return answer_with_error("ERR Number of keys can't be greater than number of args");
   }
   ScriptSources::Known known;
-  if (is_named(command.command())) {
+  if (function) {
+    known = sources_.function(function->name, function->sha, function->flags);
+  } else if (scripted == Scripted::kName) {
     const std::string sha = to_lower(words[1]);
     known = find(sha);
     if (known == nullptr) {
@@ -215,21 +238,26 @@ ScriptCommands::End ScriptCommands::run_script(ScriptJob& job, const Deferred& c
                       .version = static_cast<int>(version),
                       .host = host_,
                       .deadline = slice_end_,
-                      .stop = &stop_},
-                     known, job, reply);
+                      .stop = &stop_,
+                      .library = function ? function->source : std::string_view()},
+                     known, words, job, reply);
 }
 
 ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
-                                                const ScriptSources::Known& known, ScriptJob& job,
-                                                std::string& reply) {
+                                                const ScriptSources::Known& known, Words words,
+                                                ScriptJob& job, std::string& reply) {
   if (has_slice(job) && is_slow(*known, job)) return End::kSlow;
   has_begun_ = true;
   const Instant began = clock_.now();
-  const std::string& sha = run.program.sha;
+  const bool is_function = !run.library.empty();
   const bool wrote_before = std::exchange(job.writes, false);
   stop_ = false;
   if (is_closing_) stop_ = true;
+  std::optional<RunningFunctions::Call> listed;
+  if (is_function && !has_slice(job))
+    listed.emplace(sources_.running_functions(), words, began, stop_);
   script::Ending ending = interpreter_.run(run, reply);
+  listed.reset();
   // Also if it was done by then: somebody was told that nothing of it is applied.
   if (stop_.exchange(true)) ending = script::Ending::kStopped;
   if (job.writes) known->writes = true;
@@ -241,7 +269,7 @@ ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
     return End::kLate;
   }
   if (ending != script::Ending::kDone && ending != script::Ending::kFailed) {
-    return refuse(job, why_ended(ending, job, sha));
+    return refuse(job, why_ended(ending, job, run.program));
   }
   if (host_.wants_to_be_alone()) {
     known->slow_until = slice_end_ + kStaysSlow;
@@ -252,7 +280,9 @@ ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
                   "ERR the script exceeds the size limit of a transaction; nothing was applied");
   }
   // What is remembered is forgotten with a flush before it.
-  if (tries_->may_add && (has_flushed_ || sources_.is_wanted(sha))) keep(run.program, job);
+  if (!is_function && tries_->may_add && (has_flushed_ || sources_.is_wanted(run.program.sha))) {
+    keep(run.program, job);
+  }
   const Instant slow_until = known->slow_until;
   if ((!known->has_run || began < slow_until) && clock_.now() - began < kScriptSlice) {
     known->has_run = true;
@@ -262,19 +292,19 @@ ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
 }
 
 std::string ScriptCommands::why_ended(script::Ending ending, const ScriptJob& job,
-                                      const std::string& sha) const {
+                                      const script::Program& program) const {
   std::string why;
   if (ending == script::Ending::kMemory) {
     why = "the script needed more than " + std::to_string(kScriptBytesMax >> 20U) +
           " MiB of memory, its limit";
   } else if (ending == script::Ending::kTime) {
-    return why_late(job, *tries_, began_) + ". script: " + sha;
+    return why_late(job, *tries_, began_) + ". script: " + program.name();
   } else if (is_closing_) {
     why = "this node is stopping";
   } else {
     why = "Script killed by user with SCRIPT KILL...";
   }
-  return "ERR " + why + "; nothing was applied. script: " + sha;
+  return "ERR " + why + "; nothing was applied. script: " + program.name();
 }
 
 bool ScriptCommands::is_slow(const KnownScript& known, const ScriptJob& job) const {
@@ -290,6 +320,46 @@ void ScriptCommands::remember_slow(const ScriptJob& job) {
   const Instant until = slice_end_ + kStaysSlow;
   late_->slow_until = until;
   slow_clients_[job.client] = until;
+}
+
+// ---- FUNCTION ----
+
+ScriptCommands::End ScriptCommands::manage_functions(ScriptJob& job, const Deferred& command,
+                                                     std::string& reply) {
+  // Each subcommand reads whole tables.
+  if (has_slice(job)) return End::kSlow;
+  has_begun_ = true;
+  End end = End::kDone;
+  const auto load_library = [&](std::string_view source,
+                                std::vector<script::RegisteredFunction>& functions) {
+    const auto program = script::Program::of_function("", script::sha1_of(source), 0);
+    stop_ = false;
+    if (is_closing_) stop_ = true;
+    const script::Run run{.program = program,
+                          .keys = {},
+                          .arguments = {},
+                          .version = static_cast<int>(job.version),
+                          .host = host_,
+                          .deadline = job.deadline,
+                          .stop = &stop_,
+                          .library = source};
+    script::Ending ending = interpreter_.load(run, functions, reply);
+    if (stop_.exchange(true)) ending = script::Ending::kStopped;
+    if (ending != script::Ending::kDone && ending != script::Ending::kFailed) {
+      end = refuse(job, why_ended(ending, job, program));
+    }
+    return ending == script::Ending::kDone;
+  };
+  const auto check_level = [&job] { return check_level_for_functions(job.loop->node()); };
+  FunctionCall call{.attempt = *attempt_,
+                    .words = command.words(),
+                    .load = load_library,
+                    .check_level = check_level};
+  Reply to(reply, job.version);
+  run_function_command(std::get<Scripted>(command.command().handler), call, to);
+  job.writes |= call.has_changed;
+  if (call.has_added) job.allows_oom = false;
+  return end;
 }
 
 // ---- SCRIPT ----
@@ -316,7 +386,7 @@ ScriptCommands::End ScriptCommands::load(ScriptJob& job, std::string_view source
   const script::Ending ending = interpreter_.check(*program, slice_end_, reply);
   if (ending == script::Ending::kFailed) return End::kDone;
   if (ending == script::Ending::kTime && has_slice(job)) return End::kLate;
-  if (ending != script::Ending::kDone) return refuse(job, why_ended(ending, job, program->sha));
+  if (ending != script::Ending::kDone) return refuse(job, why_ended(ending, job, *program));
   has_begun_ = job.writes = true;
   if (!load_script(*attempt_, program->sha, source)) {
     to.error("ERR " + std::to_string(kScriptsMax) + " scripts, or " +

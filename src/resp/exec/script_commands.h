@@ -1,5 +1,5 @@
-// Runs one script job on an Attempt: EVAL and its variants, SCRIPT, and the data commands of an
-// EXEC that has scripts.
+// Runs one script job on an Attempt: EVAL, FCALL and their variants, SCRIPT, FUNCTION, and the data
+// commands of an EXEC that has scripts.
 //
 // A job is atomic. If it does not finish here, its partial edits stay in the attempt, and the
 // caller must undo them.
@@ -26,6 +26,8 @@
 
 namespace ram::resp {
 
+// What a script may have in memory, of its own values.
+inline constexpr size_t kScriptBytesMax = size_t{128} << 20;
 // The time slice of a script while others wait behind it. Most scripts take a few microseconds.
 inline constexpr Duration kScriptSlice = std::chrono::milliseconds(1);
 
@@ -90,15 +92,17 @@ class ScriptCommands {
   End admit(ScriptJob& job, const Deferred& next);
   End run_scripted(ScriptJob& job, const Deferred& command, std::string& reply);
   End run_script(ScriptJob& job, const Deferred& command, Version version, std::string& reply);
-  End run_program(const script::Run& run, const ScriptSources::Known& known, ScriptJob& job,
-                  std::string& reply);
+  End run_program(const script::Run& run, const ScriptSources::Known& known, Words words,
+                  ScriptJob& job, std::string& reply);
+  End manage_functions(ScriptJob& job, const Deferred& command, std::string& reply);
   End load(ScriptJob& job, std::string_view source, std::string& reply);
   void flush(Words how, Reply& reply);
   // Null if the script is unknown.
   ScriptSources::Known find(std::string_view sha);
   // Caches the script for all nodes, unless it is too large.
   void keep(const script::Program& program, ScriptJob& job);
-  std::string why_ended(script::Ending ending, const ScriptJob& job, const std::string& sha) const;
+  std::string why_ended(script::Ending ending, const ScriptJob& job,
+                        const script::Program& program) const;
 
   bool has_slice(const ScriptJob& job) const { return slice_end_ < job.deadline; }
   // Whether other jobs may write in the same transaction. If so, a revision in this job's reply

@@ -151,6 +151,7 @@ bool ScriptRunner::only_reads(const Deferred& said) {
   const auto* const scripted = std::get_if<Scripted>(&command.handler);
   if (scripted == nullptr) return !command.is_data_command();
   if (*scripted == Scripted::kSource) return sources_.only_reads(said.words()[1]);
+  if (*scripted == Scripted::kFunction) return sources_.function_only_reads(said.words()[1]);
   return *scripted == Scripted::kName && sources_.named_only_reads(to_lower(said.words()[1]));
 }
 

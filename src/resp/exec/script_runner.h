@@ -58,6 +58,7 @@ class ScriptRunner {
   // Stops the running slow scripts; none of their writes is applied. Returns whether there were
   // any.
   bool kill();
+  RunningFunctions& running_functions() { return sources_.running_functions(); }
 
  private:
   struct Pool {

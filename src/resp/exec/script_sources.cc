@@ -3,6 +3,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/ascii.h"
+#include "resp/exec/function_store.h"
 #include "resp/exec/script_store.h"
 #include "value/memory_tables.h"
 
@@ -70,6 +72,24 @@ bool ScriptSources::named_only_reads(std::string_view sha) {
   const std::lock_guard lock(mutex_);
   const Known known = recall(&Scripts::by_name, sha);
   return known != nullptr && known->has_run && !known->writes;
+}
+
+ScriptSources::Known ScriptSources::function(std::string_view name, std::string_view sha,
+                                             script::Flags flags) {
+  const std::lock_guard lock(mutex_);
+  if (functions_.size() > kFunctionsMax) functions_.clear();
+  Known& known = functions_[to_lower(name)];
+  if (known == nullptr || known->program.sha != sha) {
+    known = std::make_shared<KnownScript>(script::Program::of_function(name, sha, flags));
+  }
+  return known;
+}
+
+bool ScriptSources::function_only_reads(std::string_view name) {
+  if (name.size() > kLookedUpBytesMax) return false;
+  const std::lock_guard lock(mutex_);
+  const auto known = functions_.find(to_lower(name));
+  return known != functions_.end() && known->second->has_run && !known->second->writes;
 }
 
 void ScriptSources::on_missing(const std::string& sha) {

@@ -22,6 +22,7 @@
 #include "base/clock.h"
 #include "ram/moment.h"
 #include "ram/status.h"
+#include "resp/exec/running_functions.h"
 #include "script/program.h"
 
 namespace ram::resp {
@@ -53,6 +54,11 @@ class ScriptSources {
   bool only_reads(std::string_view source);
   bool named_only_reads(std::string_view sha);
 
+  // The hints for a function, which start anew when its library changes.
+  Known function(std::string_view name, std::string_view sha, script::Flags flags);
+  bool function_only_reads(std::string_view name);
+  RunningFunctions& running_functions() { return running_functions_; }
+
   // A client got NOSCRIPT for this script.
   void on_missing(const std::string& sha);
   bool is_wanted(const std::string& sha);
@@ -77,6 +83,8 @@ class ScriptSources {
   // such change are forgotten.
   Scripts newer_;
   Scripts older_;
+  std::unordered_map<std::string, Known> functions_;  // by name in lower case
+  RunningFunctions running_functions_;
   std::unordered_set<std::string> wanted_;
   uint64_t flushed_ = 0;  // the revision of the last SCRIPT FLUSH
 };

@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "resp/exec/await.h"
 #include "resp/protocol/numbers.h"
+#include "value/function_tables.h"
 #include "value/memory_tables.h"
 
 namespace ram::resp {
@@ -42,6 +43,14 @@ std::optional<Words> named_keys(const ScriptJob& job) {
   const auto most = static_cast<int64_t>(std::min(words.size() - 3, kNamedKeysMax));
   if (!count || *count < 0 || *count > most) return std::nullopt;
   return words.subspan(3, static_cast<size_t>(*count));
+}
+
+// False for a function whose library may have been replaced without this node knowing it yet.
+bool has_current_code(Node& node, const Deferred& call, const ReadOptions& options) {
+  if (std::get<Scripted>(call.command().handler) != Scripted::kFunction) return true;
+  const std::string name = to_lower(call.words()[1].substr(0, kKeyBytesMax));
+  const std::string_view key = name;
+  return node.may_read(value::kFunctionsTable, Words(&key, 1), options);
 }
 
 // If only some of the jobs allow OOM and the batch is refused, each is tried again alone.
@@ -261,7 +270,8 @@ void ScriptWorker::read_named(Jobs& jobs, ScriptTries& tries, Jobs& later) {
   const auto rest = std::stable_partition(jobs.begin(), jobs.end(), [this](const ScriptJob& job) {
     const std::optional<Words> keys = named_keys(job);
     const ReadOptions options{.reads = job.reads, .timeout = std::nullopt};
-    return keys && node_.may_read(job.said->commands[0].table(), *keys, options);
+    return keys && node_.may_read(job.said->commands[0].table(), *keys, options) &&
+           has_current_code(node_, job.said->commands[0], options);
   });
   Jobs named(std::make_move_iterator(jobs.begin()), std::make_move_iterator(rest));
   jobs.erase(jobs.begin(), rest);

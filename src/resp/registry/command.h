@@ -17,7 +17,22 @@ namespace ram::resp {
 
 // The commands that run other commands have no handler. src/resp/exec implements them.
 struct Exec {};
-enum class Scripted : uint8_t { kSource, kName, kLoad, kExists, kFlush };  // EVAL, EVALSHA, SCRIPT
+enum class Scripted : uint8_t {
+  kSource,    // EVAL
+  kName,      // EVALSHA
+  kFunction,  // FCALL
+  // Subcommands of SCRIPT.
+  kLoad,
+  kExists,
+  kFlush,
+  // Subcommands of FUNCTION.
+  kFunctionLoad,
+  kFunctionDelete,
+  kFunctionFlush,
+  kFunctionList,
+  kFunctionDump,
+  kFunctionRestore,
+};
 
 // The four kinds of handler are in calls.h. A container that needs a subcommand has none.
 using Handler = std::variant<std::monostate, ReadHandler, WriteHandler, UpdateHandler,
@@ -162,10 +177,10 @@ void run_write(const Command& command, WriteCall& call, Reply& error);
 // Returns false, and writes the error, if the request has an invalid numkeys.
 bool check_numkeys(const Command& command, Words words, Reply& error);
 
-// EVAL, EVALSHA and their read-only forms.
+// EVAL, EVALSHA, FCALL and their read-only forms.
 inline bool runs_script(const Command& command) {
   const auto* const scripted = std::get_if<Scripted>(&command.handler);
-  return scripted != nullptr && (*scripted == Scripted::kSource || *scripted == Scripted::kName);
+  return scripted != nullptr && *scripted <= Scripted::kFunction;
 }
 
 }  // namespace ram::resp

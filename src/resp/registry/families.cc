@@ -45,6 +45,7 @@ std::vector<Family> all_families() {
   RAM_FAMILY(kPubsub, message_commands);
   RAM_FAMILY(kPubsub, subscription_commands);
   RAM_FAMILY(kScripting, script_commands);
+  RAM_FAMILY(kScripting, function_library_commands);
   RAM_FAMILY(kServer, introspection_commands);
   RAM_FAMILY(kServer, acl_commands);
   RAM_FAMILY(kServer, config_commands);

@@ -1,0 +1,73 @@
+#include "resp/exec/function_bootstrap.h"
+
+#include <chrono>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/c_locale.h"
+#include "base/sized_thread.h"
+#include "resp/exec/function_commands.h"
+#include "resp/exec/script_commands.h"
+#include "resp/protocol/words.h"
+#include "script/interpreter.h"
+
+namespace ram::resp {
+namespace {
+namespace function_bootstrap {
+
+constexpr Duration kLoadTimeMax = std::chrono::seconds(10);
+
+// A library that loads can only log.
+class SilentHost final : public script::Host {
+ public:
+  void call(Words, int, std::string&) override { RAM_CHECK(false); }
+  std::optional<bool> may_call(Words) override { RAM_CHECK(false); }
+  void log(Severity, std::string_view) override {}
+};
+
+script::Ending load(const Clock& clock, std::string_view source,
+                    std::vector<script::RegisteredFunction>& functions, std::string& error) {
+  const CLocale locale;
+  SilentHost host;
+  script::Interpreter interpreter(
+      clock, {.bytes_max = kScriptBytesMax, .redis_version = kRedisVersion}, /*seed=*/0);
+  return interpreter.load({.program = script::Program::of_function("", script::sha1_of(source), 0),
+                           .keys = {},
+                           .arguments = {},
+                           .version = 2,
+                           .host = host,
+                           .deadline = clock.now() + kLoadTimeMax,
+                           .library = source},
+                          functions, error);
+}
+
+}  // namespace function_bootstrap
+}  // namespace
+
+bool changes_libraries(const Command& command) {
+  return command.is<Scripted>() && command.has(kWrite);
+}
+
+void change_libraries(const Command& command, UpdateCall& call, Reply& reply) {
+  const auto load = [&](std::string_view source,
+                        std::vector<script::RegisteredFunction>& functions) {
+    script::Ending ending = script::Ending::kDone;
+    {
+      const SizedThread thread(script::kStackBytes, [&] {
+        ending = function_bootstrap::load(call.clock, source, functions, reply.output());
+      });
+    }
+    if (ending != script::Ending::kDone && ending != script::Ending::kFailed) {
+      reply.error("ERR the library needs too much time or memory to load");
+    }
+    return ending == script::Ending::kDone;
+  };
+  const auto any_level = [] { return Status(); };
+  FunctionCall function_call{
+      .attempt = call.attempt, .words = call.words, .load = load, .check_level = any_level};
+  run_function_command(std::get<Scripted>(command.handler), function_call, reply);
+}
+
+}  // namespace ram::resp
