@@ -27,7 +27,7 @@ settings() ->
       max_voters => {integer, 1, 15},
       max_memory => bytes,
       watch_history => bytes,
-      when_full => {one_of, [refuse, expire_first]},
+      when_full => {one_of, [refuse, expire_first, evict_oldest]},
       reads => {one_of, [local, leader, quorum]},
       leases => {one_of, [true, false]},
       clock_drift => float,
