@@ -12,6 +12,7 @@ foreach(target IN ITEMS
     collections:machine
     config:cli
     frame:net
+    hyperloglog:value
     load_commands:cli
     machine_record:machine
     machine_state:machine

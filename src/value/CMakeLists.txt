@@ -3,7 +3,9 @@ ram_layer(NAME value
           list.cc set.cc sorted_set.cc
           editor.cc generic.cc inline_collection.cc operation_families.cc views.cc work.cc
           hash.cc
-  DEPENDS tree base)
+          hyperloglog.cc value_condition.cc
+  DEPENDS tree base
+  PRIVATE_THIRD_PARTY xxhash)
 
 ram_test(NAME value
   SOURCES answer_test.cc decimal_test.cc key_events_test.cc key_test.cc operation_table_test.cc

@@ -31,6 +31,8 @@ static RowsByNumber all_family_rows() {
   RowsByNumber rows;
   rows.fill(&rows::kOperations[0]);
   RAM_OPERATIONS(generic_operations);
+  RAM_OPERATIONS(hyperloglog_operations);
+  RAM_OPERATIONS(value_condition_operations);
   RAM_OPERATIONS(hash_operations);
   RAM_OPERATIONS(set_operations);
   RAM_OPERATIONS(sorted_set_operations);

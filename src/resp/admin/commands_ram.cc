@@ -126,7 +126,7 @@ void cas(WriteCall& call, Reply& error) {
   } else {
     call.batch.if_revision(call.table, call.words[1], *revision);
   }
-  put_until(call, call.words[3], end, keeps);
+  put_until(call, call.words[1], call.words[3], end, keeps);
   call.answer = answer_revision;
 }
 

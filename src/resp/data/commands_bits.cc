@@ -108,43 +108,97 @@ void bitpos(ReadCall& call, Reply& reply) {
 
 // ---- BITOP ----
 
-using Join = uint8_t (*)(uint8_t, uint8_t);
+enum class Operator : uint8_t { kAnd, kOr, kXor, kNot, kDiff, kDiff1, kAndOr, kOne };
 
-template <class Function>
-uint8_t bitwise(uint8_t a, uint8_t b) {
-  return static_cast<uint8_t>(Function()(a, b));
-}
-
-Join join_of(std::string_view word) {
-  if (is_word(word, "AND")) return bitwise<std::bit_and<>>;
-  if (is_word(word, "OR")) return bitwise<std::bit_or<>>;
-  if (is_word(word, "XOR")) return bitwise<std::bit_xor<>>;
-  return nullptr;
-}
-
+// value[i] = join(value[i], other[i]), where the shorter one is padded with zeros.
+template <class Join>
 void join_into(std::string& value, std::string_view other, Join join) {
   value.resize(std::max(value.size(), other.size()));
   for (size_t i = 0; i < value.size(); ++i) {
-    const auto byte = i < other.size() ? static_cast<uint8_t>(other[i]) : uint8_t{0};
-    value[i] = static_cast<char>(join(static_cast<uint8_t>(value[i]), byte));
+    const unsigned byte = i < other.size() ? static_cast<uint8_t>(other[i]) : 0U;
+    value[i] = static_cast<char>(join(unsigned{static_cast<uint8_t>(value[i])}, byte));
   }
 }
 
+template <class Join>
+std::string joined(const UpdateCall& call, Words keys, Join join) {
+  std::string value(value_of(call, keys[0]));
+  for (const std::string_view key : keys.subspan(1)) join_into(value, value_of(call, key), join);
+  return value;
+}
+
+// join(the first value, the OR of the others)
+template <class Join>
+std::string first_and_others(const UpdateCall& call, Words keys, Join join) {
+  std::string value(value_of(call, keys[0]));
+  join_into(value, joined(call, keys.subspan(1), std::bit_or()), join);
+  return value;
+}
+
+unsigned and_not(unsigned a, unsigned b) {
+  return a & ~b;
+}
+
+std::string set_exactly_once(const UpdateCall& call, Words keys) {
+  std::string once;
+  std::string ever;
+  for (const std::string_view key : keys) {
+    std::string fresh(value_of(call, key));
+    join_into(once, fresh, and_not);
+    join_into(fresh, ever, and_not);
+    join_into(once, fresh, std::bit_or());
+    join_into(ever, fresh, std::bit_or());
+  }
+  return once;
+}
+
+std::string combine(const UpdateCall& call, Operator how, Words keys) {
+  switch (how) {
+    case Operator::kAnd:
+      return joined(call, keys, std::bit_and());
+    case Operator::kOr:
+      return joined(call, keys, std::bit_or());
+    case Operator::kXor:
+      return joined(call, keys, std::bit_xor());
+    case Operator::kNot: {
+      std::string value(value_of(call, keys[0]));
+      for (char& byte : value) byte = static_cast<char>(~static_cast<uint8_t>(byte));
+      return value;
+    }
+    case Operator::kDiff:
+      return first_and_others(call, keys, and_not);
+    case Operator::kDiff1:
+      return first_and_others(call, keys, [](unsigned a, unsigned b) { return and_not(b, a); });
+    case Operator::kAndOr:
+      return first_and_others(call, keys, std::bit_and());
+    case Operator::kOne:
+      return set_exactly_once(call, keys);
+  }
+  RAM_CHECK(false);
+}
+
 void bitop(UpdateCall& call, Reply& reply) {
-  const bool inverts = is_word(call.words[1], "NOT");
-  const Join join = join_of(call.words[1]);
-  if (!inverts && join == nullptr) return reply.error(kSyntaxError);
+  Args args(call.words, reply);
+  const auto how = args.choice<Operator>({{"AND", Operator::kAnd},
+                                          {"OR", Operator::kOr},
+                                          {"XOR", Operator::kXor},
+                                          {"NOT", Operator::kNot},
+                                          {"DIFF", Operator::kDiff},
+                                          {"DIFF1", Operator::kDiff1},
+                                          {"ANDOR", Operator::kAndOr},
+                                          {"ONE", Operator::kOne}});
+  if (!args.ok()) return;
   const Words sources = call.words.subspan(3);
-  if (inverts && sources.size() > 1) {
+  if (how == Operator::kNot && sources.size() > 1) {
     return reply.error("ERR BITOP NOT must be called with a single source key.");
   }
-  std::string value(value_of(call, sources[0]));
-  if (inverts) {
-    for (char& byte : value) byte = static_cast<char>(~static_cast<uint8_t>(byte));
+  const bool needs_others =
+      how == Operator::kDiff || how == Operator::kDiff1 || how == Operator::kAndOr;
+  if (needs_others && sources.size() < 2) {
+    return reply.error("ERR BITOP " + to_upper(call.words[1]) +
+                       " must be called with at least two source keys.");
   }
-  for (const std::string_view source : sources.subspan(1)) {
-    join_into(value, value_of(call, source), join);
-  }
+  const std::string value = combine(call, how, sources);
   const std::string_view target = call.words[2];
   if (value.empty()) {
     call.attempt.erase(call.table, target);
@@ -161,10 +215,12 @@ const Command kRows[] = {
         "O(n), n: bytes in the range",
         "Counts the bits that are 1 in a value, or in a range of it.", "integer", bitcount, "0.2.0")
         .capturing(Capture::kSmallValue),
-    row("bitop", "AND|OR|XOR|NOT destkey key [key ...]", -4, kGrows,
+    row("bitop", "AND|OR|XOR|NOT|DIFF|DIFF1|ANDOR|ONE destkey key [key ...]", -4, kGrows,
         {key_at(2, use::kOverwrite), key_range(3, -1, use::kRead)}, "O(n), n: bytes of all values",
         "Combines values bit by bit and stores the result in `destkey`. Shorter values are padded "
-        "with zeros.",
+        "with zeros. DIFF keeps the bits that only the first value has, DIFF1 those that only the "
+        "others have, ANDOR those that the first shares with any other, and ONE those that exactly "
+        "one value has.",
         "integer: the length of the result", bitop, "0.2.0"),
     row("bitpos", "key bit [start [end [BYTE|BIT]]]", -3, kReadonly, one_key(use::kRead),
         "O(n), n: bytes in the range",

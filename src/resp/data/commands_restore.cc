@@ -190,7 +190,7 @@ void restore(WriteCall& call, Reply& error) {
   call.answer = answer_restored;
   if (is_string) {
     call_it(call, "g restore");
-    return put_until(call, restored.commands.front()[2], end, /*keeps=*/false);
+    return put_until(call, key, restored.commands.front()[2], end, /*keeps=*/false);
   }
   (void)add_collection(restored, call);
   if (!end) return;

@@ -1,9 +1,12 @@
-// SET SETEX PSETEX GETEX: a value and its TTL.
+// SET SETEX PSETEX MSETEX GETEX: a value and its TTL.
+#include <algorithm>
+#include <cstdint>
 #include <optional>
 #include <string>
 
 #include "resp/data/common_replies.h"
 #include "resp/data/expiry_args.h"
+#include "resp/data/value_condition_args.h"
 #include "resp/protocol/words.h"
 #include "resp/registry/command_table.h"
 
@@ -37,11 +40,12 @@ struct SetOptions {
   bool get = false;
   bool keep = false;  // KEEPTTL
   ExpiryArgs end;
+  std::optional<ValueCondition> condition;
 };
 
 // Returns false if it wrote an error.
-bool parse_set(Words words, SetOptions& set, Reply& error) {
-  Args args(words, error, 3);
+bool parse_set(Words words, size_t first, SetOptions& set, Reply& error) {
+  Args args(words, error, first);
   while (args.more()) {
     if (args.flag("NX")) {
       set.absent = true;
@@ -51,32 +55,66 @@ bool parse_set(Words words, SetOptions& set, Reply& error) {
       set.get = true;
     } else if (args.flag("KEEPTTL")) {
       set.keep = true;
+    } else if (const auto named = ValueCondition::named(args.peek())) {
+      args.next();
+      args.require(!set.condition || set.condition->flags == named->flags);
+      set.condition = {.flags = named->flags, .operand = args.next()};
     } else {
       set.end.take(args);
     }
   }
   args.require(!(set.absent && set.present) && !(set.keep && set.end.unit));
-  return args.ok();
+  args.require(!set.condition || !(set.absent || set.present));
+  return args.ok() && (!set.condition || set.condition->check(error));
 }
 
 void set(WriteCall& call, Reply& error) {
   const std::string_view key = call.words[1];
   SetOptions options;
   std::optional<Until> end;
-  if (!parse_set(call.words, options, error) || !read_end(call, options.end, end, error)) return;
-  // A failed NX would discard the value that GET has read, so the two are separate steps.
-  call.has_steps = options.get && options.absent;
+  if (!parse_set(call.words, 3, options, error) || !read_end(call, options.end, end, error)) return;
+  // A failed NX or IFEQ would discard the value that GET has read, so the two are separate steps.
+  call.has_steps = options.get && (options.absent || options.condition);
   if (call.has_steps) call.batch.get(call.table, key).step();
   if (options.absent) call.batch.if_absent(call.table, key);
   if (options.present) call.batch.if_present(call.table, key);
+  if (options.condition) options.condition->add_to(call);
   // A failed XX means that there was no value.
-  if (options.get && !options.absent) call.batch.get(call.table, key);
-  put_until(call, call.words[2], end, options.keep);
+  if (options.get && !call.has_steps) call.batch.get(call.table, key);
+  put_until(call, key, call.words[2], end, options.keep);
   call.answer = options.get ? answer_value_before : answer_ok_or_null;
 }
 
 AccessNeeds needs_of_set(Words words) {
-  return {.key_use = has_word(words.subspan(3), "GET") ? use::kModify : use::kOverwrite};
+  const Words options = words.subspan(3);
+  if (has_word(options, "GET")) return {.key_use = use::kModify};
+  const bool compares = std::ranges::any_of(
+      options, [](std::string_view word) { return ValueCondition::named(word).has_value(); });
+  return {.key_use = compares ? use::kChange : use::kOverwrite};
+}
+
+// ---- MSETEX ----
+
+void answer_all_or_none(const BatchResult& result, Reply& reply) {
+  if (!is_beyond(result, reply)) reply.integer(int64_t{result.outcome == Outcome::kApplied});
+}
+
+void msetex(WriteCall& call, Reply& error) {
+  const size_t pairs_end = 2 + 2 * parse_u64(call.words[1]).value_or(0);
+  SetOptions options;
+  if (!parse_set(call.words, pairs_end, options, error)) return;
+  if (options.get || options.condition) return error.error(kSyntaxError);
+  std::optional<Until> end;
+  if (!read_end(call, options.end, end, error)) return;
+  // The conditions come first, because a key may be named twice.
+  for (size_t i = 2; i < pairs_end; i += 2) {
+    if (options.absent) call.batch.if_absent(call.table, call.words[i]);
+    if (options.present) call.batch.if_present(call.table, call.words[i]);
+  }
+  for (size_t i = 2; i < pairs_end; i += 2) {
+    put_until(call, call.words[i], call.words[i + 1], end, options.keep);
+  }
+  call.answer = answer_all_or_none;
 }
 
 // ---- SETEX, PSETEX ----
@@ -133,16 +171,27 @@ const Command kRows[] = {
         -2, kWrite | kFast, one_key(use::kModify), "O(1)",
         "Returns a value and sets its TTL. PERSIST removes the TTL.",
         "bulk; null if the key is absent", getex, "0.2.0"),
+    row("msetex",
+        "numkeys key value [key value ...] [NX|XX] [EX seconds | PX milliseconds | EXAT "
+        "unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
+        -4, kGrows, {counted_keys(1, use::kOverwrite, NumkeysErrors::kAsMsetex)}, "O(n), n: keys",
+        "Sets several keys atomically, with the same TTL: with NX only if all are absent, with XX "
+        "only if all exist.",
+        "integer: 1 if they were set, else 0", msetex, "0.3.0"),
     row("psetex", "key milliseconds value", 4, kGrows, one_key(use::kOverwrite), "O(1)",
         "Sets a key with a TTL in milliseconds.", "OK", setex<false>, "0.2.0"),
     row("set",
-        "key value [NX|XX] [GET] [EX seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
+        "key value [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] [GET] [EX "
+        "seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
         "unix-time-milliseconds | KEEPTTL]",
         -3, kGrows, one_key(use::kModify | use::kVariable), "O(1)",
-        "Sets a key: with NX only if it is absent, with XX only if it exists. EX and PX set a TTL, "
+        "Sets a key: with NX only if it is absent, with XX only if it exists. IFEQ and IFNE "
+        "compare the current value, and IFDEQ and IFDNE its DIGEST; an absent key is equal to "
+        "nothing. EX and PX set a TTL, "
         "EXAT and PXAT an expiry time, and KEEPTTL keeps the current one. Without them the key "
         "does not expire.",
-        "OK, or null if NX or XX prevented the write. With GET, a bulk: the old value, or null if "
+        "OK, or null if a condition prevented the write. With GET, a bulk: the old value, or null "
+        "if "
         "the key was absent",
         set)
         .inspected_by(needs_of_set),

@@ -50,9 +50,8 @@ bool read_end(const WriteCall& call, const ExpiryArgs& words, std::optional<Unti
   return fault == EndFault::kNone;
 }
 
-void put_until(WriteCall& call, std::string_view value, const std::optional<Until>& end,
-               bool keeps) {
-  const std::string_view key = call.words[1];
+void put_until(WriteCall& call, std::string_view key, std::string_view value,
+               const std::optional<Until>& end, bool keeps) {
   if (end) {
     call.batch.put(call.table, key, value, *end);
   } else if (keeps) {

@@ -47,10 +47,10 @@ EndFault parse_end(const ExpiryArgs& words, WallMs now, std::optional<Until>& en
 // writes the error reply to `error` and returns false.
 bool read_end(const WriteCall& call, const ExpiryArgs& words, std::optional<Until>& end,
               Reply& error);
-// Sets the call's first key to `value`, expiring at `end`. Without `end`, the key keeps its current
+// Sets `key` to `value`, expiring at `end`. Without `end`, the key keeps its current
 // TTL if `keeps` is true, and otherwise never expires.
-void put_until(WriteCall& call, std::string_view value, const std::optional<Until>& end,
-               bool keeps);
+void put_until(WriteCall& call, std::string_view key, std::string_view value,
+               const std::optional<Until>& end, bool keeps);
 // If the expiry time overflowed int64_t on the leader, whose clock may be ahead of this node's,
 // writes the error reply and returns true.
 bool is_beyond(const BatchResult& result, Reply& reply);

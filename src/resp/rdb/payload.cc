@@ -76,7 +76,7 @@ std::string functions_payload(std::span<const std::string_view> sources) {
 
 Result<std::vector<std::string>> functions_of_payload(std::string_view payload) {
   const std::optional<Unsealed> unsealed = unseal(payload);
-  if (!unsealed) return Status::invalid("payload version or checksum are wrong");
+  if (!unsealed) return Status::invalid("DUMP payload version or checksum are wrong");
   Input input(unsealed->data, kExpandedBytesMax);
   std::vector<std::string> sources;
   while (input.position() < unsealed->data.size()) {

@@ -23,6 +23,8 @@ std::vector<Family> all_families() {
   RAM_FAMILY(kString, float_commands);
   RAM_FAMILY(kString, lcs_commands);
   RAM_FAMILY(kString, string_set_commands);
+  RAM_FAMILY(kString, compare_commands);
+  RAM_FAMILY(kHyperLogLog, hyperloglog_commands);
   RAM_FAMILY(kBitmap, bit_commands);
   RAM_FAMILY(kBitmap, bitfield_commands);
   RAM_FAMILY(kHash, hash_commands);
