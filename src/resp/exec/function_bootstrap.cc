@@ -64,9 +64,7 @@ void change_libraries(const Command& command, UpdateCall& call, Reply& reply) {
     }
     return ending == script::Ending::kDone;
   };
-  const auto any_level = [] { return Status(); };
-  FunctionCall function_call{
-      .attempt = call.attempt, .words = call.words, .load = load, .check_level = any_level};
+  FunctionCall function_call{.attempt = call.attempt, .words = call.words, .load = load};
   run_function_command(std::get<Scripted>(command.handler), function_call, reply);
 }
 

@@ -12,7 +12,7 @@ namespace ram::resp {
 // Whether change_libraries() can run it.
 bool changes_libraries(const Command& command);
 
-// Works like an Update handler. It checks neither ACL rights nor the cluster level.
+// Works like an Update handler. It checks no ACL rights.
 // Requires: changes_libraries(command), and call.words fit its arity.
 void change_libraries(const Command& command, UpdateCall& call, Reply& reply);
 

@@ -10,7 +10,6 @@
 
 #include "base/function_ref.h"
 #include "ram/attempt.h"
-#include "ram/status.h"
 #include "resp/protocol/args.h"
 #include "resp/protocol/reply.h"
 #include "resp/registry/command.h"
@@ -24,8 +23,6 @@ struct FunctionCall {
   // Runs a library to see what it registers. If it returns false, the command must end without a
   // change; it has its reply.
   FunctionRef<bool(std::string_view source, std::vector<script::RegisteredFunction>&)> load;
-  // Whether all nodes know functions; if not, why.
-  FunctionRef<Status()> check_level;
 
   // Set by the command.
   bool has_changed = false;

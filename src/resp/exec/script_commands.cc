@@ -7,12 +7,10 @@
 #include <utility>
 
 #include "base/ascii.h"
-#include "base/level.h"
 #include "base/limits.h"
 #include "resp/exec/attempt_run.h"
 #include "resp/exec/function_commands.h"
 #include "resp/exec/function_store.h"
-#include "resp/exec/loop_link.h"
 #include "resp/exec/script_store.h"
 #include "resp/protocol/numbers.h"
 #include "resp/protocol/words.h"
@@ -28,14 +26,6 @@ constexpr Duration kForgiven = std::chrono::milliseconds(100);
 constexpr size_t kSlowMax = 1'000;
 // To read a longer source takes long by itself.
 constexpr size_t kQuickSourceBytesMax = size_t{256} << 10;
-
-// A node of 0.2.0 could store libraries, but would neither list, flush nor dump them.
-Status check_level_for_functions(Node& node) {
-  const Result<NodeStatus> status = node.status();
-  if (!status.ok() || status->level >= static_cast<uint64_t>(kLevelTwo)) return status.status();
-  return Status::invalid("needs ram 0.3 on all nodes" +
-                         (status->level_waits_for.empty() ? "" : "; " + status->level_waits_for));
-}
 
 // Whether it is a write that full memory must refuse. A script that RAM.ONCE runs decides for
 // itself.
@@ -350,11 +340,7 @@ ScriptCommands::End ScriptCommands::manage_functions(ScriptJob& job, const Defer
     }
     return ending == script::Ending::kDone;
   };
-  const auto check_level = [&job] { return check_level_for_functions(job.loop->node()); };
-  FunctionCall call{.attempt = *attempt_,
-                    .words = command.words(),
-                    .load = load_library,
-                    .check_level = check_level};
+  FunctionCall call{.attempt = *attempt_, .words = command.words(), .load = load_library};
   Reply to(reply, job.version);
   run_function_command(std::get<Scripted>(command.command().handler), call, to);
   job.writes |= call.has_changed;
