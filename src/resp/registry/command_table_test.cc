@@ -107,7 +107,9 @@ TEST(CommandTable, KeysAreWithinTheWords) {
     const bool keyed = row.keys.any();
     for (const KeySpec& spec : row.keys) {
       if (spec.is_touched() && spec.keyword.empty()) {
-        EXPECT_LT(spec.start, std::abs(row.arity)) << row.name;
+        // A range that follows another key can be empty, as in PFMERGE.
+        const int optional = &spec != row.keys.begin() && spec.last < 0 ? 1 : 0;
+        EXPECT_LT(spec.start, std::abs(row.arity) + optional) << row.name;
       }
       EXPECT_TRUE((spec.use & use::kVariable) == 0 || row.inspect != nullptr) << row.name;
     }
