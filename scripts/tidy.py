@@ -83,7 +83,7 @@ FOLDERS = {
 THIRD_PARTY = [
     (r"(spdlog|fmt)/", {"base"}, False),
     (r"boost/", {"store", "machine", "resp"}, False),
-    (r"xxhash\.h", {"base", "tree", "store", "machine", "net", "script"}, True),
+    (r"xxhash\.h", {"base", "tree", "value", "store", "machine", "net", "script"}, True),
     (r"raft(\.h|/)", {"consensus"}, True),
     (r"uv(\.h|/)", {"net"}, True),
     (r"openssl/", {"access", "script", "tls"}, True),

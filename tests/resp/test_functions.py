@@ -125,7 +125,8 @@ class Functions(unittest.TestCase):
 
     def test_no_node_runs_old_code_after_a_replacement(self):
         for version in range(30):
-            for name, body, flags in (("r", "", "'no-writes'"), ("w", "redis.call('INCR', 'n')", "")):
+            for name, body, flags in (("r", "", "'no-writes'"),
+                                      ("w", "redis.call('INCR', 'n')", "")):
                 source = returning(name, name, f"{body} return {version}", flags)
                 self.raws[version % 3].ask("FUNCTION", "LOAD", "REPLACE", source)
                 for raw in self.raws:
@@ -156,8 +157,11 @@ class Functions(unittest.TestCase):
     def test_concurrent_calls_at_all_nodes_are_serializable(self):
         self.load(returning("a", "f", "return redis.call('SET', 'n', 1 + (redis.call('GET', 'n')"
                                       " or 0))"))
-        threads = [threading.Thread(target=lambda r=raw: [r.ask("FCALL", "f", 0) for _ in range(30)])
-                   for raw in self.raws]
+
+        def call(raw):
+            for _ in range(30):
+                raw.ask("FCALL", "f", 0)
+        threads = [threading.Thread(target=call, args=(raw,)) for raw in self.raws]
         for thread in threads:
             thread.start()
         for thread in threads:

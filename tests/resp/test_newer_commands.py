@@ -35,7 +35,8 @@ OF_BOTH = (
 )
 OF_REDIS = (
     [("SET a 1 IFNE 1", "+OK"), ("SET a 2 IFNE 1", NIL), ("DIGEST a", DIGEST_OF_1),
-     ("DIGEST b", NIL), (f"SET a 2 IFDNE {DIGEST_OF_1}", NIL), (f"SET b 2 IFDEQ {DIGEST_OF_1}", NIL),
+     ("DIGEST b", NIL), (f"SET a 2 IFDNE {DIGEST_OF_1}", NIL),
+     (f"SET b 2 IFDEQ {DIGEST_OF_1}", NIL),
      (f"SET a 2 IFDEQ {DIGEST_OF_1.upper()}", "+OK"), (f"SET a 1 IFDNE {DIGEST_OF_1} GET", "2"),
      ("SET a 1 IFDEQ x", "-ERR must be exactly 16"), ("SET a 1 IFEQ 9 IFNE 3", SYNTAX),
      ("SET a 5 IFEQ 9 IFEQ 1", "+OK")],
