@@ -5,11 +5,7 @@ endif()
 foreach(part IN ITEMS access transcripts differential clients deadlines events import ioredis
                       hashes
                       listeners messages migration own scripts sentinel sets three_nodes tracking
-<<<<<<< HEAD
-                      lists watches functions)
-=======
-                      watches functions hyperloglog newer_commands)
->>>>>>> dc330761 (resp: add HyperLogLog, conditions on values, MSETEX and the newer BITOP operators)
+                      lists watches functions hyperloglog newer_commands)
   ram_script_test(NAME resp_${part}
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py
     LABELS process TIMEOUT 300)
