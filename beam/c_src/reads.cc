@@ -9,6 +9,7 @@
 #include "beam/c_src/instance.h"
 #include "beam/c_src/key.h"
 #include "beam/c_src/nifs.h"
+#include "ram/view.h"
 
 namespace ram::beam::nif {
 namespace {
@@ -43,8 +44,8 @@ Term decode_value(ErlNifEnv* env, std::string_view value) {
   return make_tuple(env, atoms.stored, make_binary(env, value));
 }
 
-bool is_too_large_here(const std::optional<Found>& found) {
-  return found && found->value.size() > kInlineCopyBytesMax && on_normal_scheduler();
+bool is_too_large_here(std::string_view value) {
+  return value.size() > kInlineCopyBytesMax && on_normal_scheduler();
 }
 
 }  // namespace
@@ -64,11 +65,13 @@ Term fetch(ErlNifEnv* env, const Term* arguments) {
   if (!node) return atoms.wait;
   if (arguments[2] == atoms.lease && !node->may_read(table, encoder.key())) return atoms.wait;
   const Moment moment = node->moment();
-  const std::optional<Found> found = moment.get(table, encoder.key());
-  if (!found) return atoms.error;
-  if (is_too_large_here(found)) return atoms.wait;
-  charge(env, found->value.size() / kCopyBytesPerPercent);
-  return decode_value(env, found->value);
+  const View found = moment.find(table, encoder.key());
+  if (!found.exists()) return atoms.error;
+  if (found.kind() != Kind::kString) return atoms.wait;  // read() has the error
+  const std::string_view value = found.string();
+  if (is_too_large_here(value)) return atoms.wait;
+  charge(env, value.size() / kCopyBytesPerPercent);
+  return decode_value(env, value);
 }
 
 Term read(ErlNifEnv* env, const Term* arguments) {
@@ -78,10 +81,16 @@ Term read(ErlNifEnv* env, const Term* arguments) {
   if (!node) return atoms.stopped;
   if (arguments[2] == atoms.lease && !node->may_read(table, key)) return atoms.wait;
   const Moment moment = node->moment();
-  const std::optional<Found> found = moment.get(table, key);
-  if (is_too_large_here(found)) return restart_dirty<read>(env, "read", 3, arguments);
-  charge(env, (key.size() + (found ? found->value.size() : 0)) / kCopyBytesPerPercent);
-  return make_tuple(env, found ? make_binary(env, found->value) : atoms.none,
+  const View found = moment.find(table, key);
+  if (found.kind() != Kind::kString) {
+    return make_failure(env,
+                        Status::invalid("the key holds a " + std::string(kind_name(found.kind())) +
+                                        ", which only a Redis client can read"));
+  }
+  const std::string_view value = found.string();
+  if (is_too_large_here(value)) return restart_dirty<read>(env, "read", 3, arguments);
+  charge(env, (key.size() + value.size()) / kCopyBytesPerPercent);
+  return make_tuple(env, found.exists() ? make_binary(env, value) : atoms.none,
                     enif_make_uint64(env, moment.last_change(table, key)));
 }
 

@@ -116,6 +116,10 @@ BatchSize size_of(ErlNifEnv* env, Term operations) {
 // Runs on the node's thread, which decodes no terms.
 Term make_outcome(ErlNifEnv* env, const BatchResult& result) {
   if (result.outcome == Outcome::kConditionFailed) return make_atom(env, "conflict");
+  if (result.outcome == Outcome::kWrongKind) {
+    return make_failure(
+        env, Status::invalid("the key holds a collection, which only a Redis client can read"));
+  }
   if (result.outcome != Outcome::kApplied) return make_atom(env, "bad_number");
   const Answer no_edit;
   const Answer& first = result.answers.empty() ? no_edit : result.answers.front();

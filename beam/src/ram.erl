@@ -56,10 +56,12 @@
 
 -type event() :: {put, key(), value()}
                | {delete, key(), erased | expired | evicted | owner_gone | cleared}
+               | {edited, key()}
                | cleared
                | {ended, overloaded | unavailable}.
 %% What a watch sends, as `{ram, Ref, Event}'. A table's watch gets `cleared' when all keys are
-%% deleted at once. Nothing follows `ended'.
+%% deleted at once. `edited' is for a collection that a Redis client has written. Nothing follows
+%% `ended'.
 
 -type status() :: #{state := ok | joining | no_quorum | leaving | stopped,
                     leader := node() | undefined,

@@ -211,6 +211,7 @@ take_when_free(Claim, Watch) ->
 await_erase(#claim{monitor = Monitor, deadline = Deadline} = Claim, Watch) ->
     receive
         {ram, Watch, {put, _, _}} -> await_erase(Claim, Watch);
+        {ram, Watch, {edited, _}} -> await_erase(Claim, Watch);
         {ram, Watch, {delete, _, _}} -> take_when_free(Claim, Watch);
         {ram, Watch, {ended, _}} -> watch_ended;
         {'DOWN', Monitor, _, _, _} -> taken

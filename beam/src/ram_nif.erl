@@ -80,8 +80,9 @@ epoch() -> ?NIF.
 fetch(_Table, _Key, _Mode) -> ?NIF.
 
 %% @doc Returns the value, and the revision that last changed the key. After `wait', call
-%% {@link await_key/4} and read with `now'.
--spec read(binary(), binary(), read_mode()) -> {binary() | none, revision()} | wait | stopped.
+%% {@link await_key/4} and read with `now'. A key that holds a collection is a failure.
+-spec read(binary(), binary(), read_mode()) ->
+    {binary() | none, revision()} | wait | stopped | failure().
 read(_Table, _Key, _Mode) -> ?NIF.
 
 %% @doc Returns some rows, the next cursor (0 at the end), and the table's last change.

@@ -34,7 +34,10 @@ read_for_update(Table, Key, Deadline) ->
 %% @doc Reads what this node has applied.
 -spec read_now(binary(), binary()) -> {stored(), ram_nif:revision()}.
 read_now(Table, Key) ->
-    running(ram_nif:read(Table, Key, now)).
+    case running(ram_nif:read(Table, Key, now)) of
+        {error, Code, Text} -> fail(read, Code, Text);
+        Found -> Found
+    end.
 
 -spec scan(binary(), non_neg_integer()) ->
     {[{binary(), binary()}], non_neg_integer(), ram_nif:revision()}.

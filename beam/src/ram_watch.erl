@@ -142,6 +142,8 @@ event(cleared, _, _, #relay{key = Key, options = Options}) ->
     {delete, ram_options:decode_key(Key, Options), cleared};
 event(put, Key, Value, #relay{options = Options}) ->
     {put, ram_options:decode_key(Key, Options), ram_options:decode_value(Value, Options)};
+event(edited, Key, _, #relay{options = Options}) ->
+    {edited, ram_options:decode_key(Key, Options)};
 event(Cause, Key, _, #relay{options = Options}) ->
     {delete, ram_options:decode_key(Key, Options), Cause}.
 

@@ -251,6 +251,17 @@ redis_clients_share_the_data(Config) ->
         eventually(fun() -> Redis("get color") =:= "green\n" end),
         ?assertEqual("42\n", Redis("incr count")),
         ?assertEqual(42, call(A, ram, get, [<<"count">>])),
+        Watcher = call(A, fun() -> spawn(fun watch_user/0) end),
+        eventually(fun() -> call(A, erlang, whereis, [user_watcher]) =:= Watcher end),
+        ?assertEqual("1\n", Redis("hset user name bob")),
+        ok = call(A, fun() ->
+                         ?assertError(badarg, ram:get(<<"user">>)),
+                         ?assertError(badarg, ram:incr(<<"user">>, 1)),
+                         ?assertError(badarg, ram:transaction(fun() -> ram:get(<<"user">>) end)),
+                         Watcher ! {tell, self()},
+                         receive {heard, Event} -> ?assertEqual({edited, <<"user">>}, Event) end,
+                         ram:delete(<<"user">>)
+                     end),
         eventually(fun() -> call(A, fun ram:nodes/0) =:= [name(A), server] end),
         Tool = fun(Verb) ->
                    os:cmd(lists:concat(["\"$RAM_BINARY\" ", Verb, " 127.0.0.1:", Client]))
@@ -261,6 +272,12 @@ redis_clients_share_the_data(Config) ->
     after
         os:cmd(lists:concat(["kill -KILL ", Pid]))
     end.
+
+watch_user() ->
+    {ok, Ref} = ram:watch(<<"user">>),
+    register(user_watcher, self()),
+    Event = receive {ram, Ref, Heard} -> Heard end,
+    receive {tell, Pid} -> Pid ! {heard, Event} end.
 
 %% The node's thread is in the middle of TLS traffic when the VM exits.
 a_vm_halts_under_load(_) ->
