@@ -147,6 +147,14 @@ class Upgrade(clients.Checks, unittest.TestCase):
         self.assertEqual(int(cluster[0].ask("GET", "hot")) - before,
                          sum(len(load.latencies) for load in loads))
 
+    def check_collections_are_refused(self, node):
+        self.assertIn("needs ram", refusal(node, "HSET", "hash", "field", 1))
+        self.assertIn("needs ram", refusal(node, "EVAL", "redis.call('HSET', 'hash', 'f', 1)", 0))
+        with node.connect() as client:
+            reads = [("TYPE", "shop:a"), ("GET", "shop:a"), ("HGET", "hash", "field")]
+            replies = client.call_all([("MULTI",), ("SET", "shop:b", 2), *reads, ("EXEC",)])
+            self.assertEqual(replies[-1], [b"OK", b"string", b"1", None])
+
     def replace(self, node, cluster, load, program=nodes.BINARY):
         load.wait_for_more()
         replace(node, cluster, program)
@@ -182,6 +190,7 @@ class Upgrade(clients.Checks, unittest.TestCase):
         order = random.Random(seed).sample(cluster, 3)
         for place, node in enumerate(order):
             self.replace(node, cluster, load)
+            self.check_collections_are_refused(node)
             for still_old in order[place + 1:]:
                 self.assertIn(f"{still_old.name} runs 0.2.0", refusal(node, "RAM.RAISE"))
         self.assertEqual({node.status()["level"] for node in cluster}, {1})
@@ -190,8 +199,12 @@ class Upgrade(clients.Checks, unittest.TestCase):
                          "all nodes are at level 2")
         self.check_features(cluster)
         self.check_contended_scripts(cluster)
+        hashes = {"small hash": b"v", "large hash": b"v" * 2000}
+        for key, value in hashes.items():
+            self.assertEqual(cluster[0].ask("HSET", key, "field", value), 1)
         # This node receives what the old version stored in a snapshot of level 2.
         self.replace(order[0], cluster, load)
+        self.assertEqual({key: order[0].ask("HGET", key, "field") for key in hashes}, hashes)
         load.stop()
         waiting.stop()
 
