@@ -34,7 +34,7 @@ constexpr size_t kRepliesAtOnce = 16;
 constexpr size_t kStepsPerPiece = 4'096;
 // What elements count, by the work of the receiver: it also indexes the members of a sorted set.
 constexpr size_t kElementsPerStep = 4;
-constexpr size_t kStepsPerMember = 2;
+constexpr size_t kStepsPerMember = 4;
 // So that pieces come out about as full as they were asked to be.
 constexpr size_t kRunsPerPiece = 8;
 

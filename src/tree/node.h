@@ -17,6 +17,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
+#include <numeric>
 #include <optional>
 #include <string_view>
 
@@ -181,10 +182,9 @@ struct Inner : Node {
   }
   // How many elements the children before child `i` have.
   uint64_t start_of(size_t i) const {
-    uint32_t start = 0;
     const uint32_t* const all = counts();
-    for (size_t child = 0; child < i; ++child) start += all[child];
-    return start;
+    if (i <= slots / 2U) return std::accumulate(all, all + i, uint32_t{0});
+    return count - std::accumulate(all + i, all + slots, uint32_t{0});
   }
   // Reads the head of every child.
   Summary sum_up() const;
