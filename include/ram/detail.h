@@ -5,6 +5,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 
 #include "ram/export.h"
 
@@ -13,9 +15,12 @@ namespace ram {
 class Attempt;
 class Batch;
 class Moment;
+class Node;
+class Status;
 namespace value {
+class FrozenKeys;
 struct Operation;
-}
+}  // namespace value
 
 class RAM_EXPORT Detail {
  public:
@@ -29,6 +34,12 @@ class RAM_EXPORT Detail {
   // For a Moment that outlives a turn of its thread: other Moments of the thread then do not delay
   // the freeing of memory on its account.
   static void keep_long(Moment& moment);
+
+  // Calls `use` in the node's thread, or at once if the call fails; the keys are null then. The
+  // first call for a `user` freezes the keys, and the node keeps them until no copy of `user` is
+  // left.
+  using UseFrozenKeys = std::function<void(const Status&, value::FrozenKeys*)>;
+  static void with_frozen_keys(Node& node, std::shared_ptr<const void> user, UseFrozenKeys use);
 
   // Attempt::get() of a collection fails the attempt, and so does fail_for_kind(). Edits are
   // refused from then on. take_wrong_kind() returns whether that has happened, and reverses it.

@@ -143,6 +143,8 @@ class Runtime {
     return !on_own_thread() && std::this_thread::get_id() != teller_id_.load();
   }
   const store::StoreSlot& slot() const { return slot_; }
+  // For `look` alone.
+  store::StoreSlot& writable_slot() { return slot_; }
   const ReadGate& gate() const { return gate_; }
   channels::Subscriptions& audience() const { return *audience_; }
   const changes::Watches& watches() const { return *watches_; }

@@ -65,19 +65,25 @@ void start(ControlCall& call, Reply&) {
                     });
 }
 
-// Answered in the next turn, so that others have theirs between two pieces.
+void write_piece(Front& front, uint64_t client, Reply& reply) {
+  std::unique_ptr<DumpStream>& dump = client_of(front, client).dump;
+  if (dump == nullptr) return reply.error("ERR no dump is under way; RAM.DUMP START begins one");
+  if (dump->has_users() && !dump->is_over() && !may_list_users(front, client)) {
+    dump->give_up("it contains the users, and this connection may no longer run ACL LIST");
+  }
+  const std::optional<std::string> piece = dump->next(kPieceBytes);
+  if (piece) return reply.bulk(*piece);
+  dump->why_over().empty() ? reply.null() : reply.error("ERR " + dump->why_over());
+  dump.reset();
+}
+
+// Answered in a later turn, so that others have theirs between two pieces.
 void next(ControlCall& call, Reply&) {
-  call.later()([front = &call.front(), id = call.connection().client().id](Reply& reply) {
-    std::unique_ptr<DumpStream>& dump = client_of(*front, id).dump;
-    if (dump == nullptr) return reply.error("ERR no dump is under way; RAM.DUMP START begins one");
-    if (dump->has_users() && !dump->is_over() && !may_list_users(*front, id)) {
-      dump->give_up("it contains the users, and this connection may no longer run ACL LIST");
-    }
-    const std::optional<std::string> piece = dump->next(kPieceBytes);
-    if (piece) return reply.bulk(*piece);
-    dump->why_over().empty() ? reply.null() : reply.error("ERR " + dump->why_over());
-    dump.reset();
-  });
+  const Client& client = call.connection().client();
+  const auto answer = [finish = call.later(), front = &call.front(), id = client.id] {
+    finish([front, id](Reply& reply) { write_piece(*front, id, reply); });
+  };
+  client.dump == nullptr ? answer() : client.dump->prepare(answer);
 }
 
 // ---- RAM.IN ----

@@ -79,9 +79,8 @@ TEST_F(Dump, IsOneMomentOfAllTables) {
   EXPECT_EQ(ask(client, "RAM.DUMP NEXT\r\n"), "$-1\r\n");
 
   const std::vector<std::string> now = dump(client);
-  EXPECT_EQ(now,
-            (std::vector<std::string>{"ECHO ram dump 1 of 2023-11-14T22:13:20.123Z", "SELECT 0",
-                                      "RAM.IN 16 SET e 5", "ECHO ram dump whole, keys: 1"}));
+  EXPECT_EQ(now, (std::vector<std::string>{"ECHO ram dump 1 of 2023-11-14T22:13:20.123Z",
+                                           "RAM.IN 16 SET e 5", "ECHO ram dump whole, keys: 1"}));
 }
 
 TEST_F(Dump, HasTheUsersLast) {

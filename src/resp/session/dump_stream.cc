@@ -1,123 +1,181 @@
 #include "resp/session/dump_stream.h"
 
 #include <algorithm>
-#include <chrono>
-#include <tuple>
+#include <atomic>
+#include <string_view>
+#include <unordered_map>
 #include <utility>
 
 #include "access/users.h"
-#include "base/table_name.h"
-#include "resp/protocol/dump_format.h"
+#include "ram/detail.h"
+#include "resp/rdb/dump_text.h"
+#include "resp/rdb/view_export.h"
+#include "resp/session/dump_keys.h"
+#include "value/function_tables.h"
 #include "value/owned_rows.h"
+#include "value/views.h"
 
 namespace ram::resp {
 namespace {
 
-// Of one look for keys, and looks for one piece, however little comes of them.
-constexpr size_t kKeysAtOnce = 64;
-constexpr size_t kLooksMax = 128;
 // What cluster time may fall behind the wall clock before an end is counted anew: it stands still
 // while nobody leads.
 constexpr int64_t kStoodStillMs = 1'000;
 
-// By the wall clock. As it was asked for; later if less of its time has passed than that says.
-int64_t end_of(const Ending& ending, WallMs now) {
-  const int64_t at = ending.at.time_since_epoch().count();
-  const int64_t left_until = static_cast<int64_t>(now) + ending.left.count();
-  return left_until > at + kStoodStillMs ? left_until : at;
-}
-
 }  // namespace
+
+// The memory figures that the node's thread reports.
+struct DumpStream::Memory {
+  std::atomic<uint64_t> bytes{0};  // 0: not known yet
+  std::atomic<uint64_t> bytes_max{0};
+};
+
+// Turns the fetched keys into text.
+class DumpStream::Running {
+ public:
+  Running(Node& node, const Clock& clock, Options options, std::shared_ptr<const void> permit)
+      : node_(node),
+        clock_(clock),
+        options_(options),
+        permit_(std::move(permit)),
+        began_(clock.wall()),
+        keys_(node, options.with_users) {}
+
+  void prepare(std::function<void()> ready) {
+    is_fetching_ = written_ == batch_.keys.size() && !batch_.is_last;
+    is_fetching_ ? keys_.fetch(std::move(ready)) : ready();
+  }
+  // Not OK: the dump has failed.
+  Status take_batch() {
+    if (!std::exchange(is_fetching_, false)) return {};
+    batch_ = keys_.take();
+    written_ = 0;
+    return batch_.status;
+  }
+  bool is_complete() const { return batch_.is_last && written_ == batch_.keys.size(); }
+
+  std::string write(size_t bytes) {
+    if (batch_.keys.empty() && !batch_.is_last) return {};
+    if (!text_) {
+      text_.emplace(DumpText::Head{.has_more_than_strings = batch_.has_more_than_strings,
+                                   .omits_users = batch_.has_users && !options_.with_users,
+                                   .time_ms = static_cast<int64_t>(began_)});
+    }
+    while (written_ < batch_.keys.size() && text_->bytes() < bytes) {
+      if (write_row(batch_.keys[written_], *text_, bytes)) ++written_;
+    }
+    if (is_complete()) text_->tail();
+    return text_->take();
+  }
+
+ private:
+  // False: a collection has more than fits into `bytes`.
+  bool write_row(const value::FrozenKey& row, DumpText& text, size_t bytes) {
+    if (value::is_owned_table(row.table)) {
+      Revision& newest = ephemeral_[row.key];
+      newest = std::max(newest, row.revision);
+    } else if (row.table == value::kLibrariesTable) {
+      text.function_library(row.bytes());
+    } else if (row.table == access::kUsersTable) {
+      text.user(row.key, rules_of(row));
+    } else if (!is_ephemeral(row)) {
+      if (std::exchange(table_, row.table) != row.table) text.table(row.table);
+      if (row.kind != Kind::kString) return write_collection(row, text, bytes);
+      text.string(row.key, row.bytes(), deadline_of(row));
+    }
+    return true;
+  }
+
+  bool write_collection(const value::FrozenKey& key, DumpText& text, size_t bytes) {
+    if (sink_ == nullptr) sink_ = &text.begin_collection(key.key);
+    const View view = key.tree.empty() ? value::Views::of(key.kind, key.bytes())
+                                       : value::Views::of(key.kind, key.tree);
+    if (!export_.advance(view, *sink_, [&] { return text.bytes() < bytes; })) return false;
+    text.end_collection(deadline_of(key));
+    sink_ = nullptr;
+    export_ = {};
+    return true;
+  }
+
+  // Such a key has no owner where the dump is loaded, so a lock would stay for ever.
+  bool is_ephemeral(const value::FrozenKey& key) const {
+    if (ephemeral_.empty()) return false;
+    const auto row = ephemeral_.find(value::owned_row(key.table, key.key));
+    return row != ephemeral_.end() && row->second == key.revision;
+  }
+
+  // By the wall clock. As it was asked for; later if less of its time has passed than that says.
+  DumpText::Deadline deadline_of(const value::FrozenKey& key) const {
+    if (!key.end) return std::nullopt;
+    const auto at = static_cast<int64_t>(key.end->wall);
+    const int64_t left =
+        static_cast<int64_t>(key.end->at) - Detail::cluster_time_ms(node_.moment());
+    const int64_t left_until = static_cast<int64_t>(clock_.wall()) + std::max<int64_t>(left, 1);
+    return left_until > at + kStoodStillMs ? left_until : at;
+  }
+
+  std::string rules_of(const value::FrozenKey& user) const {
+    access::Rules stored = access::Account::read(user.bytes()).rules;
+    // The file's passwords stay out: once restored as rules, editing the file would not revoke
+    // them.
+    if (user.key == access::kDefaultUser && options_.has_password_file) {
+      stored.needs_no_password = false;
+    }
+    return stored.text();
+  }
+
+  Node& node_;
+  const Clock& clock_;
+  const Options options_;
+  const std::shared_ptr<const void> permit_;  // see ServerState::DumpPermit
+  const WallMs began_;
+  DumpKeys keys_;
+  bool is_fetching_ = false;
+  DumpKeys::Fetched batch_;
+  size_t written_ = 0;  // of its keys
+  std::optional<DumpText> text_;
+  std::optional<std::string_view> table_;  // of the last key
+  // The collection that is being written; null: none.
+  rdb::ElementSink* sink_ = nullptr;
+  rdb::ViewExport export_;
+  // When each key was last given an owner, by value::owned_row(). It has none if it changed since.
+  std::unordered_map<std::string, Revision> ephemeral_;
+};
 
 DumpStream::DumpStream(Node& node, const Clock& clock, Options options,
                        std::shared_ptr<const void> permit)
     : node_(node),
       clock_(clock),
       options_(options),
-      taken_(std::make_unique<Taken>(node)),
-      asked_at_(clock.now()) {
-  taken_->permit = std::move(permit);
-  DumpText::Head head{.time_ms = static_cast<int64_t>(clock.wall())};
-  taken_->moment.tables([&](std::string_view name) {
-    const bool is_users = name == access::kUsersTable;
-    if (is_users ? options_.with_users : !is_system_table(name)) tables_.emplace_back(name);
-    head.omits_users |= is_users && !options_.with_users;
-    if (value::is_owned_table(name)) owned_.emplace_back(name);
-  });
-  text_.emplace(head);
-  // So that the first to be written is "0", then those that Redis has, too, and users last.
-  const auto order = [](const std::string& name) {
-    return std::tuple(is_system_table(name), !is_redis_table(name), std::string_view(name));
-  };
-  std::ranges::sort(tables_, std::greater(), order);
-}
+      running_(std::make_unique<Running>(node, clock, options, std::move(permit))),
+      asked_at_(clock.now()),
+      memory_(std::make_shared<Memory>()) {}
 
 DumpStream::~DumpStream() = default;
 
-std::optional<std::string> DumpStream::next(size_t bytes) {
+void DumpStream::prepare(std::function<void()> ready) {
   asked_at_ = clock_.now();
-  if (taken_ == nullptr) return std::nullopt;
-  for (size_t looks = 0; looks < kLooksMax && text_->bytes() < bytes; ++looks) {
-    if (!look_on()) {
-      text_->tail();
-      taken_.reset();
-      break;
-    }
-    // One by one, as values may be large.
-    while (!found_.empty() && text_->bytes() < bytes) {
-      write_key(found_.back().first, found_.back().second);
-      found_.pop_back();
-    }
+  running_ == nullptr ? ready() : running_->prepare(std::move(ready));
+}
+
+std::optional<std::string> DumpStream::next(size_t bytes) {
+  if (running_ == nullptr) return std::nullopt;
+  if (const Status status = running_->take_batch(); !status.ok()) {
+    give_up(status.message());
+    return std::nullopt;
   }
-  return text_->take();
-}
-
-bool DumpStream::look_on() {
-  if (!found_.empty()) return true;
-  if (cursor_ == 0) {
-    tables_.pop_back();
-    cursor_.reset();
-  }
-  if (tables_.empty()) return false;
-  const std::string& table = tables_.back();
-  if (!cursor_) text_->table(table);
-  cursor_ = taken_->moment.scan(
-      table, cursor_.value_or(0), kKeysAtOnce,
-      [this](std::string_view key, const Found& found) { found_.emplace_back(key, found); });
-  return true;
-}
-
-// An ephemeral key has no owner where the dump is loaded, so a lock would stay for ever.
-bool DumpStream::is_owned(std::string_view key, const Found& found) const {
-  return std::ranges::any_of(owned_, [&](const std::string& rows) {
-    const auto row = taken_->moment.get(rows, value::owned_row(tables_.back(), key));
-    return row && row->revision == found.revision;
-  });
-}
-
-void DumpStream::write_key(std::string_view key, const Found& found) {
-  const std::string& table = tables_.back();
-  if (table == access::kUsersTable) return write_user(key, found.value);
-  if (is_owned(key, found)) return;
-  DumpText::Deadline deadline;
-  if (found.ends) deadline = end_of(*taken_->moment.ending(table, key), clock_.wall());
-  text_->string(key, found.value, deadline);
-}
-
-void DumpStream::write_user(std::string_view name, std::string_view account) {
-  access::Rules stored = access::Account::read(account).rules;
-  // The file's passwords stay out: once restored as rules, editing the file would not revoke them.
-  if (name == access::kDefaultUser && options_.has_password_file) stored.needs_no_password = false;
-  text_->user(name, stored.text());
+  std::string piece = running_->write(bytes);
+  if (running_->is_complete()) running_.reset();
+  return piece;
 }
 
 void DumpStream::give_up(std::string why) {
-  taken_.reset();
+  running_.reset();
   why_over_ = "the dump was given up: " + std::move(why);
 }
 
 void DumpStream::look() {
-  if (taken_ == nullptr) return;
+  if (running_ == nullptr) return;
   if (clock_.now() - asked_at_ > kPatience) {
     return give_up(
         "its client read nothing for 20 s, while the node had to keep old versions of keys for it");

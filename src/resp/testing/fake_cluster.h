@@ -43,6 +43,7 @@ class FakeCluster final : private machine::ReplySink, private machine::ChangeSin
   size_t remove_due();
 
   const store::StoreSlot& slot() const { return slot_; }
+  store::StoreSlot& slot() { return slot_; }
   channels::Subscriptions& audience() { return *audience_; }
   // They are told at once, unless the test says when.
   changes::Watches& watches() { return *watches_; }

@@ -3,6 +3,7 @@
 #include <iterator>
 #include <utility>
 
+#include "api/frozen_keys.h"
 #include "base/check.h"
 #include "ram/reservation.h"
 #include "resp/testing/fake_cluster.h"
@@ -235,6 +236,14 @@ void Node::status(Callback<Result<NodeStatus>> callback) const {
     NodeStatus status = fake.status;
     status.expired_keys = fake.cluster().machine().expired_keys();
     return status;
+  });
+}
+
+void Detail::with_frozen_keys(Node&, std::shared_ptr<const void> user, UseFrozenKeys use) {
+  FakeNode& fake = fake_node();
+  fake.add_call([&fake, user = std::move(user), use = std::move(use)] {
+    const Status failed = fake.look_status ? fake.look_status() : Status();
+    failed.ok() ? use_frozen_keys(fake.cluster().slot(), user, use) : use(failed, nullptr);
   });
 }
 

@@ -1,0 +1,62 @@
+#include "api/frozen_keys.h"
+
+#include <utility>
+
+#include "ram/status.h"
+#include "value/frozen_keys.h"
+#include "value/kind.h"
+
+namespace ram {
+namespace {
+
+class KeysOfView final : public value::FrozenKeys {
+ public:
+  KeysOfView(const store::Store& store, store::FrozenView& view) : store_(store), view_(view) {}
+
+  std::vector<std::string> tables() const override {
+    std::vector<std::string> names;
+    store_.for_each_table([&](const store::Table& table) { names.emplace_back(table.name()); });
+    return names;
+  }
+  bool has_collections() const override { return store_.collections() > 0; }
+  void choose(std::span<const std::string> tables) override {
+    std::vector<const store::Table*> chosen;
+    for (const std::string& name : tables) chosen.push_back(store_.find_table(name));
+    view_.choose(std::move(chosen));
+  }
+
+  bool next(size_t count, std::vector<value::FrozenKey>& keys) override {
+    return view_.next(count, [&](const store::Table& table, const store::Entry& entry) {
+      value::FrozenKey key{table.name(), std::string(entry.key()), value::kind_of(entry.type()),
+                           entry.revision(), entry.end()};
+      if (entry.is_tree()) {
+        key.tree = view_.hold(entry);
+      } else if (const store::LargeValue* const large = entry.large()) {
+        key.large = large->bytes;
+      } else {
+        key.small = entry.value();
+      }
+      keys.push_back(std::move(key));
+    });
+  }
+  void release(const tree::Version& tree) override { view_.release(tree); }
+
+ private:
+  const store::Store& store_;  // the view's only in the call that froze it
+  store::FrozenView& view_;
+};
+
+}  // namespace
+
+void use_frozen_keys(store::StoreSlot& slot, const std::shared_ptr<const void>& user,
+                     const Detail::UseFrozenKeys& use) {
+  store::FrozenView* const view = slot.view_of(user);
+  if (view == nullptr) {
+    use(Status::overloaded("the node is sending too many snapshots; try again later"), nullptr);
+    return;
+  }
+  KeysOfView keys(slot.current(), *view);
+  use(Status(), &keys);
+}
+
+}  // namespace ram

@@ -1,0 +1,121 @@
+#include "resp/session/dump_keys.h"
+
+#include <algorithm>
+#include <mutex>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <utility>
+
+#include "access/users.h"
+#include "base/table_name.h"
+#include "ram/detail.h"
+#include "resp/protocol/dump_format.h"
+#include "value/function_tables.h"
+#include "value/owned_rows.h"
+
+namespace ram::resp {
+namespace {
+
+// A batch ends at so many bytes, or after so many visits. A visit takes well under a millisecond.
+constexpr size_t kDumpBatchBytes = size_t{512} << 10;
+constexpr size_t kDumpVisitsMax = 8;
+constexpr size_t kDumpStepsPerVisit = 64;
+constexpr size_t kDumpKeysPerStep = 16;
+
+// The lists of ephemeral keys; "0" and the others that Redis has too; the rest; functions; users.
+auto place_in_dump(const std::string& table) {
+  return std::tuple(!value::is_owned_table(table), table == access::kUsersTable,
+                    is_system_table(table), !is_redis_table(table), std::string_view(table));
+}
+
+}  // namespace
+
+struct DumpKeys::Shared {
+  void choose_tables(value::FrozenKeys& frozen, bool with_users) {
+    std::vector<std::string> tables = frozen.tables();
+    const auto has = [&](std::string_view name) { return std::ranges::count(tables, name) > 0; };
+    fetched.has_more_than_strings = frozen.has_collections() || has(value::kLibrariesTable);
+    fetched.has_users = has(access::kUsersTable);
+    std::erase_if(tables, [&](std::string_view name) {
+      if (name == access::kUsersTable) return !with_users;
+      return is_system_table(name) && name != value::kLibrariesTable &&
+             !value::is_owned_table(name);
+    });
+    std::ranges::sort(tables, {}, place_in_dump);
+    frozen.choose(tables);
+  }
+
+  // True: the batch is complete.
+  bool read(value::FrozenKeys& frozen) {
+    if (visits++ == 0) {
+      for (const tree::Version& tree : std::exchange(trees, {})) frozen.release(tree);
+    }
+    std::vector<value::FrozenKey>& keys = fetched.keys;
+    for (size_t step = 0; step < kDumpStepsPerVisit; ++step) {
+      const size_t first = keys.size();
+      fetched.is_last = !frozen.next(kDumpKeysPerStep, keys);
+      for (size_t i = first; i < keys.size(); ++i) {
+        bytes += keys[i].key.size() + keys[i].bytes().size() + keys[i].tree.bytes();
+        if (!keys[i].tree.empty()) trees.push_back(keys[i].tree);
+      }
+      if (fetched.is_last || bytes >= kDumpBatchBytes) return true;
+    }
+    return visits == kDumpVisitsMax;
+  }
+
+  std::mutex mutex;  // for all of it
+  Fetched fetched;
+  std::vector<tree::Version> trees;  // of the last batch
+  size_t visits = 0;
+  size_t bytes = 0;
+};
+
+DumpKeys::DumpKeys(Node& node, bool with_users) : node_(node), shared_(std::make_shared<Shared>()) {
+  Detail::with_frozen_keys(
+      node, shared_,
+      [shared = shared_, with_users](const Status& status, value::FrozenKeys* frozen) {
+        const std::lock_guard lock(shared->mutex);
+        if (status.ok()) {
+          shared->choose_tables(*frozen, with_users);
+        } else {
+          shared->fetched.status = status;
+        }
+      });
+}
+
+void DumpKeys::fetch(std::function<void()> done) {
+  {
+    const std::lock_guard lock(shared_->mutex);
+    shared_->visits = 0;
+    shared_->bytes = 0;
+  }
+  visit(node_, shared_, std::move(done));
+}
+
+void DumpKeys::visit(Node& node, const std::shared_ptr<Shared>& shared,
+                     std::function<void()> done) {
+  Detail::with_frozen_keys(
+      node, shared,
+      [&node, shared, done = std::move(done)](const Status& status, value::FrozenKeys* frozen) {
+        bool is_complete = true;
+        {
+          const std::lock_guard lock(shared->mutex);
+          Status& failure = shared->fetched.status;
+          // A full mailbox only makes the batch shorter.
+          if (failure.ok() && status.code() != Code::kOverloaded) failure = status;
+          if (failure.ok() && status.ok()) is_complete = shared->read(*frozen);
+        }
+        is_complete ? done() : visit(node, shared, done);
+      });
+}
+
+DumpKeys::Fetched DumpKeys::take() {
+  const std::lock_guard lock(shared_->mutex);
+  std::vector<value::FrozenKey> keys = std::exchange(shared_->fetched.keys, {});
+  Fetched fetched = shared_->fetched;
+  fetched.keys = std::move(keys);
+  return fetched;
+}
+
+}  // namespace ram::resp

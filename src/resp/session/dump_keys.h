@@ -1,0 +1,50 @@
+// Fetches the keys of a dump from the node's thread, a batch at a time, all as of one revision.
+//
+// The node only hands the keys out, in short visits. Large strings are shared and trees are read
+// where they are, so the size of a value costs the node's thread nothing.
+//
+// Tables come in the order of a dump, after the system tables that say which keys to leave out.
+//
+// Loop thread only.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <vector>
+
+#include "ram/node.h"
+#include "value/frozen_keys.h"
+
+namespace ram::resp {
+
+class DumpKeys {
+ public:
+  struct Fetched {
+    Status status;  // not OK: no further keys will come
+    std::vector<value::FrozenKey> keys;
+    bool is_last = false;
+    // Of the whole dump, from the first batch on that has keys or is the last.
+    bool has_more_than_strings = false;
+    bool has_users = false;  // even if they are left out
+  };
+
+  // Freezes the keys before the node takes any later call. It keeps them while this lives, or a
+  // fetch is under way. `node` outlives this.
+  DumpKeys(Node& node, bool with_users);
+
+  // Calls `done`, in any thread, when take() has the next batch. The trees of the batch before are
+  // no longer valid. Requires: that batch was taken, and was not the last.
+  void fetch(std::function<void()> done);
+  Fetched take();
+
+ private:
+  struct Shared;
+
+  static void visit(Node& node, const std::shared_ptr<Shared>& shared, std::function<void()> done);
+
+  Node& node_;
+  // The node's thread may still use it when this is gone.
+  const std::shared_ptr<Shared> shared_;
+};
+
+}  // namespace ram::resp
