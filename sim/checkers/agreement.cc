@@ -74,7 +74,11 @@ void Agreement::goes_on(ClusterId lost, ClusterId heir) {
 Term Agreement::term_of(ClusterId cluster, LogIndex index) const {
   const auto truth = truths_.find(cluster);
   if (truth == truths_.end() || index.value >= truth->second.committed.size()) return Term();
-  return truth->second.committed[index.value].term;
+  // A leader with a short log can commit an entry and compact it within one pass.
+  const auto& committed = truth->second.committed;
+  size_t known = index.value;
+  while (known > 0 && !committed[known].term) --known;
+  return committed[known].term;
 }
 
 bool Agreement::became(ClusterId lost, ClusterId heir) const {

@@ -31,7 +31,7 @@ class Agreement {
   void look(NodeId id, const node::NodeCore& core);
   // A survivor of `lost` goes on from it, as `heir`; one, once.
   void goes_on(ClusterId lost, ClusterId heir);
-  // Of the entry that was committed there; none: not known.
+  // Of the entry that was committed there, or else of the last one seen before it; none: not known.
   Term term_of(ClusterId cluster, LogIndex index) const;
   // It is gone.
   void forget(NodeId id) { seen_.erase(id); }
