@@ -122,8 +122,12 @@ class Attempt {
   // Whether `later` shows the same to whoever looks at it as this did.
   bool holds(const store::Reading& later) const;
 
-  // From now on this looks at no key that it does not know: the Reading may go.
-  void close() { reading_ = nullptr; }
+  // From now on this looks at no key that it does not know, and at no collection: the Reading may
+  // go. Drafts are discarded now, because that reads the trees that they were opened from.
+  void close() {
+    work_.finish();
+    reading_ = nullptr;
+  }
 
  private:
   struct Item {

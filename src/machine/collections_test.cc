@@ -251,6 +251,27 @@ TEST(CollectionTransactions, AnAttemptSendsWhatItHasWorkedOut) {
   }
 }
 
+// Discarding a draft reads the tree that it was opened from. Here that memory is unmapped.
+TEST(CollectionTransactions, AClosedAttemptNoLongerReadsTheTreesThatItEdited) {
+  std::optional<Attempt> attempt;
+  {
+    Replica replica(1);
+    Transaction fill;
+    add(fill, value::kHashSet, "a", many_fields(1'000, "v"));
+    replica.apply(fill);
+    const store::Reading reading(replica.slot());
+    attempt.emplace(reading, kNow);
+    Transaction edit;
+    add(edit, value::kHashSet, "a", many_fields(1, "new"));
+    value::Reply reply;
+    attempt->run(edit.bytes(), reply);
+    ASSERT_EQ(reply.outcome, Outcome::kApplied);
+    attempt->close();
+  }
+  EXPECT_EQ(attempt->edits().size(), 1U);
+  attempt.reset();
+}
+
 TEST(CollectionTransactions, OnlyTheOriginCanReadACapturedTree) {
   Replica other(1, NodeId(8));
   Transaction transaction;
