@@ -8,6 +8,7 @@
 #include "resp/exec/capture.h"
 #include "resp/exec/script_commands.h"
 #include "resp/exec/script_runner.h"
+#include "resp/exec/turn_timer.h"
 
 namespace ram::resp {
 
@@ -168,6 +169,7 @@ bool Executor::await_logged(Budget budget) {
 bool Executor::answer_steps(BatchResult& result, Budget budget) {
   Lookups lookups;
   const size_t bytes_before = captured_bytes_;
+  TurnTimer timer(context_.clock);
   for (; next_step_ < steps_.size(); ++next_step_) {
     const Step& step = steps_[next_step_];
     BatchResult& its = result.steps.at(step.step);
@@ -177,7 +179,7 @@ bool Executor::answer_steps(BatchResult& result, Budget budget) {
       reply_to_write(step.answer, its, reply);
       continue;
     }
-    if (captured_bytes_ - bytes_before > budget.bytes) break;
+    if (captured_bytes_ - bytes_before > budget.bytes || timer.is_over()) break;
     const Deferred& read = transaction_->commands[step.command];
     // The reads share one limit. The transaction is applied, so only those beyond it fail.
     const AttemptLimits& limits = context_.limits;

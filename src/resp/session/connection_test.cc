@@ -193,6 +193,19 @@ TEST_F(ConnectionTest, StopAnswersWhatWasTakenAndTakesNoMore) {
 
 // ---- bounds, made small ----
 
+TEST_F(ConnectionTest, ManySlowReadsWithShortRepliesTakeSeveralTurns) {
+  ask("SADD s a");
+  constexpr size_t kReads = 100;
+  std::string reads;
+  for (size_t i = 0; i < kReads; ++i) reads += "SINTERCARD 2 s s\r\n";
+  TestClient& client = connect();
+  clock_.run(std::chrono::milliseconds(1));
+  client.type(reads);
+  settle();
+  EXPECT_EQ(client.replies().size(), kReads * std::string_view(":1\r\n").size());
+  EXPECT_LT(client.wire.largest, kReads / 2 * std::string_view(":1\r\n").size());
+}
+
 class SmallFrontTest : public FrontTest {
  protected:
   SmallFrontTest()

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "ram/detail.h"
 #include "resp/exec/on_attempt.h"
+#include "resp/exec/turn_timer.h"
 #include "resp/push/tracking.h"
 #include "resp/session/connection.h"
 #include "resp/session/failed_watch.h"
@@ -42,6 +43,7 @@ bool Pipeline::drain() {
   };
   std::optional<Taken> taken;
   const Instant begun = front_.clock().now();
+  TurnTimer timer(front_.clock());
   bool has_slow = false;
   while (!queue_.empty() && !connection_.gone() && may_answer()) {
     if (keys_budget_ == 0 || bytes_budget_ == 0) {
@@ -64,6 +66,7 @@ bool Pipeline::drain() {
     }
     bytes_budget_ -= std::min(bytes_budget_, output_.size() - before_it);
     keys_budget_ -= std::min<size_t>(keys_budget_, queued.words);
+    if (queued.kind == Kind::kRead && timer.is_over()) keys_budget_ = 0;
     dequeue();
   }
   return done_ != before;
