@@ -61,6 +61,13 @@ class Clients(unittest.TestCase):
             self.assertNotIn("rror", output)
             print(" ".join(flags), *rates, sep="\n  ")
 
+    def test_the_default_run_of_redis_benchmark(self):
+        """It exits with an error if the server refuses any of its commands."""
+        output = run("redis-benchmark", "-p", self.port, "-n", "200", "--csv")
+        tests = [line.split('"')[1].split()[0] for line in output.splitlines()[1:]]
+        self.assertLessEqual({"SET", "LPUSH", "RPOP", "SADD", "HSET", "SPOP", "ZADD", "ZPOPMIN",
+                              "LRANGE_600", "MSET"}, set(tests))
+
     def test_redis_py(self):
         client = redis.Redis(port=int(self.port), decode_responses=True, client_name="tests")
         self.assertTrue(client.ping())
