@@ -18,6 +18,8 @@ import resp
 from rolling import FAILOVER_SECONDS, FLAGS, Waiting, refusal, replace
 
 SCRIPT = "return redis.call('INCRBY', KEYS[1], ARGV[1])"
+LIBRARY = "#!lua name=l\nredis.register_function('one', function() return 1 end)"
+NEWER_STRING_WRITES = (("SET", "shop:a", "1", "IFEQ", "1"), ("PFADD", "visitors", "a"))
 
 
 class Released(unittest.TestCase):
@@ -194,6 +196,9 @@ class Upgrade(clients.Checks, unittest.TestCase):
             for still_old in order[place + 1:]:
                 self.assertIn(f"{still_old.name} runs 0.2.0", refusal(node, "RAM.RAISE"))
         self.assertEqual({node.status()["level"] for node in cluster}, {1})
+        for words in (("FUNCTION", "LOAD", LIBRARY), *NEWER_STRING_WRITES):
+            self.assertIn("needs ram 0.3 on all nodes", refusal(cluster[0], *words))
+        self.assertEqual(cluster[0].ask("FUNCTION", "FLUSH"), b"OK")
         self.assertEqual(cluster[0].ask("RAM.RAISE"), b"OK")
         nodes.wait_until(lambda: all(node.status().get("level") == 2 for node in cluster),
                          "all nodes are at level 2")
@@ -202,9 +207,13 @@ class Upgrade(clients.Checks, unittest.TestCase):
         hashes = {"small hash": b"v", "large hash": b"v" * 2000}
         for key, value in hashes.items():
             self.assertEqual(cluster[0].ask("HSET", key, "field", value), 1)
+        for words in (("FUNCTION", "LOAD", LIBRARY), *NEWER_STRING_WRITES):
+            self.assertEqual(refusal(cluster[0], *words), "")
         # This node receives what the old version stored in a snapshot of level 2.
         self.replace(order[0], cluster, load)
         self.assertEqual({key: order[0].ask("HGET", key, "field") for key in hashes}, hashes)
+        self.assertEqual(order[0].ask("FCALL", "one", 0), 1)
+        self.assertEqual(order[0].ask("PFCOUNT", "visitors"), 1)
         load.stop()
         waiting.stop()
 

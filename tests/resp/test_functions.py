@@ -112,6 +112,16 @@ class Functions(unittest.TestCase):
                 self.same("FCALL", name, 0)
                 self.same("FUNCTION", "LIST", "LIBRARYNAME", name, "WITHCODE")
 
+    def test_a_backup_has_the_libraries(self):
+        self.load(returning("a", "f", "return 1", "'no-writes'"))
+        before = self.ours.ask("FUNCTION", "LIST", "WITHCODE")
+        address = f"127.0.0.1:{self.cluster[1].client_port}"
+        backup = f"{self.enterContext(support.scratch())}/backup.ram"
+        support.run(nodes.BINARY, "dump", address, "--output", backup)
+        self.ours.ask("FUNCTION", "FLUSH")
+        support.run(nodes.BINARY, "load", backup, address)
+        self.assertEqual(self.ours.ask("FUNCTION", "LIST", "WITHCODE"), before)
+
     def test_multi_and_pipelines_see_their_own_changes(self):
         commands = [("FCALL", "f", 0), ("FUNCTION", "LOAD", returning("a", "f", "return 1")),
                     ("FCALL", "f", 0), ("INCR", "n"), ("FUNCTION", "LIST"),

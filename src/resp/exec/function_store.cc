@@ -20,7 +20,8 @@ struct Row {
   std::string_view sha;
   std::string_view name;
   script::Flags flags = 0;
-  std::optional<std::string_view> description;
+  bool has_description = false;
+  std::string_view description = {};
 
   static Row read(std::string_view encoded) {
     Reader reader(encoded);
@@ -28,15 +29,16 @@ struct Row {
             .sha = reader.bytes(),
             .name = reader.bytes(),
             .flags = reader.u8(),
-            .description = reader.flag() ? std::optional(reader.bytes()) : std::nullopt};
+            .has_description = reader.flag(),
+            .description = reader.rest()};
   }
   std::string encoded() const {
     std::string bytes;
     Writer writer(bytes);
     for (const std::string_view field : {library, sha, name}) writer.bytes(field);
     writer.u8(flags);
-    writer.flag(description.has_value());
-    if (description) writer.bytes(*description);
+    writer.flag(has_description);
+    writer.raw(description);
     return bytes;
   }
 };
@@ -66,7 +68,8 @@ FunctionLibraries stored_libraries(const Moment& moment) {
     const auto row = function_store::Row::read(encoded);
     libraries[std::string(row.library)].functions.push_back(
         {.name = std::string(row.name),
-         .description = std::optional<std::string>(row.description),
+         .description =
+             row.has_description ? std::optional(std::string(row.description)) : std::nullopt,
          .flags = row.flags});
   }
   return libraries;
@@ -121,7 +124,10 @@ void store_library(Attempt& attempt, std::string_view name, const FunctionLibrar
                                   .sha = sha,
                                   .name = function.name,
                                   .flags = function.flags,
-                                  .description = function.description};
+                                  .has_description = function.description.has_value(),
+                                  .description = function.description
+                                                     ? std::string_view(*function.description)
+                                                     : std::string_view()};
     attempt.put(value::kFunctionsTable, to_lower(function.name), row.encoded());
   }
 }
