@@ -40,7 +40,7 @@ SAME = (
     "redis.call('set', 'half', 1) error('and then')", "return redis.call('get', 'half')",
     "redis.setresp(3) return redis.call('get', 'nothing')", "return redis.call('multi')",
     "return redis.call('watch', 'a')", "return redis.call('eval', 'return 1', 0)",
-    "return redis.call('subscribe', 'a')", "return redis.call('blpop', 'a', 0)",
+    "return redis.call('subscribe', 'a')", "return redis.call('unwatch')",
     "return redis.call('save')", "return redis.call('client', 'id')",
     "return redis.call('config', 'get', 'save')", "return redis.call('ping')",
     "return redis.call('ping', 'a')", "return redis.call('ping', 'a', 'b')",

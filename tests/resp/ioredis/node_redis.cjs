@@ -92,7 +92,7 @@ test('scripts, by their names', async () => {
   for (const client of each) assert.ok(await client.addTo('n', 1) > 18);
   const sum = { keys: ['n'], arguments: ['1'] };
   assert.equal(await each[1].eval("return redis.call('GET', KEYS[1]) + ARGV[1]", sum), 22);
-  await assert.rejects(each[1].eval("return redis.call('BLPOP', 'a', 0)"), ErrorReply);
+  await assert.rejects(each[1].eval("return redis.call('SUBSCRIBE', 'a')"), ErrorReply);
 });
 
 test('a scan finds every key', async () => {
