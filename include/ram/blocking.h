@@ -53,6 +53,8 @@ struct KeyWait {
   std::string group = {};
   // Empty: no limit. The call ends later if it has sent a batch, until the result is known.
   std::optional<std::chrono::nanoseconds> timeout = std::nullopt;
+  // With kQuorum, a majority confirms what the call finds in its keys at the start.
+  Reads reads = Reads::kLocal;
 };
 
 // A handle to a waiting call. Destroying it has no effect on the call. Thread-safe; does not block.

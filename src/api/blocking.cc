@@ -90,12 +90,14 @@ Waiting wait_for_keys(const Table& table, std::shared_ptr<Consumer> consumer, Ke
     return Waiting(nullptr);
   }
   const Instant deadline = options.timeout ? node.runtime->after(*options.timeout) : kNever;
-  node::Waiter::Request request{.table = std::string(table.name()),
-                                .keys = std::move(options.keys),
-                                .count = options.count,
-                                .group = std::move(options.group),
-                                .deadline = deadline,
-                                .barrier_deadline = std::max(deadline, node.deadline({}))};
+  node::Waiter::Request request{
+      .table = std::string(table.name()),
+      .keys = std::move(options.keys),
+      .count = options.count,
+      .group = std::move(options.group),
+      .deadline = deadline,
+      .barrier_deadline = std::max(deadline, node.deadline({})),
+      .barrier_needs_quorum = options.reads == Reads::kQuorum || node.reads == Reads::kQuorum};
   auto waiter = std::make_shared<Waiting::Inside>(table, std::move(request), std::move(consumer),
                                                   std::move(callback));
   node.runtime->add_waiter([waiter](const Status& status, node::Waiters* waiters, Instant now) {

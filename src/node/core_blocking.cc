@@ -19,8 +19,9 @@ void NodeCore::Inside::submit_repair(HeadroomBuffer transaction, WriteDone done)
   own_.add(std::move(transaction), kNever, std::move(done), /*allow_oom=*/true);
 }
 
-void NodeCore::Inside::read_barrier(Instant now, Instant deadline, FenceDone done) {
-  fence(now, deadline, Trust::kLeader, std::move(done));
+void NodeCore::Inside::read_barrier(Instant now, Instant deadline, bool needs_quorum,
+                                    FenceDone done) {
+  fence(now, deadline, needs_quorum ? Trust::kQuorum : Trust::kLeader, std::move(done));
 }
 
 Waiters& NodeCore::waiters() {

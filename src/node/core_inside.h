@@ -103,7 +103,7 @@ class NodeCore::Inside final : public consensus::Transport,
   bool is_leaving() const override;
   void submit_pop(Instant now, HeadroomBuffer transaction, WriteDone done) override;
   void submit_repair(HeadroomBuffer transaction, WriteDone done) override;
-  void read_barrier(Instant now, Instant deadline, FenceDone done) override;
+  void read_barrier(Instant now, Instant deadline, bool needs_quorum, FenceDone done) override;
 
   // ---- passes (core_pass.cc) ----
   void follow_leadership(Instant now);

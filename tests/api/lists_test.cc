@@ -22,6 +22,7 @@ TEST(Lists, AHandlePushesReadsAndPops) {
   List list = cluster[0].table("t").list("l");
   EXPECT_EQ(*list.push(kBack, {"b", "c"}), 2U);
   EXPECT_EQ(*list.push(kFront, {"a"}), 3U);
+  EXPECT_EQ(*list.push(kFront, {}), 3U);
   EXPECT_EQ(*list.range(1, 99), (Strings{"b", "c"}));
   EXPECT_EQ(*list.get(-3), "a");
   EXPECT_EQ(*list.get(3), std::nullopt);

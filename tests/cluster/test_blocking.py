@@ -51,6 +51,15 @@ class SharedCluster(BlockingCase):
                          [[b"q", b"%d" % i] for i in range(5)])
         self.assertEqual(self.node.ask("LRANGE", "q", 0, -1), [b"5"])
 
+    def test_each_node_keeps_its_order_while_the_nodes_compete(self):
+        clients = [[self.block(node, "BLPOP", "q", 0) for _ in range(20)] for node in self.nodes]
+        with self.leader.connect() as producer:
+            for number in range(60):
+                producer.call("RPUSH", "q", number)
+        served = [[int(client.reply()[1]) for client in of_node] for of_node in clients]
+        self.assertEqual(served, [sorted(of_node) for of_node in served])
+        self.assertEqual(sorted(sum(served, [])), list(range(60)))
+
     def test_every_command_is_woken_by_its_kind(self):
         push, add = ("RPUSH", "q", "a", "b"), ("ZADD", "q", 1, "a", 2, "b")
         for words, write, reply in (

@@ -44,6 +44,12 @@ class Lists(unittest.TestCase):
         self.assertEqual(self.client.call("SORT_RO", "long", "DESC", "LIMIT", 1, 2),
                          [b"99999", b"99998"])
 
+    def test_the_largest_element_can_be_moved_and_popped(self):
+        largest = b"x" * (16 << 20)
+        self.client.call("RPUSH", "from", largest)
+        self.assertTrue(self.client.call("LMOVE", "from", "to", "LEFT", "LEFT") == largest)
+        self.assertTrue(self.client.call("BLPOP", "to", 0) == [b"to", largest])
+
     def test_sort_reads_numbers_as_strtod_does(self):
         self.client.call("RPUSH", "numbers", "1e1", "-2.5", "", "2")
         self.assertEqual(self.client.call("SORT", "numbers"), [b"-2.5", b"", b"2", b"1e1"])

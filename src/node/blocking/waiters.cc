@@ -166,12 +166,14 @@ void Waiters::greet(const Pointer& waiter, Instant now) {
   if (waiter->request_.count > 0 && std::ranges::all_of(waiter->links_, is_first)) {
     return pop(waiter, now, /*all_keys=*/true);
   }
-  port_.read_barrier(now, waiter->request_.barrier_deadline, [this, waiter](const Status& status) {
+  const auto on_barrier = [this, waiter](const Status& status) {
     if (waiter->is_current_ || waiter->popped_in_ || waiter->result_) return;
     waiter->is_current_ = status.ok();
     if (!status.ok()) waiter->result_ = status;
     unsettled_.push_back(waiter);
-  });
+  };
+  const Waiter::Request& request = waiter->request_;
+  port_.read_barrier(now, request.barrier_deadline, request.barrier_needs_quorum, on_barrier);
 }
 
 // ---- pops ----

@@ -51,7 +51,7 @@ class Waiters {
     // Without a deadline, and even if memory is full. A repair is also sent while the node leaves.
     virtual void submit_pop(Instant now, HeadroomBuffer transaction, PopDone done) = 0;
     virtual void submit_repair(HeadroomBuffer transaction, PopDone done) = 0;
-    virtual void read_barrier(Instant now, Instant deadline,
+    virtual void read_barrier(Instant now, Instant deadline, bool needs_quorum,
                               std::function<void(const Status&)> done) = 0;
 
    protected:
@@ -141,6 +141,7 @@ class Waiter {
     std::string group = {};
     Instant deadline = kNever;
     Instant barrier_deadline = kNever;  // for the read barrier that it may need first
+    bool barrier_needs_quorum = false;
   };
 
   explicit Waiter(Request request) : request_(std::move(request)) {}

@@ -62,7 +62,7 @@ class WaiterQueues : public ::testing::Test, public Waiters::Port {
   void submit_repair(HeadroomBuffer transaction, PopDone done) override {
     log.emplace_back(transaction.view(), std::move(done));
   }
-  void read_barrier(Instant, Instant, std::function<void(const Status&)> done) override {
+  void read_barrier(Instant, Instant, bool, std::function<void(const Status&)> done) override {
     barriers.push_back(std::move(done));
   }
 
@@ -300,7 +300,7 @@ TEST_F(WaitersInACluster, AnElementThatArrivesInASnapshotIsFound) {
   };
   ASSERT_TRUE(cluster.write_and_wait(other, "k", "job"));
   ASSERT_TRUE(cluster.write_some(other, 60));
-  ASSERT_GT(cluster.replica(cluster.leader()).log().offset(), cluster.visible(node));
+  ASSERT_TRUE(cluster.until([&] { return taker->pops == 2; }));
   cluster.passes = [](size_t, size_t, PeerMessage&) { return true; };
   ASSERT_TRUE(is_served());
   EXPECT_EQ(taker->outcome, "job");

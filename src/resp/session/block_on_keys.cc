@@ -59,6 +59,7 @@ class KeyWaitState {
 
 void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, KeyWait options) {
   Connection& connection = call.connection();
+  options.reads = call.read_options().reads;
   const auto state = std::make_shared<KeyWaitState>(connection, command);
   state->request().table = call.table;
   // A request that is too large for this is too large for the pop, too.

@@ -244,8 +244,7 @@ FrontReport Front::report(FrontReport::Detail detail) const {
     report.buffered_bytes += input + output;
     report.input_bytes_max = std::max(report.input_bytes_max, input);
     report.output_bytes_max = std::max(report.output_bytes_max, output);
-    const Command* const last = connection->client().last_command;
-    if (last != nullptr && last->has(kBlocks) && connection->queued() > 0) ++report.blocked_clients;
+    if (connection->is_blocked()) ++report.blocked_clients;
   }
   return report;
 }
