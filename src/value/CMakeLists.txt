@@ -1,6 +1,7 @@
 ram_layer(NAME value
   SOURCES answer.cc cell.cc key.cc key_events.cc now.cc owned_rows.cc string.cc transaction_codec.cc
           list.cc set.cc sorted_set.cc
+          stream.cc stream_editor.cc stream_groups.cc stream_rows.cc stream_view.cc stream_walk.cc
           editor.cc generic.cc inline_collection.cc operation_families.cc views.cc work.cc
           hash.cc
           hyperloglog.cc value_condition.cc

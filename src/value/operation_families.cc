@@ -37,6 +37,8 @@ static RowsByNumber all_family_rows() {
   RAM_OPERATIONS(set_operations);
   RAM_OPERATIONS(sorted_set_operations);
   RAM_OPERATIONS(list_operations);
+  RAM_OPERATIONS(stream_operations);
+  RAM_OPERATIONS(stream_group_operations);
   return rows;
 }
 

@@ -3,6 +3,8 @@ ram_folder(
           commands_keys.cc commands_lcs.cc commands_object.cc commands_ranges.cc commands_rename.cc
           combination.cc commands_combinations.cc commands_sets.cc commands_sorted_set_ranges.cc
           commands_sorted_sets.cc sorted_set_pops.cc
+          commands_stream_groups.cc commands_stream_info.cc commands_streams.cc stream_reads.cc
+          streams.cc
           commands_restore.cc commands_strings.cc commands_strings_set.cc edits.cc expiry_args.cc
           commands_lists.cc commands_lists_read.cc commands_sort.cc list_pops.cc
           collections.cc commands_hashes.cc floats.cc

@@ -3,22 +3,16 @@
 // payload).
 #pragma once
 
-#include <compare>
 #include <cstdint>
 #include <optional>
 #include <span>
-#include <string>
 #include <string_view>
+
+#include "value/stream_id.h"
 
 namespace ram::resp::rdb {
 
-struct StreamId {
-  uint64_t ms = 0;
-  uint64_t sequence = 0;
-
-  auto operator<=>(const StreamId&) const = default;
-  std::string text() const { return std::to_string(ms) + "-" + std::to_string(sequence); }
-};
+using value::StreamId;
 
 struct StreamCounters {
   StreamId last;

@@ -4,10 +4,12 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 
 #include "base/function_ref.h"
 #include "ram/view.h"
 #include "resp/rdb/element_sink.h"
+#include "value/stream_walk.h"
 
 namespace ram::resp::rdb {
 
@@ -18,7 +20,11 @@ class ViewExport {
   bool advance(const View& view, ElementSink& sink, FunctionRef<bool()> proceed);
 
  private:
+  bool advance_stream(const value::StreamView& stream, ElementSink& sink,
+                      FunctionRef<bool()> proceed);
+
   uint64_t rank_ = 0;
+  std::optional<value::StreamWalk> walk_;
 };
 
 }  // namespace ram::resp::rdb

@@ -38,6 +38,10 @@ std::vector<Family> all_families() {
   RAM_FAMILY(kList, sort_commands);
   RAM_FAMILY(kList, blocking_list_commands);
   RAM_FAMILY(kSortedSet, blocking_sorted_set_commands);
+  RAM_FAMILY(kStream, stream_commands);
+  RAM_FAMILY(kStream, stream_group_commands);
+  RAM_FAMILY(kStream, stream_info_commands);
+  RAM_FAMILY(kStream, stream_read_commands);
   RAM_FAMILY(kGeneric, key_commands);
   RAM_FAMILY(kGeneric, expiry_commands);
   RAM_FAMILY(kGeneric, rename_commands);

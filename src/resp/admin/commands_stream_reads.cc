@@ -1,0 +1,250 @@
+// XREAD and XREADGROUP. With BLOCK, outside MULTI and scripts, they wait in the node's queue
+// (session/block_on_keys.h). Their other forms are in data/stream_reads.h.
+#include <algorithm>
+#include <chrono>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "resp/data/stream_reads.h"
+#include "resp/data/streams.h"
+#include "resp/registry/command_table.h"
+#include "resp/session/block_on_keys.h"
+#include "value/stream.h"
+#include "value/stream_view.h"
+
+namespace ram::resp {
+namespace {
+namespace stream_read_family {
+
+using std::string_view;
+using value::StreamId;
+using value::StreamView;
+
+// Empty if the key holds another kind.
+std::optional<StreamView> find_stream(const Moment& moment, string_view table, string_view key) {
+  const View rows = moment.find(table, key);
+  if (rows.exists() && rows.kind() != Kind::kStream) return std::nullopt;
+  return StreamView(rows);
+}
+
+// ---- XREAD ----
+
+class WaitingRead final : public BlockingCommand {
+ public:
+  WaitingRead(string_view table, const StreamRead& read) : table_(table), count_(read.count) {
+    for (size_t i = 0; i < read.keys.size(); ++i) {
+      sources_.push_back({.key = std::string(read.keys[i]), .after = parse_stream_id(read.ids[i])});
+    }
+  }
+
+  // A key of another kind is an error at the start. Later it only counts as empty.
+  bool start(const Moment& moment) override {
+    for (Source& source : sources_) {
+      const std::optional<StreamView> view = find_stream(moment, table_, source.key);
+      has_wrong_kind_ = !view;
+      if (!view) return true;
+      if (!source.after) source.after = view->last_id();
+      StreamId& lowest = lowest_.try_emplace(source.key, *source.after).first->second;
+      lowest = std::min(lowest, *source.after);
+    }
+    return false;
+  }
+
+  uint64_t available(const Moment& moment, string_view key) const override {
+    const auto lowest = lowest_.find(key);
+    const std::optional<StreamView> view = find_stream(moment, table_, key);
+    return view && lowest != lowest_.end() ? view->entries_after(lowest->second).count : 0;
+  }
+
+  // This runs on the node's thread, so it copies no more than XREADGROUP would deliver.
+  Batch take(const Moment& moment, Words) override {
+    if (has_wrong_kind_) return {};
+    for (Source& source : sources_) {
+      const std::optional<StreamView> view = find_stream(moment, table_, source.key);
+      if (!view || !source.after) continue;
+      const DeliveryShare share = delivery_share(count_, sources_.size());
+      uint64_t bytes = 0;
+      view->for_each(view->entries_after(*source.after).at_most(share.entries),
+                     [&](const Element& row) {
+                       const value::StreamEntry entry = value::stream_rows::entry_in(row);
+                       source.entries.emplace_back(entry.id, entry.fields);
+                       bytes += entry.fields.size();
+                       return bytes < share.bytes;
+                     });
+    }
+    std::erase_if(sources_, [](const Source& source) { return source.entries.empty(); });
+    return {};
+  }
+
+  bool accept(BatchResult) override { return true; }
+
+  void write_reply(Reply& reply) override {
+    if (has_wrong_kind_) return reply.error(kWrongType);
+    begin_streams(reply, sources_.size());
+    for (const Source& source : sources_) {
+      begin_stream(reply, source.key);
+      reply.array(source.entries.size());
+      for (const auto& [id, fields] : source.entries) write_stream_entry(reply, {id, fields});
+    }
+  }
+
+ private:
+  struct Source {
+    std::string key;
+    std::optional<StreamId> after;  // empty for `$`, until start()
+    std::vector<std::pair<StreamId, std::string>> entries = {};
+  };
+
+  const std::string table_;
+  const uint64_t count_;
+  std::vector<Source> sources_;
+  std::map<std::string, StreamId, std::less<>> lowest_;  // a request can name a key twice
+  bool has_wrong_kind_ = false;
+};
+
+// ---- XREADGROUP ----
+
+// Nothing is given back if the client has gone: the entries stay pending, and can be claimed.
+class WaitingGroupRead final : public BlockingCommand {
+ public:
+  WaitingGroupRead(string_view table, const StreamRead& read)
+      : table_(table),
+        keys_(read.keys.begin(), read.keys.end()),
+        group_(read.group),
+        consumer_(read.consumer),
+        count_(read.count),
+        is_no_ack_(read.is_no_ack) {}
+
+  bool start(const Moment& moment) override {
+    const bool fails = std::ranges::any_of(
+        keys_, [&](const std::string& key) { return available(moment, key) == kFails; });
+    is_blocked_ |= !fails;
+    return fails;
+  }
+
+  uint64_t available(const Moment& moment, string_view key) const override {
+    const std::optional<StreamView> view = find_stream(moment, table_, key);
+    const std::optional<value::StreamGroup> group = view ? view->group(group_) : std::nullopt;
+    return view && group ? view->entries_after(group->last_delivered).count : kFails;
+  }
+
+  Batch take(const Moment&, Words keys) override {
+    const std::vector<string_view> ids(keys.size(), ">");
+    Batch batch;
+    add_group_read(batch, table_,
+                   {.keys = keys,
+                    .ids = ids,
+                    .count = count_,
+                    .block_ms = std::nullopt,
+                    .group = group_,
+                    .consumer = consumer_,
+                    .is_no_ack = is_no_ack_});
+    return batch;
+  }
+
+  bool accept(BatchResult result) override {
+    result_ = std::move(result);
+    const bool is_served = result_.outcome != Outcome::kApplied ||
+                           std::ranges::any_of(result_.answers, [](const Answer& one) {
+                             return one.value.has_value();
+                           });
+    is_blocked_ |= !is_served;
+    return is_served;
+  }
+
+  void write_reply(Reply& reply) override {
+    const auto any_answer = [this](int64_t number) {
+      return std::ranges::find(result_.answers, number, &Answer::number) != result_.answers.end();
+    };
+    if (is_blocked_ &&
+        (result_.outcome == Outcome::kWrongKind || any_answer(value::kStreamLacksKey))) {
+      return reply.error("UNBLOCKED the stream key no longer exists");
+    }
+    if (is_blocked_ && any_answer(value::kStreamLacksGroup)) {
+      return reply.error("NOGROUP the consumer group this client was blocked on no longer exists");
+    }
+    reply_to_write(answer_group_read, result_, reply);
+  }
+
+ private:
+  // What is available of a key without the group: the read is sent, and fails.
+  static constexpr uint64_t kFails = UINT64_MAX;
+
+  const std::string table_;
+  const std::vector<std::string> keys_;
+  const std::string group_;
+  const std::string consumer_;
+  const uint64_t count_;
+  const bool is_no_ack_;
+  bool is_blocked_ = false;  // it has found the group in every key
+  BatchResult result_;
+};
+
+// ---- both ----
+
+// An invalid request does not wait, and nor does one for a consumer's pending entries.
+template <bool kHasGroup>
+bool may_block(Words words) {
+  if (!has_word(words, "BLOCK")) return false;
+  LateError ignored;
+  const std::optional<StreamRead> read = parse_stream_read(words, kHasGroup, ignored.reply());
+  return read && read->block_ms && std::ranges::all_of(read->ids, [](string_view id) {
+           return kHasGroup ? id == ">" : id == "$" || parse_stream_id(id).has_value();
+         });
+}
+
+template <bool kHasGroup>
+void read_or_wait(ControlCall& call, Reply& error) {
+  constexpr int64_t kCenturyMs = int64_t{100} * 365 * 86'400'000;
+  const std::optional<StreamRead> read = parse_stream_read(call.words, kHasGroup, error);
+  if (!read) return;
+  KeyWait wait{.keys = {read->keys.begin(), read->keys.end()}, .count = 0};
+  if (const int64_t ms = read->block_ms.value_or(0); ms > 0 && ms < kCenturyMs) {
+    wait.timeout = std::chrono::milliseconds(ms);
+  }
+  if (!kHasGroup) {
+    return block_on_keys(call, std::make_shared<WaitingRead>(call.table, *read), std::move(wait));
+  }
+  wait.count = delivery_share(read->count, read->keys.size()).entries;
+  // The prefix keeps it apart from the queues of the blocking pops.
+  wait.group = "stream " + std::string(read->group);
+  block_on_keys(call, std::make_shared<WaitingGroupRead>(call.table, *read), std::move(wait));
+}
+
+constexpr string_view kCost = "O(log n) for each key and each entry, n: the stream's size";
+constexpr string_view kStreamsReply =
+    "for each stream that has entries, its key and those entries (a map in RESP3); null if none "
+    "has";
+
+const Command kRows[] = {
+    row("xread", "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] last-id [last-id ...]",
+        -4, kReadonly | kBlocks, {keys_after("STREAMS", 1, use::kRead, 2)}, kCost,
+        "The entries after an id, from each of several streams. `$` is the stream's last id. "
+        "BLOCK waits for an entry (0: no limit).",
+        kStreamsReply, xread, "0.3.0")
+        .also_in("blocking")
+        .blocking_if(may_block<false>, read_or_wait<false>),
+    row("xreadgroup",
+        "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] "
+        "last-id [last-id ...]",
+        -7, kWrite | kBlocks, {keys_after("STREAMS", 4, use::kRead, 2)}, kCost,
+        "With the id `>`, delivers new entries to a consumer; they are pending until XACK, unless "
+        "NOACK is given. With another id, returns the consumer's pending entries after it. BLOCK "
+        "waits for a new entry (0: no limit).",
+        kStreamsReply, xreadgroup, "0.3.0")
+        .also_in("blocking")
+        .blocking_if(may_block<true>, read_or_wait<true>),
+};
+
+}  // namespace stream_read_family
+}  // namespace
+
+std::span<const Command> stream_read_commands() {
+  return stream_read_family::kRows;
+}
+
+}  // namespace ram::resp

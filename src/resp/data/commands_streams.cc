@@ -1,0 +1,280 @@
+// The commands for the entries of a stream: adding, removing and ranges.
+#include <algorithm>
+#include <optional>
+#include <string>
+
+#include "base/limits.h"
+#include "ram/detail.h"
+#include "resp/data/streams.h"
+#include "resp/registry/command_table.h"
+#include "resp/registry/stream.h"
+#include "value/arguments.h"
+#include "value/stream.h"
+#include "value/stream_view.h"
+
+namespace ram::resp {
+namespace {
+namespace stream_entry_family {
+
+using std::string_view;
+using value::StreamId;
+
+// ---- trimming ----
+
+// The options MAXLEN, MINID and LIMIT of XADD and XTRIM.
+class Trim {
+ public:
+  // Returns false if the next argument is none of them.
+  bool take_option(Args& args) {
+    if (args.option("MAXLEN")) {
+      take_strategy(args);
+      length_max_ = args.integer_in(0, INT64_MAX, "ERR The MAXLEN argument must be >= 0.");
+    } else if (args.option("MINID")) {
+      take_strategy(args);
+      id_min_ = to_stream_id(args, args.next());
+    } else if (args.option("LIMIT")) {
+      limit_ = args.integer_in(0, INT64_MAX, "ERR The LIMIT argument must be >= 0.");
+    } else {
+      return false;
+    }
+    return true;
+  }
+
+  void check(Args& args, bool is_required) const {
+    args.require(is_given_ || limit_.value_or(0) == 0,
+                 "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy");
+    args.require(is_given_ || !is_required,
+                 "ERR syntax error, XTRIM must be called with a trimming strategy");
+    args.require(!limit_ || is_approximate_,
+                 "ERR syntax error, LIMIT cannot be used without the special ~ option");
+  }
+
+  void add_to(WriteCall& call) const {
+    constexpr int64_t kDefaultLimit = 10'000;
+    if (!is_given_) return;
+    value::ArgumentWriter arguments;
+    arguments.add(value::id_bytes(id_min_));
+    Detail::add(call.batch,
+                arguments.in({.kind = value::kStreamTrim,
+                              .flags = is_approximate_ ? value::kStreamTrimInBatches : 0,
+                              .table = call.table,
+                              .key = call.words[1],
+                              .delta = length_max_,
+                              .second = limit_ == 0 ? INT64_MAX : limit_.value_or(kDefaultLimit)}));
+  }
+
+ private:
+  void take_strategy(Args& args) {
+    args.require(!is_given_,
+                 "ERR syntax error, MAXLEN and MINID options at the same time are not compatible");
+    is_given_ = true;
+    is_approximate_ = args.option("~");
+    if (!is_approximate_) args.option("=");
+  }
+
+  bool is_given_ = false;
+  bool is_approximate_ = false;
+  int64_t length_max_ = INT64_MAX;
+  StreamId id_min_;
+  std::optional<int64_t> limit_;
+};
+
+void xtrim(WriteCall& call, Reply& error) {
+  Args args(call.words, error, 2);
+  Trim trim;
+  while (args.more()) args.require(trim.take_option(args));
+  trim.check(args, /*is_required=*/true);
+  if (!args.ok()) return;
+  trim.add_to(call);
+  call.answer = answer_stream_count;
+}
+
+// ---- XADD ----
+
+void answer_added(const BatchResult& result, Reply& reply) {
+  if (result.outcome == Outcome::kOutOfRange) {
+    return reply.error(
+        "ERR The ID specified in XADD is equal or smaller than the target stream top item");
+  }
+  if (result.outcome != Outcome::kApplied) {
+    return reply.error(
+        "ERR The stream has exhausted the last possible ID, unable to add more items");
+  }
+  const std::optional<std::string>& id = result.answers[0].value;
+  id ? write_stream_id(reply, value::id_in(*id)) : reply.null();
+}
+
+// `*`, `ms-*`, `ms` or `ms-sequence`.
+void take_new_id(Args& args, value::Operation& add) {
+  string_view word = args.next();
+  if (word == "*") {
+    add.flags |= value::kStreamAutoId;
+    return;
+  }
+  if (word.ends_with("-*") && word.find('-') == word.size() - 2) {
+    add.flags |= value::kStreamAutoSequence;
+    word.remove_suffix(2);
+  }
+  const StreamId id = to_stream_id(args, word);
+  add.delta = static_cast<int64_t>(id.ms);
+  add.second = static_cast<int64_t>(id.sequence);
+}
+
+void xadd(WriteCall& call, Reply& error) {
+  Args args(call.words, error, 2);
+  value::Operation add{.kind = value::kStreamAdd, .table = call.table, .key = call.words[1]};
+  Trim trim;
+  while (args.more()) {
+    if (args.flag("NOMKSTREAM")) {
+      add.flags |= value::kStreamIfExists;
+    } else if (!trim.take_option(args)) {
+      take_new_id(args, add);
+      break;
+    }
+  }
+  trim.check(args, /*is_required=*/false);
+  const Words words = args.rest();
+  args.require(!words.empty() && words.size() % 2 == 0,
+               "ERR wrong number of arguments for 'xadd' command");
+  const bool is_generated = (add.flags & (value::kStreamAutoId | value::kStreamAutoSequence)) != 0;
+  args.require(is_generated || add.delta != 0 || add.second != 0,
+               "ERR The ID specified in XADD must be greater than 0-0");
+  if (!args.ok()) return;
+  const value::ArgumentWriter fields(words);
+  if (fields.bytes() > kValueBytesMax) {
+    return error.error("ERR Elements are too large to be stored: an entry has at most " +
+                       std::to_string(kValueBytesMax) + " bytes");
+  }
+  Detail::add(call.batch, fields.in(add));
+  trim.add_to(call);
+  call.answer = answer_added;
+}
+
+// ---- XDEL and XSETID ----
+
+void xdel(WriteCall& call, Reply&) {
+  const string_view key = call.words[1];
+  call.answer = answer_stream_count;
+  value::ArgumentWriter ids;
+  for (const string_view word : call.words.subspan(2)) {
+    const std::optional<StreamId> id = parse_stream_id(word);
+    if (!id) {
+      return add_stream_check(call.batch, call.table, key, {},
+                              value::kEmptiesHand | value::kStreamNeedsKey, kInvalidStreamId);
+    }
+    ids.add(value::id_bytes(*id));
+  }
+  Detail::add(call.batch, ids.in({.kind = value::kStreamErase, .table = call.table, .key = key}));
+}
+
+void answer_id_set(const BatchResult& result, Reply& reply) {
+  if (result.outcome == Outcome::kApplied) return reply.ok();
+  if (result.outcome == Outcome::kNoKey) return reply.error("ERR no such key");
+  reply.error(
+      result.outcome == Outcome::kOutOfRange
+          ? "ERR The ID specified in XSETID is smaller than the target stream top item"
+          : "ERR The entries_added specified in XSETID is smaller than the target stream length");
+}
+
+void xsetid(WriteCall& call, Reply& error) {
+  Args args(call.words, error);
+  const string_view key = args.next();
+  const StreamId last = to_stream_id(args, args.next());
+  StreamId max_deleted;
+  int64_t added = -1;
+  while (args.more()) {
+    if (args.option("ENTRIESADDED")) {
+      added = args.integer_in(0, INT64_MAX, "ERR entries_added must be positive");
+    } else if (args.option("MAXDELETEDID")) {
+      max_deleted = to_stream_id(args, args.next());
+      args.require(
+          max_deleted <= last,
+          "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
+    } else {
+      args.fail();
+    }
+  }
+  if (!args.ok()) return;
+  value::ArgumentWriter ids;
+  ids.add(value::id_bytes(last)).add(value::id_bytes(max_deleted));
+  Detail::add(
+      call.batch,
+      ids.in({.kind = value::kStreamSetLastId, .table = call.table, .key = key, .delta = added}));
+  call.answer = answer_id_set;
+}
+
+// ---- reads ----
+
+void xlen(ReadCall& call, Reply& reply) {
+  reply.integer(value::StreamView(call.view(call.words[1], Kind::kStream)).entries().count);
+}
+
+template <Direction kDirection>
+void xrange(ReadCall& call, Reply& reply) {
+  constexpr bool kIsForward = kDirection == Direction::kForward;
+  Args args(call.words, reply, 4);
+  const StreamId from = to_range_start(args, call.words[kIsForward ? 2 : 3]);
+  const StreamId to = to_range_end(args, call.words[kIsForward ? 3 : 2]);
+  int64_t most = INT64_MAX;
+  while (args.option("COUNT")) most = args.integer();
+  if (!args.finish()) return;
+
+  const View rows = call.view(call.words[1], Kind::kStream);
+  if (!rows.exists()) return reply.array(0);
+  if (most <= 0) return reply.null_array();
+  const value::RowRange range = value::StreamView(rows).entries(from, to);
+  const uint64_t count = std::min(range.count, static_cast<uint64_t>(most));
+  stream(
+      call, reply,
+      each_element(rows, kIsForward ? range.first : range.end() - 1, count, kDirection),
+      [](Reply& out, const Element& row) {
+        write_stream_entry(out, value::stream_rows::entry_in(row));
+        return true;
+      },
+      array_of_count, "use COUNT");
+}
+
+constexpr string_view kRangeCost = "O(log n + m), n: the stream's size, m: entries returned";
+
+const Command kRows[] = {
+    row("xadd",
+        "key [NOMKSTREAM] [MAXLEN|MINID [=|~] threshold [LIMIT count]] entry-id field value "
+        "[field value ...]",
+        -5, kWrite | kDenyOom | kFast, one_key(use::kChange), "O(log n), n: the stream's size",
+        "Appends an entry to a stream, and can trim it as XTRIM does. The id `*` is generated from "
+        "the time, and `ms-*` gets the next sequence number.",
+        "bulk: the id; null with NOMKSTREAM if the key is absent", xadd, "0.3.0"),
+    row("xdel", "key entry-id [entry-id ...]", -3, kWrite | kFast, one_key(use::kRW | use::kDelete),
+        "O(log n) for each id, n: the stream's size", "Removes entries from a stream.",
+        "integer: the entries that existed", xdel, "0.3.0"),
+    row("xlen", "key", 2, kReadonly | kFast, one_key(use::kMetadata),
+        "O(log n), n: the stream's size", "The number of entries in a stream.", "integer", xlen,
+        "0.3.0"),
+    row("xrange", "key first-id last-id [COUNT count]", -4, kReadonly, one_key(use::kRead),
+        kRangeCost,
+        "The entries in a range of ids, oldest first. `-` and `+` are the lowest and the highest "
+        "id, and `(` in front excludes an id.",
+        "array of entries, each an id and an array of fields and values",
+        xrange<Direction::kForward>, "0.3.0"),
+    row("xrevrange", "key last-id first-id [COUNT count]", -4, kReadonly, one_key(use::kRead),
+        kRangeCost, "Like XRANGE, but newest first.", "as XRANGE", xrange<Direction::kBackward>,
+        "0.3.0"),
+    row("xsetid", "key last-id [ENTRIESADDED count] [MAXDELETEDID deleted-id]", -3,
+        kWrite | kDenyOom | kFast, one_key(use::kChange), "O(log n), n: the stream's size",
+        "Sets a stream's last id and its counters. Meant for restoring a backup.", "OK", xsetid,
+        "0.3.0"),
+    row("xtrim", "key MAXLEN|MINID [=|~] threshold [LIMIT count]", -4, kWrite,
+        one_key(use::kRW | use::kDelete), "O(log n), n: the stream's size",
+        "Removes the oldest entries: all but the newest `threshold`, or those with a lower id. "
+        "With `~` it removes a multiple of 100 entries, and at most LIMIT (default 10,000).",
+        "integer: the entries removed", xtrim, "0.3.0"),
+};
+
+}  // namespace stream_entry_family
+}  // namespace
+
+std::span<const Command> stream_commands() {
+  return stream_entry_family::kRows;
+}
+
+}  // namespace ram::resp
