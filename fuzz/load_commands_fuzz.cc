@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "cli/backup/load_commands.h"
+#include "cli/backup/load_logged.h"
 #include "cli/backup/load_manifest.h"
-#include "cli/backup/load_newer.h"
 #include "cli/backup/load_redis.h"
 #include "cli/backup/load_survey.h"
 #include "cli/client/reply_reader.h"
@@ -62,7 +62,7 @@ void check_survey(const Read& all) {
   for (const std::vector<std::string>& command : all.commands) {
     const std::vector<std::string_view> words(command.begin(), command.end());
     if (!surveyor.add(words).ok()) return;
-    (void)ram::cli::translate_newer(words, /*final_ms=*/1'000);
+    (void)ram::cli::translate_logged(words, /*final_ms=*/1'000);
   }
   const Result<ram::cli::Survey> found = surveyor.finish({.is_cut = all.end != Next::kEnd});
   if (!found.ok()) return;

@@ -162,9 +162,9 @@ constexpr OptionRow kRows[] = {
      "name for all of them. Use the same value on all nodes",
      "from 1 to 64 (in C++, 0 is unset), and at most the length of a --join list of IP addresses"},
     {"found-from", kCluster, &ServeOptions::found_from, kFile,
-     "Bootstrap the cluster from this dump (ram dump) before it\n"
-     "serves clients. Give it to all initial members. Ignored if\n"
-     "the cluster already exists",
+     "Bootstrap the cluster from this dump (ram dump), RDB file\n"
+     "or append-only file before it serves clients. Give it to\n"
+     "all initial members. Ignored if the cluster already exists",
      ""},
     {"non-voting", kCluster, &NodeOptions::non_voting, "",
      "Hold all data and serve clients, but never vote, lead or\n"

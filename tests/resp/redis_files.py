@@ -32,6 +32,7 @@ from support import nodes
 
 FUTURE = 4_102_444_800_000
 TABLES = (0, 3, 15)
+AOF_OPTIONS = ("--appendonly", "yes", "--appendfsync", "no", "--appendfilename", "my.aof")
 LIBRARY = "#!lua name=answers\nredis.register_function('answer', function() return 42 end)"
 # Each width of integer and of length that a ziplist or a listpack has.
 ELEMENTS: list[Any] = [
@@ -141,7 +142,7 @@ def change(port: int) -> None:
     """Rewrites the append-only file, and logs commands whose deadlines have passed afterwards."""
     with connect(port) as client:
         run = client.execute_command
-        soon = int(time.time() * 1000) + 1500
+        soon = int(time.time() * 1000) + 3000
         for name in ("renewed", "expired", "moved"):
             run("SET", f"string:{name}", 1, "PXAT", soon)
             run("RPUSH", f"list:{name}", "a")
@@ -167,8 +168,16 @@ def change(port: int) -> None:
                 "SORT set:int15 STORE list:sorted", "COPY hash:packed hash:copy DB 3",
                 "XADD stream:log MAXLEN ~ 1 * a 1", "XADD stream:log * a 2",
                 "XREADGROUP GROUP workers ann COUNT 2 STREAMS stream >",
-                "XACK stream workers 1001-0", "XTRIM stream:log MAXLEN 1"):
+                "XACK stream workers 1001-0", "XTRIM stream:log MAXLEN 1",
+                "COPY stream stream:trimmed", "XTRIM stream:trimmed MAXLEN ~ 5 LIMIT 100",
+                "XAUTOCLAIM stream workers zoe 0 1001-140000 COUNT 1", "SCRIPT LOAD return(1)"):
             run(*line.split())
+        run("EVAL", "return redis.call('LPUSH', KEYS[1], redis.call('TIME')[1])", 1, "list:script")
+        if version(client) >= 7:
+            for key in ("stream", "stream:trimmed"):  # Redis 7.0 logs no read count by itself
+                run("XGROUP", "SETID", key, "workers", "1003-140000", "ENTRIESREAD", 11)
+            run("FUNCTION", "DELETE", "answers")
+            run("FUNCTION", "LOAD", LIBRARY.replace("42", "43"))
         run("RESTORE", "zset:restored", FUTURE, run("DUMP", "zset:packed"), "ABSTTL")
         # Only newer servers have these, and ram loads all of their effect.
         for line in ("SET string:0 newer IFEQ new",
@@ -276,8 +285,8 @@ def write_files(program: str, target: pathlib.Path) -> None:
     shutil.rmtree(target, ignore_errors=True)
     target.mkdir(parents=True)
     with tempfile.TemporaryDirectory() as name, \
-            server(program, pathlib.Path(name), "--appendonly", "yes", "--appendfsync", "no",
-                   "--appendfilename", "my.aof", "--maxmemory-policy", "allkeys-lfu") as port, \
+            server(program, pathlib.Path(name), *AOF_OPTIONS,
+                   "--maxmemory-policy", "allkeys-lfu") as port, \
             connect(port) as client:
         work = pathlib.Path(name)
         run = client.execute_command

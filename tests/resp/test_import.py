@@ -79,7 +79,7 @@ class Import(unittest.TestCase):
         done = subprocess.run([nodes.BINARY, "load", *words, self.address], input=piped,
                               capture_output=True, timeout=100, check=False, env=nodes.ENVIRONMENT)
         said = (done.stdout + done.stderr).decode()
-        self.assertIn(done.returncode, (0, 1) if code == 0 else (code,), said)  # UNTIL-KINDS
+        self.assertEqual(done.returncode, code, said)
         return said
 
     def write(self, data, name="input"):
@@ -89,13 +89,6 @@ class Import(unittest.TestCase):
     def assert_has(self, expected, node=None):
         found = contents((node or self.node).client_port, expected.parent.name == "redis6")
         wanted = json.loads(expected.read_text(encoding="ascii"))
-        kinds = [kind for kind, name in (  # UNTIL-KINDS
-            ("string", "get"), ("hash", "hset"), ("set", "sadd"), ("zset", "zadd"),  # UNTIL-KINDS
-            ("list", "rpush"), ("stream", "xadd"))  # UNTIL-KINDS
-            if self.run_in_ram("COMMAND", "INFO", name) != [None]]  # UNTIL-KINDS
-        wanted = {key: wanted[key] for key in wanted  # UNTIL-KINDS
-                  if key != "functions" and wanted[key][0][0] in kinds}  # UNTIL-KINDS
-        found = {key: found.get(key) for key in wanted}  # UNTIL-KINDS
         self.assertEqual(found, wanted)
 
     def test_loads_the_snapshot_of_every_server(self):
@@ -106,7 +99,7 @@ class Import(unittest.TestCase):
                 self.assert_has(server / "rdb.json")
 
     def test_loads_the_append_only_file_of_every_server(self):
-        for server in self.servers[:0]:  # UNTIL-KINDS
+        for server in self.servers:
             with self.subTest(server.name):
                 self.clear()
                 self.load(server / "aof")
@@ -186,8 +179,6 @@ class Import(unittest.TestCase):
             payloads = json.loads((server / "payloads.json").read_text(encoding="ascii"))
             with self.subTest(server.name), connect(self.node.client_port) as client:
                 for key, payload in payloads.items():
-                    if not key.startswith(("hash",)):  # UNTIL-KINDS
-                        continue  # UNTIL-KINDS
                     self.run_in_ram("RESTORE", "k", 0, bytes.fromhex(payload), "REPLACE")
                     self.assertEqual(redis_files.value_of(client, "k", server.name != "redis6"),
                                      wanted[f"0 {key}"][0], key)
@@ -196,8 +187,10 @@ class Import(unittest.TestCase):
         self.load(self.servers[-1] / "dump.rdb")
         self.run_in_ram("HSET", "hash:large", *(f"{i:060}" for i in range(20_000)))
         # More servers, such as conda-forge's, can be named in this variable.
-        programs = [self.redis_7, *os.environ.get("RAM_REDIS_SERVERS", "").split()]
+        programs = [*os.environ.get("RAM_REDIS_SERVERS", "").split(), self.redis_7]
         for program in programs:
+            if program == self.redis_7:  # it encodes one size differently: docs/formats/rdb.md
+                self.assertEqual(self.run_in_ram("XDEL", "stream", f"{2**63 + 5}-0"), 1)
             with self.subTest(program), redis_files.server(program, self.directory) as port, \
                     connect(port) as theirs, connect(self.node.client_port) as ours:
                 theirs.execute_command("CONFIG", "SET", "sanitize-dump-payload", "yes")
@@ -341,6 +334,73 @@ class Import(unittest.TestCase):
         self.assertEqual(contents(founders[0].client_port), {
             "0 b": [["string", "2"], FUTURE], "0 c": [["string", "1"], -1],
             "3 e": [["string", "\0xy"], -1], "functions": []})
+
+    def assert_bootstraps(self, path, expected):
+        (node,) = self.found_from(path)
+        node.start()
+        nodes.wait_until(lambda: "bootstrapped from" in node.log(), "it is loaded")
+        self.assert_has(expected, node.wait_ok())
+
+    def test_a_cluster_bootstraps_from_the_files_of_a_server(self):
+        for file, expected in (("redis6/aof", "redis6/aof.json"), ("redis8/aof", "redis8/aof.json"),
+                               ("valkey9/dump.rdb", "valkey9/rdb.json")):
+            with self.subTest(file):
+                self.assert_bootstraps(SAVED / file, SAVED / expected)
+
+    def dump(self, *flags):
+        file = self.directory / "backup.ram"
+        code, _, said = nodes.run("dump", self.address, "--output", str(file), *flags)
+        self.assertEqual(code, 0, said)
+        return file
+
+    def test_a_dump_of_every_type_is_restored_in_every_way(self):
+        expected = self.servers[-1] / "rdb.json"
+        self.load(self.servers[-1] / "dump.rdb")
+        self.run_in_ram("ACL", "SETUSER", "backup", "on", ">secret", "%R~*", "+ram.dump")
+        self.addCleanup(self.run_in_ram, "ACL", "DELUSER", "backup")
+        file = self.dump("--user", "backup", "--password-file", str(self.write(b"secret\n")))
+        self.assertIn(b"ram dump 2 of", file.read_bytes()[:50])
+        self.assert_bootstraps(file, expected)
+        self.run_in_ram("RPUSH", "list:long", "replaced by the load")
+        self.load(file)
+        self.assert_has(expected)
+
+        port = self.start_redis_7()
+        piped = subprocess.run(["redis-cli", "-p", str(port), "--pipe"], input=file.read_bytes(),
+                               capture_output=True, timeout=60, check=False)
+        self.assertIn(b"errors: 1,", piped.stdout)  # the pending entry that was deleted
+        self.run_in_ram("XACK", "stream", "workers", "1002-0")
+        self.assertEqual(contents(port), contents(self.node.client_port))
+
+    def test_a_dump_without_one_part_of_a_collection_is_refused(self):
+        self.run_in_ram("RPUSH", "l", *["a"] * 1000, "b")
+        whole = self.dump().read_bytes()
+        self.clear()
+        part = whole.replace(support.encode("RPUSH", "l", "b"), b"")
+        self.assertIn("something was removed", self.load(self.write(part), code=2))
+        self.assertEqual(self.run_in_ram("RAM.TABLES"), [])
+
+    def test_the_second_dump_format_stays_readable(self):
+        self.load(SAVED.parent.parent / "cluster" / "dump-2.ram")
+        run = self.run_in_ram
+        self.assertEqual(
+            [run("GET", "string"), run("HGETALL", "hash"), run("PEXPIRETIME", "hash"),
+             run("SMEMBERS", "set"), run("ZRANGE", "zset", 0, -1, "WITHSCORES"),
+             run("XRANGE", "stream", "-", "+"), run("XPENDING", "stream", "g"),
+             run("FCALL", "answer", 0), run("RAM.IN", "queues", "LPOP", "list", 5)],
+            [b"1", [b"f", b"v"], FUTURE, [b"m"], [b"a", b"1.5", b"b", b"inf"],
+             [[b"2-0", [b"f", b"w"]]], [2, b"1-0", b"2-0", [[b"c", b"2"]]], 42, [b"x", b"y"]])
+
+    def test_a_dump_can_be_piped_into_a_node(self):
+        self.run_in_ram("RAM.IN", "queues", "RPUSH", "list", "x")
+        support.run("sh", "-c", f"redis-cli -p {self.node.client_port} --pipe < {self.dump()}")
+        self.assertEqual(self.run_in_ram("RAM.IN", "queues", "LPOP", "list", 5), [b"x"])
+
+    def test_only_strings_are_dumped_in_the_released_format(self):
+        self.run_in_ram("SET", "a", "1")
+        self.run_in_ram("SADD", "s", "1")
+        self.run_in_ram("SREM", "s", "1")
+        self.assertIn(b"ram dump 1 of", self.dump().read_bytes()[:50])
 
     def test_no_cluster_bootstraps_from_a_file_that_ram_cannot_load_completely(self):
         for file, cause in ((SAVED / "redis8" / "newer.rdb", "1 of type array"),

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "base/ascii.h"
-#include "cli/backup/load_newer.h"
+#include "cli/backup/load_logged.h"
 #include "cli/backup/load_tables.h"
 #include "cli/common/wall_clock.h"
 #include "resp/registry/bootstrap.h"
@@ -94,7 +94,7 @@ Status Feed::translate(const FileCommand& command, bool in_dump) {
   // Typed text is no log: its conditions may fail.
   const bool is_logged = command.line == 0 && command.fault == SourceCommand::Fault::kNone;
   const std::optional<Translation> translation =
-      is_logged ? translate_newer(command.words, is_snapshot_ ? began_ms_ : 0) : std::nullopt;
+      is_logged ? translate_logged(command.words, is_snapshot_ ? began_ms_ : 0) : std::nullopt;
   if (!translation) return send(command, in_dump, command.number + 1);
 
   const std::vector<std::vector<std::string>>& commands = translation->commands;

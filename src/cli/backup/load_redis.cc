@@ -18,7 +18,6 @@
 #include "cli/common/wall_clock.h"
 #include "resp/protocol/dump_format.h"
 #include "resp/protocol/numbers.h"
-#include "resp/registry/command_table.h"
 
 namespace ram::cli {
 namespace {
@@ -379,8 +378,6 @@ Status RedisCopy::copy_functions() {
 void RedisCopy::command(resp::Words words) {
   const auto fits = [](std::string_view word) { return word.size() <= kValueBytesMax; };
   if (!std::ranges::all_of(words, fits)) return left_out(resp::rdb::kTooLarge);
-  if (resp::find_command(words) == nullptr)
-    return left_out(std::string(words[0]) + " (unknown)");  // UNTIL-KINDS
   if (written_.ok()) written_ = target_.write(table_, words, place_, "");
 }
 

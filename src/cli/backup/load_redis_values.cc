@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "cli/backup/load_newer.h"
+#include "cli/backup/load_logged.h"
 #include "cli/common/wall_clock.h"
 #include "resp/protocol/dump_format.h"
 #include "resp/protocol/numbers.h"

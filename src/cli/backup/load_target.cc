@@ -357,8 +357,10 @@ LoadTarget::Verdict LoadTarget::read_refusal(const Replies& replies,
   }
   if (!exec.text.starts_with("EXECABORT")) {
     const Verdict verdict = judge(exec);
-    is_refused_ = verdict == Verdict::kDone;
-    return is_refused_ ? Verdict::kOver : verdict;
+    // After an upgrade, the load can resume with the same writes.
+    const bool needs_upgrade = exec.text.find(" on all nodes") != std::string::npos;
+    is_refused_ = verdict == Verdict::kDone && !needs_upgrade;
+    return verdict == Verdict::kDone ? Verdict::kOver : verdict;
   }
   for (const RespValue& each : replies) {
     if (&each == &exec) break;

@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "cli/backup/load_survey.h"
 #include "cli/common/wall_clock.h"
+#include "resp/exec/function_bootstrap.h"
 #include "resp/exec/on_attempt.h"
 #include "resp/registry/access_request.h"
 #include "resp/registry/bootstrap.h"
@@ -62,6 +63,14 @@ Status add_write(const resp::Command& command, std::string_view table, resp::Wor
   return status_of(command, error);
 }
 
+std::string run_update(const resp::Command& command, resp::UpdateCall& call) {
+  if (command.is_data_command()) return resp::reply_on_attempt(command, call, resp::Version::k2);
+  std::string encoded;
+  resp::Reply reply(encoded, resp::Version::k2);
+  resp::change_libraries(command, call, reply);
+  return encoded;
+}
+
 }  // namespace bootstrap_sink
 }  // namespace
 
@@ -70,6 +79,7 @@ std::string why_not_bootstrapped(std::string_view table, resp::Words words) {
   if (is_user(words)) return bootstrap_sink::add_user(words, scratch).message();
   const resp::Command& command = *resp::find_command(words);
   const std::string name = to_upper(command.name);
+  if (resp::changes_libraries(command)) return "";
   if (!command.is_data_command()) return name + " (not while bootstrapping)";
   bool fits = true;
   resp::for_each_key(command, words,
@@ -156,7 +166,7 @@ Status BootstrapSink::update(const resp::Command& command, std::string_view tabl
       if (!guards.ok()) return guards.status();
       if (guards->outcome == Outcome::kApplied) {
         resp::UpdateCall call{.attempt = attempt, .table = table, .words = words, .clock = clock};
-        const std::string reply = resp::reply_on_attempt(command, call, resp::Version::k2);
+        const std::string reply = bootstrap_sink::run_update(command, call);
         if (Status ran = bootstrap_sink::status_of(command, reply); !ran.ok()) return ran;
         std::optional<Batch> removals = attempt.prepare(time);
         batch = removals ? std::move(*removals) : attempt.batch();

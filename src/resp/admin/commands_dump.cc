@@ -101,7 +101,8 @@ void in(WriteCall& call, Reply& error) {
   }
   const auto* const write = std::get_if<WriteHandler>(&command->handler);
   const KeySpecs& keys = command->keys;
-  if (write == nullptr || keys.first != 1 || keys.last != 1 || keys.are_scattered) {
+  const bool has_one_key = keys.first == 1 && (keys.last == 1 || words.size() == 2);
+  if (write == nullptr || !has_one_key || keys.are_scattered) {
     return error.error("ERR RAM.IN is for writes of one key; SELECT the table for others");
   }
   if (!arity_fits(*command, words)) return error.error(wrong_arity(*command));

@@ -146,7 +146,6 @@ bool add_collection(const RestoreCommands& restored, WriteCall& call) {
     WriteCall inner{.table = call.table, .words = words, .batch = call.batch, .clock = call.clock};
     std::string error;
     Reply reply(error, Version::k2);
-    if (find_command(words) == nullptr) return false;  // UNTIL-KINDS
     run_write(*find_command(words), inner, reply);
     if (inner.answer == nullptr) return false;
   }

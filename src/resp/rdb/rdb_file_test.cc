@@ -26,7 +26,8 @@ std::string read_all(const std::string& file) {
   Input input(file, UINT64_MAX);
   RecordedCommands commands;
   const Result<FileInfo> read = read_file(input, commands);
-  return read.ok() ? commands.text() : read.status().message();
+  if (!read.ok()) return read.status().message();
+  return read->bytes == file.size() ? commands.text() : "it is followed by other bytes";
 }
 
 TEST(RdbFile, ReadsTheTypesAndOpcodesOfOldServers) {

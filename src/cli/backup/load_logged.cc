@@ -1,4 +1,4 @@
-#include "cli/backup/load_newer.h"
+#include "cli/backup/load_logged.h"
 
 #include <algorithm>
 #include <cstddef>
@@ -11,7 +11,7 @@
 
 namespace ram::cli {
 namespace {
-namespace newer {
+namespace logged {
 
 using resp::Words;
 using Command = std::vector<std::string>;
@@ -94,29 +94,33 @@ std::optional<Translation> add_or_trim(Words words) {
   Command command = {std::string(words[0]), std::string(words[1])};
   Command trimming;
   std::string_view left_out;
-  bool is_newer = false;
+  bool differs = false;
   size_t at = 2;
   for (size_t size = 1; at < words.size(); at += size) {
     const std::string_view option = words[at];
     const size_t rest = words.size() - at;
     size = 1;
-    if (is_any(option, {"MAXLEN", "MINID", "LIMIT"}) && rest >= 2) {
+    if (is_word(option, "LIMIT") && rest >= 2 && trimming.size() == 3 && trimming[1] == "=") {
+      // A server logs approximate trimming as exact, with a LIMIT that only its own replay accepts.
+      differs = true;
+      size = 2;
+    } else if (is_any(option, {"MAXLEN", "MINID", "LIMIT"}) && rest >= 2) {
       size = rest >= 3 && is_any(words[at + 1], {"=", "~"}) ? 3 : 2;
       for (const std::string_view word : words.subspan(at, size)) trimming.emplace_back(word);
     } else if (is_word(option, "NOMKSTREAM")) {
       command.emplace_back(option);
     } else if (is_any(option, {"KEEPREF", "DELREF", "ACKED"})) {
-      is_newer = true;
+      differs = true;
       if (!is_word(option, "KEEPREF")) left_out = is_word(option, "ACKED") ? kAcked : kDelRef;
     } else if (is_any(option, {"IDMP", "IDMPAUTO"}) && rest > 3) {
-      is_newer = true;
+      differs = true;
       size = is_word(option, "IDMP") ? 3 : 2;
       if (left_out.empty()) left_out = resp::rdb::kProducerId;
     } else {
       break;
     }
   }
-  if (!is_newer) return std::nullopt;
+  if (!differs) return std::nullopt;
   if (left_out != kAcked) command.insert(command.end(), trimming.begin(), trimming.end());
   for (const std::string_view word : words.subspan(at)) command.emplace_back(word);
   Translation translation{.commands = {}, .left_out = left_out};
@@ -124,23 +128,27 @@ std::optional<Translation> add_or_trim(Words words) {
   return translation;
 }
 
-}  // namespace newer
+}  // namespace logged
 }  // namespace
 
-std::optional<Translation> translate_newer(resp::Words words, int64_t final_ms) {
+std::optional<Translation> translate_logged(resp::Words words, int64_t final_ms) {
   if (words.size() < 2) return std::nullopt;
   const auto is = [&words](std::string_view name) { return is_word(words[0], name); };
-  if (is("HSETEX")) return newer::set_fields(words);
-  if (is("HPEXPIREAT")) return newer::expire_fields(words, final_ms);
-  if (is("XADD") || is("XTRIM")) return newer::add_or_trim(words);
-  if (is("XDELEX") || is("XACKDEL")) return newer::delete_entries(words, is("XACKDEL"));
+  if (is("HSETEX")) return logged::set_fields(words);
+  if (is("HPEXPIREAT")) return logged::expire_fields(words, final_ms);
+  if (is("XADD") || is("XTRIM")) return logged::add_or_trim(words);
+  if (is("XDELEX") || is("XACKDEL")) return logged::delete_entries(words, is("XACKDEL"));
   if (is("RESTORE-ASKING")) {
-    return Translation{.commands = {newer::join({"RESTORE"}, words.subspan(1))}};
+    return Translation{.commands = {logged::join({"RESTORE"}, words.subspan(1))}};
+  }
+  if (is("FUNCTION") && is_word(words[1], "LOAD") && words.size() == 3) {
+    // It is no part of a transaction, so a resumed load may send it again.
+    return Translation{.commands = {logged::join({"FUNCTION", "LOAD", "REPLACE"}, words.last(1))}};
   }
   if (is("XIDMPRECORD")) return Translation{.commands = {}, .left_out = resp::rdb::kProducerId};
-  // These change only what ram does not have: TTLs of fields, the cached count of a HyperLogLog,
-  // and the limits of XADD IDMP.
-  if (is("HPERSIST") || is("PFCOUNT") || is("XCFGSET")) return Translation();
+  // These change no data that is loaded: TTLs of fields, the cached count of a HyperLogLog, the
+  // limits of XADD IDMP, and the script cache of Redis 6.2.
+  if (is("HPERSIST") || is("PFCOUNT") || is("XCFGSET") || is("SCRIPT")) return Translation();
   return std::nullopt;
 }
 

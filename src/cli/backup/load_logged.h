@@ -1,6 +1,6 @@
-// Translates the commands and options that Redis 7.4 and later, and Valkey, write into append-only
-// files and that ram lacks. A server logs a command only if it had an effect, so a condition in a
-// log has held, and can be dropped.
+// Translates what servers write into append-only files and ram would refuse: mostly commands and
+// options of Redis 7.4 and later, and of Valkey. A server logs a command only if it had an effect,
+// so a condition in a log has held, and can be dropped.
 //
 // Pure functions.
 #pragma once
@@ -28,6 +28,6 @@ struct Translation {
 
 // Empty if `words` need no translation, or have none. Fields whose deadline is before `final_ms`
 // are deleted; pass 0 if a later command may still extend that deadline.
-std::optional<Translation> translate_newer(resp::Words words, int64_t final_ms);
+std::optional<Translation> translate_logged(resp::Words words, int64_t final_ms);
 
 }  // namespace ram::cli
