@@ -52,7 +52,7 @@ LAYERS = {
     # What the tests of resp have in the place of a node: src/resp/testing/fake_*.
     "resp_fake": {"resp_fake", "api", "machine", "value", "store", "changes", "channels", "owners",
                   "tree", "base", "public"},
-    "http": {"http", "access", "resp", "net", "base", "public"},
+    "http": {"http", "access", "resp", "value", "net", "base", "public"},
     "server": {"server", "options", "resp", "access", "http", "tls", "base", "public"},
     "cli": {"cli", "server", "options", "resp", "access", "http", "tls", "base", "public"},
     "sim": {"sim", "node", "machine", "value", "store", "changes", "channels", "owners", "lease",

@@ -30,6 +30,8 @@ struct ServerOptions : NodeOptions {
   std::string http_listen;
   // HOST:PORT that the pages of other nodes link to; empty: derived from http_listen.
   std::string advertise_http;
+  // Lets other machines see keys and values on the web page.
+  bool http_data = false;
   // A file with passwords of the user `default` at this node, one on each line. Read again when it
   // changes. Empty: clients on this machine need no password, and others are refused.
   std::string password_file;

@@ -6,5 +6,7 @@
 namespace ram::http {
 
 extern const std::string_view kPage;
+// The same for data.html.
+extern const std::string_view kDataPage;
 
 }  // namespace ram::http

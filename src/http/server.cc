@@ -3,6 +3,8 @@
 #include <microhttpd.h>
 #include <sys/socket.h>
 
+#include <algorithm>
+#include <array>
 #include <cstdarg>
 #include <cstdio>
 #include <string>
@@ -31,6 +33,24 @@ std::string_view view(const char* text) {
 
 std::string_view header(MHD_Connection* connection, const char* name) {
   return view(MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name));
+}
+
+bool is_forwarded(MHD_Connection* connection) {
+  return std::ranges::any_of(
+      std::array{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Real-IP", "Via"},
+      [connection](const char* name) { return !header(connection, name).empty(); });
+}
+
+Query query_of(MHD_Connection* connection) {
+  const MHD_KeyValueIteratorN add = [](void* query, MHD_ValueKind, const char* name,
+                                       size_t name_bytes, const char* value, size_t value_bytes) {
+    static_cast<Query*>(query)->emplace(std::string_view(name, name_bytes),
+                                        std::string_view(value, value_bytes));
+    return MHD_YES;
+  };
+  Query query;
+  (void)MHD_get_connection_values_n(connection, MHD_GET_ARGUMENT_KIND, add, &query);
+  return query;
 }
 
 net::Endpoint peer_of(MHD_Connection* connection) {
@@ -118,7 +138,9 @@ MHD_Result Server::Door::answer(MHD_Connection* connection, const char* path, co
                                         .host = header(connection, "Host"),
                                         .authorization = header(connection, "Authorization"),
                                         .is_near = peer_of(connection).is_loopback(),
-                                        .address = peer_of(connection).text()}));
+                                        .address = peer_of(connection).text(),
+                                        .is_forwarded = is_forwarded(connection),
+                                        .query = query_of(connection)}));
 }
 
 void Server::Door::change(MHD_Connection* connection, MHD_ConnectionNotificationCode change) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "http/authorization.h"
+#include "http/data_view.h"
 #include "http/metrics.h"
 #include "http/overview.h"
 #include "http/page.h"
@@ -24,8 +25,11 @@ std::string host_of(std::string_view text) {
   return "";
 }
 
-Answer one_line(int code, std::string line) {
-  return {.code = code, .body = std::move(line) + "\n"};
+// A proxy on this machine makes remote requests arrive by loopback. Most proxies pass on the host
+// name or add a header.
+bool is_local(const Request& request) {
+  const net::Address host{.host = host_of(request.host), .port = 80};
+  return request.is_near && !request.is_forwarded && (request.host.empty() || host.is_loopback());
 }
 
 // The page's own style and script carry it; what else found its way into the page is not run.
@@ -39,11 +43,13 @@ std::string make_nonce() {
 }  // namespace
 
 Site::Site(Node& node, resp::Server& front, const SiteOptions& options)
-    : front_(front),
+    : node_(node),
+      front_(front),
       collector_(node, front),
       events_(EventLog::of(node)),
       users_(options.users),
-      insecure_(options.insecure) {
+      insecure_(options.insecure),
+      shares_data_(options.shares_data) {
   for (const std::string& host : options.hosts) hosts_.push_back(host_of(host));
   std::erase(hosts_, "");
 }
@@ -58,6 +64,8 @@ bool Site::is_own(std::string_view host) const {
 std::span<const Site::Page> Site::pages() {
   static constexpr Page kPages[] = {
       {"/", false, &Site::page},
+      {"/data", false, &Site::page},
+      {"/data.json", false, &Site::data},
       {"/metrics", false, &Site::metrics},
       {"/status.json", false, &Site::overview},
       {"/health", true, &Site::health},
@@ -66,10 +74,10 @@ std::span<const Site::Page> Site::pages() {
   return kPages;
 }
 
-Answer Site::page() {
+Answer Site::page(const Visit& visit) {
   constexpr std::string_view kPlace = "{nonce}";
   const std::string nonce = make_nonce();
-  std::string body(kPage);
+  std::string body(visit.request.path == "/" ? kPage : kDataPage);
   for (size_t at = 0; (at = body.find(kPlace, at)) != std::string::npos;) {
     body.replace(at, kPlace.size(), nonce);
   }
@@ -81,25 +89,34 @@ Answer Site::page() {
                            "'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"}}};
 }
 
-Answer Site::metrics() {
+Answer Site::data(const Visit& visit) {
+  if (!shares_data_ && !is_local(visit.request)) {
+    return one_line(403,
+                    "keys and values are shown only on this node's own machine, at a loopback "
+                    "address; start the node with --http-data to show them elsewhere");
+  }
+  return view_data(node_, *visit.user, users_->catalogue(), visit.request.query);
+}
+
+Answer Site::metrics(const Visit&) {
   const Result<std::shared_ptr<const StatusSnapshot>> snapshot = collector_.collect();
   if (!snapshot.ok()) return one_line(503, snapshot.status().message());
   return {.type = kMetricsType, .body = metrics_text(**snapshot)};
 }
 
-Answer Site::overview() {
+Answer Site::overview(const Visit&) {
   const Result<std::shared_ptr<const StatusSnapshot>> snapshot = collector_.collect();
   if (!snapshot.ok()) return one_line(503, snapshot.status().message());
   return {.type = "application/json", .body = overview_json(**snapshot, events_->latest())};
 }
 
-Answer Site::health() {
+Answer Site::health(const Visit&) {
   const Result<std::shared_ptr<const StatusSnapshot>> snapshot = collector_.collect();
   if (!snapshot.ok()) return one_line(503, "no answer");
   return one_line(200, std::string(state_name((*snapshot)->node.state)));
 }
 
-Answer Site::readiness() {
+Answer Site::readiness(const Visit&) {
   const Result<std::shared_ptr<const StatusSnapshot>> snapshot = collector_.collect();
   if (!snapshot.ok()) return one_line(503, "no answer");
   const NodeStatus& node = (*snapshot)->node;
@@ -107,11 +124,12 @@ Answer Site::readiness() {
   return one_line(serves ? 200 : 503, std::string(state_name(node.state)));
 }
 
-std::optional<Answer> Site::refuse_stranger(const Request& request) const {
+std::optional<Answer> Site::refuse_stranger(Visit& visit) const {
+  const Request& request = visit.request;
   std::optional<Login> login = read_authorization(request.authorization);
   if (login && login->name.empty()) login->name = access::kDefaultUser;
   const bool anybody = users_->lets_anybody_in();
-  std::shared_ptr<const access::User> user;
+  std::shared_ptr<const access::User>& user = visit.user;
   // While `default` needs no password, its name proves nothing.
   if (login && !(anybody && login->name == access::kDefaultUser)) {
     user = users_->log_in(login->name, login->password);
@@ -147,11 +165,12 @@ Answer Site::answer(const Request& request) {
     return answer;
   }
   const auto page = std::ranges::find(pages(), request.path, &Page::path);
+  Visit visit{request, nullptr};
   if (page == pages().end() || !page->is_for_anybody) {
-    if (std::optional<Answer> refusal = refuse_stranger(request)) return *std::move(refusal);
+    if (std::optional<Answer> refusal = refuse_stranger(visit)) return *std::move(refusal);
   }
-  if (page != pages().end()) return (this->*page->get)();
-  return one_line(404, "there are /, /metrics, /status.json, /health and /ready");
+  if (page != pages().end()) return (this->*page->get)(visit);
+  return one_line(404, "there are /, /data, /metrics, /status.json, /health and /ready");
 }
 
 }  // namespace ram::http

@@ -3,6 +3,7 @@
 //   /            the page                       /health   200: this node's threads answer
 //   /status.json what the page shows            /ready    200: it serves reads and writes
 //   /metrics     for Prometheus
+//   /data        the data view, and /data.json what it shows (data_view.h)
 //
 // Nothing here changes anything: GET and HEAD are all there is. /health and /ready tell everybody
 // the state, and no more. The rest is for who may run INFO, which says as much: a user with his
@@ -15,7 +16,6 @@
 // Thread-safe.
 #pragma once
 
-#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -24,7 +24,9 @@
 #include <vector>
 
 #include "access/users.h"
+#include "http/answer.h"
 #include "http/event_log.h"
+#include "http/query.h"
 #include "http/status_snapshot.h"
 #include "ram/node.h"
 #include "resp/server.h"
@@ -38,13 +40,8 @@ struct Request {
   std::string_view authorization;  // the header; empty: none
   bool is_near = true;             // from this machine
   std::string address;             // whose it is
-};
-
-struct Answer {
-  int code = 200;
-  std::string_view type = "text/plain; charset=utf-8";
-  std::string body;
-  std::map<std::string, std::string> headers;  // beside those that all have
+  bool is_forwarded = false;       // has a header that proxies add
+  Query query = {};
 };
 
 struct SiteOptions {
@@ -54,6 +51,8 @@ struct SiteOptions {
   std::shared_ptr<const access::Users> users;
   // Other machines may look, too, while nobody is asked for a password.
   bool insecure = false;
+  // Other machines may see keys and values, too.
+  bool shares_data = false;
 };
 
 class Site {
@@ -61,11 +60,17 @@ class Site {
   // Node and front outlive this, and the front is not stopped before.
   Site(Node& node, resp::Server& front, const SiteOptions& options);
 
+  // A request, and its user. Pages for anybody have no user.
+  struct Visit {
+    const Request& request;
+    std::shared_ptr<const access::User> user;
+  };
+
   // What there is.
   struct Page {
     std::string_view path;
     bool is_for_anybody;
-    Answer (Site::*get)();
+    Answer (Site::*get)(const Visit& visit);
   };
   static std::span<const Page> pages();
 
@@ -73,20 +78,23 @@ class Site {
   Answer answer(const Request& request);
 
  private:
-  Answer page();
-  Answer metrics();
-  Answer overview();
-  Answer health();
-  Answer readiness();
-  // Nothing: he may look.
-  std::optional<Answer> refuse_stranger(const Request& request) const;
+  Answer page(const Visit& visit);
+  Answer data(const Visit& visit);
+  Answer metrics(const Visit& visit);
+  Answer overview(const Visit& visit);
+  Answer health(const Visit& visit);
+  Answer readiness(const Visit& visit);
+  // Sets the visit's user, or returns the refusal.
+  std::optional<Answer> refuse_stranger(Visit& visit) const;
   bool is_own(std::string_view host) const;
 
+  Node& node_;
   resp::Server& front_;
   StatusCollector collector_;
   const std::shared_ptr<EventLog> events_;
   const std::shared_ptr<const access::Users> users_;
   const bool insecure_;
+  const bool shares_data_;
   std::vector<std::string> hosts_;
 };
 

@@ -104,6 +104,17 @@ TEST_F(SiteTest, IsForThisMachineWhileThereIsNoPassword) {
   EXPECT_EQ(open.answer(request).code, 200);
 }
 
+TEST_F(SiteTest, ShowsDataToOtherMachinesOnlyIfAskedTo) {
+  const Request request{.method = "GET", .path = "/data.json", .host = "", .is_near = false};
+  Site upgraded(*node_, *front_, {.users = users_, .insecure = true});
+  EXPECT_EQ(upgraded.answer(request).code, 403);
+  EXPECT_THAT(upgraded.answer(request).body, HasSubstr("--http-data"));
+  Site open(*node_, *front_, {.users = users_, .insecure = true, .shares_data = true});
+  EXPECT_EQ(open.answer(request).code, 200);
+  Site without_password(*node_, *front_, {.users = users_, .shares_data = true});
+  EXPECT_EQ(without_password.answer(request).code, 403);
+}
+
 // Every page that there is. A guest may read all data, and a friend may run INFO.
 TEST_F(SiteTest, TellsStrangersAndGuestsTheStateAlone) {
   Batch users;

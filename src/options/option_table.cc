@@ -146,6 +146,10 @@ constexpr OptionRow kRows[] = {
      "required: refuse nodes that do not authenticate. A cluster\n"
      "secret implies this",
      ""},
+    {"http-data", kSecurity, &ServeOptions::http_data, "",
+     "Show keys and values on the web page to other machines, too.\n"
+     "The page is not encrypted",
+     ""},
     {"insecure", kSecurity, &NodeOptions::insecure, "",
      "Trust everyone who can reach this node: peers and clients\n"
      "on other machines need no secret or password",

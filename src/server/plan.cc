@@ -113,7 +113,8 @@ http::ServerOptions page_of(const ServerOptions& options) {
       .listen = options.http_listen,
       .site = {.hosts = {options.http_listen, options.listen, options.advertise,
                          options.advertise_client, options.advertise_http, options.cluster_listen},
-               .insecure = options.insecure},
+               .insecure = options.insecure,
+               .shares_data = options.http_data},
       .advertise = options.advertise_http};
 }
 
