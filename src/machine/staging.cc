@@ -236,6 +236,16 @@ void Staging::clear_all(Revision revision, ChangeSink* sink) {
   for (Tables::Table* const table : all) clear(*table, revision, sink);
 }
 
+[[gnu::always_inline]] inline void Staging::put(Tables::Table& table, const Item& item,
+                                                Revision revision) {
+  const value::Cell& cell = item.cell;
+  if (!cell.is_tree()) {
+    return tables_.put(table, item.key, item.base, cell.value(), revision, cell.type(), cell.end());
+  }
+  tree::Draft& draft = cell.draft() != nullptr ? *cell.draft() : work_.drafts().open(cell.tree());
+  tables_.put(table, item.key, item.base, draft, revision, cell.type(), cell.end());
+}
+
 void Staging::apply(Revision revision, ChangeSink* sink) {
   RAM_CHECK(std::exchange(changes_, false));
   if (all_cleared_at_ != 0) clear_all(revision, sink);
@@ -260,15 +270,6 @@ void Staging::apply(Revision revision, ChangeSink* sink) {
     }
   }
   if (!tables_.empty_stay()) drop_emptied();
-}
-
-void Staging::put(Tables::Table& table, const Item& item, Revision revision) {
-  const value::Cell& cell = item.cell;
-  if (!cell.is_tree()) {
-    return tables_.put(table, item.key, item.base, cell.value(), revision, cell.type(), cell.end());
-  }
-  tree::Draft& draft = cell.draft() != nullptr ? *cell.draft() : work_.drafts().open(cell.tree());
-  tables_.put(table, item.key, item.base, draft, revision, cell.type(), cell.end());
 }
 
 void Staging::note_owner(const Item& item, Revision revision) {

@@ -33,7 +33,7 @@ uint64_t share_of(const Tables::Table& table, const store::Entry& entry) {
   return entry.large() == nullptr ? sum_up(table, entry) : entry.large()->share;
 }
 
-uint64_t bytes_of(const store::Entry& entry) {
+[[gnu::always_inline]] inline uint64_t bytes_of(const store::Entry& entry) {
   return entry.key().size() + (entry.is_tree() ? entry.tree().bytes() : entry.value().size());
 }
 
@@ -68,8 +68,10 @@ Tables::Table& Tables::make(std::string_view name) {
 }
 
 template <class Value>
-void Tables::write(Table& table, store::Key key, const store::Entry* old, Value& value,
-                   Revision revision, uint8_t type, const std::optional<End>& end) {
+[[gnu::always_inline]] inline void Tables::write(Table& table, store::Key key,
+                                                 const store::Entry* old, Value& value,
+                                                 Revision revision, uint8_t type,
+                                                 const std::optional<End>& end) {
   const uint64_t gone = old == nullptr ? 0 : share_of(table, *old);
   const uint64_t less = old == nullptr ? 0 : bytes_of(*old);
   if (old == nullptr) ++entries_;

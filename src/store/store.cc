@@ -29,8 +29,10 @@ const Entry* Store::find(const Table& table, Key key) const {
   return table.root().index.find(key, Revision(std::numeric_limits<uint64_t>::max()));
 }
 
-const Entry& Store::put(Table& table, Key key, std::string_view value, Revision revision,
-                        uint8_t type, const std::optional<End>& end) {
+// Flattened for tests/cost, "apply a SET".
+[[gnu::flatten]] const Entry& Store::put(Table& table, Key key, std::string_view value,
+                                         Revision revision, uint8_t type,
+                                         const std::optional<End>& end) {
   RAM_CHECK(value.size() <= std::numeric_limits<uint32_t>::max());
   const Entry& entry = add(table, key.hash, {key.bytes, value, revision, type, end});
   wrote(table, revision);

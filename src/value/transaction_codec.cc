@@ -177,7 +177,8 @@ Level encode(std::string& section, const Condition& condition) {
   return std::max(row.since, level_of_table(condition.table));
 }
 
-Level encode(std::string& section, const Operation& operation, size_t room) {
+// Flattened, like complete_transaction(), for tests/cost, "encode a SET".
+[[gnu::flatten]] Level encode(std::string& section, const Operation& operation, size_t room) {
   const OperationRow& row = row_of(operation.kind);
   RAM_CHECK(names_table(operation.kind) || operation.table.empty());
   section.reserve(std::max(section.size(), room) + kPartHeadBytes + operation.table.size() +
@@ -244,8 +245,9 @@ std::string encode_transaction(size_t conditions, std::string_view condition_sec
   return bytes;
 }
 
-void complete_transaction(size_t conditions, std::string_view condition_section, size_t operations,
-                          HeadroomBuffer& operation_section, Level level) {
+[[gnu::flatten]] void complete_transaction(size_t conditions, std::string_view condition_section,
+                                           size_t operations, HeadroomBuffer& operation_section,
+                                           Level level) {
   std::string front;
   put_front(front, conditions, condition_section, operations, level);
   operation_section.put_in_front(front);

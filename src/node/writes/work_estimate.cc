@@ -31,8 +31,8 @@ size_t work_of_operation(const store::Store& store, const value::Operation& oper
 }  // namespace
 
 size_t estimate_work(const store::Store& store, std::string_view transaction) {
+  if (value::level_of(transaction) < kLevelTwo) return 0;
   value::TransactionReader reader(transaction);
-  if (reader.level() < kLevelTwo) return 0;
   size_t work = 0;
   for (value::Operation operation; reader.next(operation);) {
     work += work_of_operation(store, operation);

@@ -21,7 +21,20 @@ Batch& add_capture(Batch& batch, std::string_view table, std::string_view key, u
   return Detail::add(batch, {.kind = value::kCapture, .flags = flags, .table = table, .key = key});
 }
 
-// False if a tree was captured, and this node has received a snapshot instead of the log entry.
+bool has_kinds(const Node& node) {
+  return Level{Detail::level(node.moment())} >= kLevelTwo;
+}
+
+// For these the operation `get` is enough, which costs less. Its failure says that the key holds a
+// collection.
+bool reads_one_string(const Deferred& read) {
+  const Command& command = read.command();
+  return (command.group == Group::kString || command.group == Group::kBitmap) &&
+         count_keys(command, read.words()) == 1;
+}
+
+// False if a tree was captured, and this node has received a snapshot instead of the log entry. Or
+// if the level rose after capture() chose `get`, and that has met a collection.
 bool is_readable(const BatchResult& step) {
   return step.outcome == Outcome::kApplied &&
          std::ranges::all_of(step.answers, [](const Answer& answer) {
@@ -29,14 +42,25 @@ bool is_readable(const BatchResult& step) {
          });
 }
 
+// Stands for the answer of a `get` that has failed.
+const Answer& some_collection() {
+  static const Answer answer{.value = std::string(), .number = static_cast<int64_t>(Kind::kHash)};
+  return answer;
+}
+
 }  // namespace
 
-bool is_worth_capturing(const Deferred& read, const Moment& now) {
+bool may_capture_tree(const Deferred& read) {
+  const Capture what = read.command().capture;
+  return (what == Capture::kValue || what == Capture::kSmallValue) && !reads_one_string(read);
+}
+
+bool is_worth_capturing(const Deferred& read, const Node& node) {
   const Command& command = read.command();
   if (!command.keys.any() || command.capture == Capture::kNothing) return false;
-  const bool copies_for_kind =
-      command.capture == Capture::kKind && Level{Detail::level(now)} < kLevelTwo;
+  const bool copies_for_kind = command.capture == Capture::kKind && !has_kinds(node);
   if (command.capture != Capture::kSmallValue && !copies_for_kind) return true;
+  const Moment now = node.moment();
   size_t bytes = 0;
   for_each_key(command, read.words(), [&](std::string_view key) {
     const View found = now.find(read.table(), key);
@@ -45,19 +69,18 @@ bool is_worth_capturing(const Deferred& read, const Moment& now) {
   return bytes <= kSmallCaptureBytesMax;
 }
 
-void capture(const Deferred& read, const Moment& now, Batch& batch) {
-  // `get` answers like a capture of a string. It fails on a collection, which can only happen if
-  // the level rises before the entry is applied.
-  const bool has_kinds = Level{Detail::level(now)} >= kLevelTwo;
+void capture(const Deferred& read, const Node& node, Batch& batch) {
+  // `get` answers like the capture of a string.
+  const bool is_get = reads_one_string(read) || !has_kinds(node);
   for_each_key(read.command(), read.words(), [&](std::string_view key) {
     switch (read.command().capture) {
       case Capture::kValue:
       case Capture::kSmallValue:
-        has_kinds ? add_capture(batch, read.table(), key, 0) : batch.get(read.table(), key);
+        is_get ? batch.get(read.table(), key) : add_capture(batch, read.table(), key, 0);
         break;
       case Capture::kKind:
-        has_kinds ? add_capture(batch, read.table(), key, value::kCaptureOnlyKind)
-                  : batch.get(read.table(), key);
+        is_get ? batch.get(read.table(), key)
+               : add_capture(batch, read.table(), key, value::kCaptureOnlyKind);
         break;
       case Capture::kTtl:
         batch.time_left(read.table(), key);
@@ -73,7 +96,7 @@ void capture(const Deferred& read, const Moment& now, Batch& batch) {
 
 bool reply_from_capture(const Deferred& read, const BatchResult& step, const AttemptLimits& limits,
                         Progress& progress, Lookups& lookups, Reply& reply) {
-  if (progress.position == 0 && !is_readable(step)) {
+  if (progress.position == 0 && !reads_one_string(read) && !is_readable(step)) {
     reply.error(
         "ERR the transaction was applied, but this node could not keep the collection that this "
         "command reads, because it was catching up; read the key again");
@@ -84,6 +107,7 @@ bool reply_from_capture(const Deferred& read, const BatchResult& step, const Att
   Captured captured{.what = command.capture,
                     .keys = keys_of(command, read.words(), storage),
                     .answers = step.answers};
+  if (step.outcome == Outcome::kWrongKind) captured.answers = {&some_collection(), 1};
   RAM_CHECK(captured.answers.size() == captured.keys.size());
   ReadCall call{.moment = nullptr,
                 .captured = &captured,

@@ -10,7 +10,7 @@
 #include <string_view>
 
 #include "ram/batch.h"
-#include "ram/moment.h"
+#include "ram/node.h"
 #include "resp/exec/on_attempt.h"
 #include "resp/exec/transaction.h"
 #include "resp/protocol/reply.h"
@@ -18,11 +18,14 @@
 
 namespace ram::resp {
 
-// Whether a Read can be captured, and should be. `now` tells how large its strings are.
-bool is_worth_capturing(const Deferred& read, const Moment& now);
+// Whether a Read can be captured, and should be. `node` tells how large its strings are now.
+bool is_worth_capturing(const Deferred& read, const Node& node);
 
-// Adds an operation for each key to the current step of `batch`. `now` tells the cluster level.
-void capture(const Deferred& read, const Moment& now, Batch& batch);
+// Whether the caller needs that Moment for this read.
+bool may_capture_tree(const Deferred& read);
+
+// Adds an operation for each key to the current step of `batch`.
+void capture(const Deferred& read, const Node& node, Batch& batch);
 
 // Runs the handler on the result of that step. Returns false after a slice of a long read; call it
 // again with the same `progress`. The reply is `reply`, followed by the pieces of `progress`.

@@ -91,11 +91,11 @@ void Executor::on_watch_failed() {
 // Returns false if a command does not fit this plan, or if there is nothing to commit.
 bool Executor::try_logged() {
   const std::vector<Deferred>& commands = transaction_->commands;
-  std::unique_ptr<Moment> now;
+  bool keeps_trees = false;
   const bool fits = std::ranges::all_of(commands, [&](const Deferred& one) {
     if (!one.command().is<ReadHandler>()) return !one.command().is<UpdateHandler>();
-    if (now == nullptr) now.reset(new Moment(context_.node.moment()));  // it cannot be moved
-    return is_worth_capturing(one, *now);
+    keeps_trees = keeps_trees || may_capture_tree(one);
+    return is_worth_capturing(one, context_.node);
   });
   if (!fits) return false;
   replies_.reset(commands.size());
@@ -109,7 +109,7 @@ bool Executor::try_logged() {
     const size_t step = batch.steps();
     batch.step();
     if (one.command().is<ReadHandler>()) {
-      capture(one, *now, batch);
+      capture(one, context_.node, batch);
       steps_.push_back({.command = i, .step = step, .answer = nullptr});
       continue;
     }
@@ -130,8 +130,10 @@ bool Executor::try_logged() {
       steps_.push_back({.command = i, .step = step, .answer = call.answer});
   }
   if (batch.edits() == 0) return false;
-  if (now != nullptr) Detail::keep_long(*now);
-  before_commit_ = std::move(now);
+  if (keeps_trees) {
+    before_commit_.reset(new Moment(context_.node.moment()));  // make_unique would need a move
+    Detail::keep_long(*before_commit_);
+  }
   port_.commit(std::move(batch), transaction_->bytes);
   stage_ = Stage::kLogged;
   return true;
