@@ -136,7 +136,9 @@ Status BootstrapSink::flush() {
   if (!failure_.ok() || commands_ == 0) return failure_;
   const Result<BatchResult> result = commit_(batch_);
   if (!result.ok()) return result.status();
-  if (const Result<bool> applied = advance(); !applied.ok()) return applied.status();
+  const Result<bool> applied = advance();
+  if (!applied.ok()) return applied.status();
+  if (!*applied) return Status::invalid("the cluster has refused a part of it");
   // There are no answers if the transaction had applied before it was sent again.
   for (const Step& step : std::exchange(steps_, {})) {
     if (step.index >= result->steps.size()) break;
@@ -160,11 +162,13 @@ Status BootstrapSink::update(const resp::Command& command, std::string_view tabl
   CallTime time;
   for (;;) {
     Batch batch;
+    bool guards_hold = false;
     {
       Attempt attempt = node_.attempt();
       const Result<BatchResult> guards = attempt.apply(guarded());
       if (!guards.ok()) return guards.status();
-      if (guards->outcome == Outcome::kApplied) {
+      guards_hold = guards->outcome == Outcome::kApplied;
+      if (guards_hold) {
         resp::UpdateCall call{.attempt = attempt, .table = table, .words = words, .clock = clock};
         const std::string reply = bootstrap_sink::run_update(command, call);
         if (Status ran = bootstrap_sink::status_of(command, reply); !ran.ok()) return ran;
@@ -172,8 +176,10 @@ Status BootstrapSink::update(const resp::Command& command, std::string_view tabl
         batch = removals ? std::move(*removals) : attempt.batch();
       }
     }
-    if (const Result<BatchResult> result = commit_(batch); !result.ok()) return result.status();
-    time.is_current = true;
+    if (guards_hold) {
+      if (const Result<BatchResult> result = commit_(batch); !result.ok()) return result.status();
+      time.is_current = true;
+    }
     const Result<bool> applied = advance();
     if (!applied.ok() || *applied) return applied.status();
   }

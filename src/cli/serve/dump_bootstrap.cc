@@ -35,7 +35,7 @@ uint64_t count_keys(Node& node) {
     if (!is_system_table(name)) tables.emplace_back(name);
   });
   uint64_t keys = 0;
-  for (const std::string& table : tables) keys += now.known_size(table).value_or(0);
+  for (const std::string& table : tables) keys += now.size(table);
   return keys;
 }
 

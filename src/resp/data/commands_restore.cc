@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "base/limits.h"
 #include "resp/data/edits.h"
 #include "resp/data/expiry_args.h"
 #include "resp/protocol/words.h"
@@ -113,11 +112,6 @@ class RestoreCommands final : public rdb::CommandSink {
     if (words[0] == "HPEXPIREAT") {
       return refuse("ERR ram has no TTLs on hash fields; remove them with HPERSIST before DUMP");
     }
-    for (const std::string_view word : words) bytes_ += word.size() + 1;
-    if (bytes_ > kTransactionBytesMax) {
-      return refuse("ERR the value is too large for one transaction, which can have " +
-                    std::to_string(kTransactionBytesMax) + " bytes; copy it with ram load");
-    }
     commands.emplace_back(words.begin(), words.end());
   }
   void left_out(std::string_view what) override {
@@ -132,8 +126,6 @@ class RestoreCommands final : public rdb::CommandSink {
   void refuse(std::string_view why) {
     if (refusal.empty()) refusal = why;
   }
-
-  size_t bytes_ = 0;
 };
 
 // Adds the commands to the call's batch, with one keyspace event for all. Returns false if one of

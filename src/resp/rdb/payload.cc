@@ -32,9 +32,33 @@ std::optional<Unsealed> unseal(std::string_view payload) {
 
 Status failure_of(const Input& input) {
   if (input.status().code() != Code::kOverloaded) return Status::invalid("Bad data format");
-  return Status::invalid("the payload expands to more than " + std::to_string(kExpandedBytesMax) +
-                         " bytes");
+  return Status::invalid("the payload is too large for one transaction, which can have " +
+                         std::to_string(kTransactionBytesMax) + " bytes and " +
+                         std::to_string(kTransactionParts) + " parts; copy it with ram load");
 }
+
+// Stops the input once its commands are certainly too much for one transaction. A small compressed
+// payload can stand for millions of elements.
+class BoundedCommands final : public CommandSink {
+ public:
+  BoundedCommands(Input& input, CommandSink& sink) : input_(input), sink_(sink) {}
+
+  void command(std::span<const std::string_view> words) override {
+    words_ += words.size();
+    for (const std::string_view word : words) bytes_ += word.size();
+    if (words_ > 2 * kTransactionParts || bytes_ > kTransactionBytesMax) {
+      input_.fail(Status::overloaded("too many commands"));
+    }
+    if (input_.ok()) sink_.command(words);
+  }
+  void left_out(std::string_view what) override { sink_.left_out(what); }
+
+ private:
+  Input& input_;
+  CommandSink& sink_;
+  size_t words_ = 0;
+  size_t bytes_ = 0;
+};
 
 }  // namespace
 
@@ -59,7 +83,8 @@ Status read_payload(std::string_view payload, std::string_view key, CommandSink&
   if (!is_known_type(type, unsealed->vendor)) {
     return Status::invalid("ram does not know the payload's type " + std::to_string(type));
   }
-  KeyCommands commands(sink);
+  BoundedCommands bounded(input, sink);
+  KeyCommands commands(bounded);
   read_value(input, type, key, std::nullopt, commands);
   return input.ok() ? Status() : failure_of(input);
 }

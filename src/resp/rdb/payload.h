@@ -23,7 +23,8 @@ void seal(std::string& bytes, uint16_t version = kVersionOfRedis7);
 
 std::string string_payload(std::string_view value);
 // Turns the payload of any version into the commands that create `key`, without a TTL. After an
-// error, the commands so far must be discarded.
+// error, the commands so far must be discarded. A payload that is far too large for
+// one transaction is an error too.
 Status read_payload(std::string_view payload, std::string_view key, CommandSink& sink);
 
 // `sources` are those of function libraries.

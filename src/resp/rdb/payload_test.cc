@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "resp/rdb/payload_writer.h"
+#include "resp/rdb/rdb_output.h"
 #include "resp/rdb/testing/recorded_commands.h"
 
 namespace ram::resp::rdb {
@@ -67,6 +68,17 @@ TEST(RdbPayload, SaysWhatIsWrong) {
   // Nothing is made room for before it is known to be allowed.
   EXPECT_EQ(restored(sealed("\0\xc3\x01\x80\xff\xff\xff\xff\x20"s)),
             "left out: " + std::string(kTooLarge) + "\n");
+}
+
+TEST(RdbPayload, ASmallPayloadCannotStandForUnboundedWork) {
+  constexpr size_t kElements = 400'000;
+  std::string listpack;
+  append_little_endian(listpack, 2 * kElements + 7, 4);
+  listpack.append("\xff\xff").append(2 * kElements, '\1').push_back('\xff');
+  std::string list = "\x12\x06";
+  for (int node = 0; node < 6; ++node) append_string(list += '\2', listpack);
+  EXPECT_LT(list.size(), 100'000U);
+  EXPECT_TRUE(restored(sealed(list)).starts_with("the payload is too large for one transaction"));
 }
 
 TEST(RdbPayload, AStreamComesBackWithItsGroups) {
