@@ -7,24 +7,32 @@
 #include "value/list.h"
 #include "value/set.h"
 #include "value/sorted_set.h"
+#include "value/stream.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {
 namespace {
 
-size_t work_of_operation(const store::Store& store, const value::Operation& operation) {
+// The most elements that the operation examines or answers; 0 if they are too few to matter.
+uint64_t elements_at_most(const value::Operation& operation) {
   const value::OperationKind kind = operation.kind;
-  const bool searches = kind == value::kListRemove || kind == value::kListInsert;
-  const bool pops =
-      kind == value::kListPop || kind == value::kSetPop || kind == value::kSortedSetPop;
-  if (!searches && !(pops && operation.delta > 1)) return 0;
+  if (kind == value::kListRemove || kind == value::kListInsert) return UINT64_MAX;
+  if (kind == value::kStreamClaim) return operation.count;
+  if (kind == value::kStreamAutoClaim) return value::kStreamDeliveryEntriesMax;
+  const bool has_count = kind == value::kListPop || kind == value::kSetPop ||
+                         kind == value::kSortedSetPop || kind == value::kStreamDeliver;
+  return has_count && operation.delta > 1 ? static_cast<uint64_t>(operation.delta) : 0;
+}
+
+size_t work_of_operation(const store::Store& store, const value::Operation& operation) {
+  const uint64_t most = elements_at_most(operation);
+  if (most == 0) return 0;
   const store::Table* const table = store.find_table(operation.table);
   const store::Entry* const entry =
       table == nullptr ? nullptr : store.find(*table, store.key(operation.key));
   if (entry == nullptr || !entry->is_tree()) return 0;
   const tree::Version tree = entry->tree();
-  const uint64_t elements =
-      searches ? tree.count() : std::min(tree.count(), static_cast<uint64_t>(operation.delta));
+  const uint64_t elements = std::min(tree.count(), most);
   return elements * std::max<uint64_t>(value::Work::kElementBytes, tree.bytes() / tree.count());
 }
 
