@@ -217,6 +217,11 @@ class Blocking(SharedCluster):
         self.assertEqual(len(second.reply()[0][1]), 4)
         self.assertEqual([self.call("XPENDING", "s", name)[0] for name in ("g", "second")], [3, 0])
 
+    def test_a_key_that_is_named_twice_is_read_twice(self):
+        self.fill(3)
+        read = self.call(*new_entries("a", "COUNT", 1, "BLOCK", 0, keys="ss"))
+        self.assertEqual([ids_of(entries) for _, entries in read], [[b"1-0"], [b"2-0"]])
+
     def test_a_consumer_is_woken_when_its_group_is_set_back(self):
         self.fill(1)
         self.call("XGROUP", "SETID", "s", "g", "$")

@@ -151,6 +151,7 @@ class Upgrade(clients.Checks, unittest.TestCase):
 
     def check_collections_are_refused(self, node):
         self.assertIn("needs ram", refusal(node, "HSET", "hash", "field", 1))
+        self.assertIn("needs ram", refusal(node, "XADD", "stream", "*", "field", 1))
         self.assertIn("needs ram", refusal(node, "EVAL", "redis.call('HSET', 'hash', 'f', 1)", 0))
         with node.connect() as client:
             reads = [("TYPE", "shop:a"), ("GET", "shop:a"), ("HGET", "hash", "field")]

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -132,7 +133,11 @@ class WaitingGroupRead final : public BlockingCommand {
     return view && group ? view->entries_after(group->last_delivered).count : kFails;
   }
 
-  Batch take(const Moment&, Words keys) override {
+  Batch take(const Moment&, Words offered) override {
+    // A key is offered once, but it is read as often as the request names it.
+    const std::set<string_view> is_offered(offered.begin(), offered.end());
+    std::vector<string_view> keys(keys_.begin(), keys_.end());
+    std::erase_if(keys, [&is_offered](string_view key) { return !is_offered.contains(key); });
     const std::vector<string_view> ids(keys.size(), ">");
     Batch batch;
     add_group_read(batch, table_,
