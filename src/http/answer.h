@@ -4,7 +4,6 @@
 #include <map>
 #include <string>
 #include <string_view>
-#include <utility>
 
 namespace ram::http {
 
@@ -15,8 +14,10 @@ struct Answer {
   std::map<std::string, std::string> headers;  // beside those that all have
 };
 
-inline Answer one_line(int code, std::string line) {
-  return {.code = code, .body = std::move(line) + "\n"};
+inline Answer one_line(int code, std::string_view line) {
+  Answer answer{.code = code};
+  answer.body.append(line).push_back('\n');
+  return answer;
 }
 
 }  // namespace ram::http

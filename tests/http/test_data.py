@@ -15,6 +15,8 @@ from support import get, nodes, port_of
 PICTURES = pathlib.Path(os.environ.get("RAM_BUILD_DIR", "build/release"), "page")
 MARKUP = b"<img src=x onerror=alert(1)><u>&amp;"
 ODD_KEY = b"odd \x00\xff+%41&=#?\xc3\xa9\xe2\x80\xae"
+FILL_A_TABLE = """redis.call('SELECT', '<u>many')
+for i = 0, 999 do redis.call('SET', string.format('k:%03d', i), 'v') end"""
 LONG = bytes(range(256)) * 150
 
 
@@ -36,8 +38,7 @@ class WithData(unittest.TestCase):
                         ("RPUSH", "jobs", *(f"job {i}" for i in range(250))),
                         ("XADD", "events", "1-1", "what", "start", "who", "Ada"),
                         ("XGROUP", "CREATE", "events", "readers", "0"),
-                        ("RAM.IN", "<u>many", "MSET",
-                         *(word for i in range(1000) for word in (f"k:{i:03}", "v")))):
+                        ("EVAL", FILL_A_TABLE, "0")):
             cls.node.ask(*command)
 
 

@@ -6,7 +6,6 @@
 
 #include <chrono>
 #include <cstddef>
-#include <optional>
 
 #include "base/clock.h"
 
@@ -20,8 +19,8 @@ class TurnTimer {
   bool is_over() {
     if (++commands_ % kCommandsPerLook != 0) return false;
     const Instant now = clock_.now();
-    if (!end_) end_ = now + kTurnMax;
-    return now > *end_;
+    if (commands_ == kCommandsPerLook) end_ = now + kTurnMax;
+    return now > end_;
   }
 
  private:
@@ -30,7 +29,7 @@ class TurnTimer {
 
   const Clock& clock_;
   size_t commands_ = 0;
-  std::optional<Instant> end_;
+  Instant end_;
 };
 
 }  // namespace ram::resp
