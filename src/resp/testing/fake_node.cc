@@ -1,5 +1,6 @@
 #include "resp/testing/fake_node.h"
 
+#include <future>
 #include <iterator>
 #include <utility>
 
@@ -275,6 +276,20 @@ void Node::digest(Callback<Result<Digest>> callback) const {
 
 void Node::tables(Callback<Result<std::vector<TableInfo>>> callback) const {
   look(inside_->fake, std::move(callback), [](FakeNode& fake) { return fake.cluster().tables(); });
+}
+
+// The blocking forms need a fake node that serves.
+Result<std::vector<TableInfo>> Node::tables() const {
+  std::promise<Result<std::vector<TableInfo>>> answer;
+  std::future<Result<std::vector<TableInfo>>> answered = answer.get_future();
+  tables([&answer](const Result<std::vector<TableInfo>>& all) { answer.set_value(all); });
+  return answered.get();
+}
+Status Node::fence(ReadOptions options) {
+  std::promise<Status> answer;
+  std::future<Status> answered = answer.get_future();
+  fence(options, [&answer](const Status& status) { answer.set_value(status); });
+  return answered.get();
 }
 
 void Node::wait_for_copies(size_t, std::chrono::nanoseconds,
