@@ -28,7 +28,7 @@ def script(name):
 class Measures(unittest.TestCase):
     def test_compare_has_a_row_for_each_load_and_draws_it(self):
         compare = script("compare")
-        compare.LOADS = {100: [Load("GET", READ), Load("SET", WRITE, pipeline=16)]}
+        compare.LOADS = [Load("GET", READ), Load("SET", WRITE, pipeline=16)]
         compare.ASKED_FOR = 100
         with nodes.Nodes() as all_nodes:
             ram, = peers.start(["ram"], [nodes.BINARY], all_nodes, BENCH)

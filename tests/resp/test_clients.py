@@ -40,7 +40,7 @@ class Clients(unittest.TestCase):
         self.assertEqual(self.cli("--scan", "--pattern", "c*"), "color\n")
         self.assertIn("redis_mode:standalone", self.cli("INFO", "server"))
         self.assertIn("state\nok\n", self.cli("RAM.STATUS"))
-        self.assertIn("SET key value [NX|XX] [GET] [EX seconds|PX milliseconds|", self.help("set"))
+        self.assertIn("IFDNE digest] [GET] [EX seconds|PX milliseconds|", self.help("set"))
         self.assertIn("Biggest string found", self.cli("--bigkeys"))
 
     def test_redis_cli_pipe(self):
