@@ -131,8 +131,13 @@ class SharedCluster(BlockingCase):
         before = self.node.status()["revision"]
         self.leader.pause()
         try:
-            self.block(self.node, "BLMPOP", 0, 1, "q", "LEFT", "COUNT", 2).close()
-            self.block(self.node, "BZPOPMIN", "z", 0).close()
+            clients = [self.block(self.node, "BLMPOP", 0, 1, "q", "LEFT", "COUNT", 2),
+                       self.block(self.node, "BZPOPMIN", "z", 0)]
+            # A client that leaves before the node's next pass has no pop. Each status takes a pass.
+            for _ in range(2):
+                self.assertEqual(self.node.status()["revision"], before)
+            for client in clients:
+                client.close()
             wait_until(lambda: blocked_clients(self.node) == 0, "the clients have gone")
         finally:
             self.leader.resume()
