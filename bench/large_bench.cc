@@ -19,7 +19,6 @@
 #include <cstdlib>
 #include <ctime>
 #include <functional>
-#include <future>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -28,6 +27,7 @@
 #include <vector>
 
 #include "base/random.h"
+#include "bench/probe.h"
 #include "cli/client/resp_client.h"
 #include "ram/node.h"
 #include "resp/server.h"
@@ -35,70 +35,11 @@
 namespace {
 
 using namespace std::chrono_literals;
+using namespace ram::bench;
 using Steady = std::chrono::steady_clock;
 
-constexpr double kStepMsMax = 20;
 constexpr uint64_t kElementsAtOnce = 1'000;
 constexpr uint64_t kEditsAtOnce = 20;  // each millisecond
-
-template <class T>
-T checked(ram::Result<T> result) {
-  if (result.ok()) return std::move(*result);
-  std::fprintf(stderr, "bench_large: %s\n", result.status().message().c_str());
-  std::_Exit(2);
-}
-
-double now_ms(clockid_t clock) {
-  timespec time{};
-  clock_gettime(clock, &time);
-  return static_cast<double>(time.tv_sec) * 1e3 + static_cast<double>(time.tv_nsec) / 1e6;
-}
-
-struct Longest {
-  double cpu_ms = 0;
-  double wall_ms = 0;
-};
-
-// Asks the node's loop for a callback, and from there for the next one.
-class Probe {
- public:
-  explicit Probe(ram::Node& node) : node_(node) { ask(); }
-
-  Longest finish() {
-    is_over_ = true;
-    return future_.get();
-  }
-
- private:
-  void ask() {
-    node_.members([this](const auto&) { on_pass(); });
-  }
-  void on_pass() {
-    const Longest now{now_ms(CLOCK_THREAD_CPUTIME_ID), now_ms(CLOCK_MONOTONIC)};
-    if (last_.wall_ms > 0) {
-      longest_.cpu_ms = std::max(longest_.cpu_ms, now.cpu_ms - last_.cpu_ms);
-      longest_.wall_ms = std::max(longest_.wall_ms, now.wall_ms - last_.wall_ms);
-    }
-    last_ = now;
-    // The promise is moved out, since this may be gone as soon as it is set.
-    is_over_ ? std::promise<Longest>(std::move(result_)).set_value(longest_) : ask();
-  }
-
-  ram::Node& node_;
-  std::atomic<bool> is_over_{false};
-  std::promise<Longest> result_;
-  std::future<Longest> future_ = result_.get_future();
-  Longest last_;
-  Longest longest_;
-};
-
-std::unique_ptr<ram::Node> start_node(std::vector<std::string> join) {
-  ram::NodeOptions options;
-  options.cluster_listen = "127.0.0.1:0";
-  options.log_from = ram::Severity::kError;
-  options.join = std::move(join);
-  return checked(ram::Node::start(options));
-}
 
 uint64_t memory_of(const ram::Node& node) {
   return checked(node.status()).memory_bytes;

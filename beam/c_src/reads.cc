@@ -44,8 +44,8 @@ Term decode_value(ErlNifEnv* env, std::string_view value) {
   return make_tuple(env, atoms.stored, make_binary(env, value));
 }
 
-bool is_too_large_here(std::string_view value) {
-  return value.size() > kInlineCopyBytesMax && on_normal_scheduler();
+bool is_too_large_here(const View& string) {
+  return string.bytes() > kInlineCopyBytesMax && on_normal_scheduler();
 }
 
 }  // namespace
@@ -68,8 +68,8 @@ Term fetch(ErlNifEnv* env, const Term* arguments) {
   const View found = moment.find(table, encoder.key());
   if (!found.exists()) return atoms.error;
   if (found.kind() != Kind::kString) return atoms.wait;  // read() has the error
+  if (is_too_large_here(found)) return atoms.wait;
   const std::string_view value = found.string();
-  if (is_too_large_here(value)) return atoms.wait;
   charge(env, value.size() / kCopyBytesPerPercent);
   return decode_value(env, value);
 }
@@ -87,8 +87,8 @@ Term read(ErlNifEnv* env, const Term* arguments) {
                         Status::invalid("the key holds a " + std::string(kind_name(found.kind())) +
                                         ", which only a Redis client can read"));
   }
+  if (is_too_large_here(found)) return restart_dirty<read>(env, "read", 3, arguments);
   const std::string_view value = found.string();
-  if (is_too_large_here(value)) return restart_dirty<read>(env, "read", 3, arguments);
   charge(env, (key.size() + value.size()) / kCopyBytesPerPercent);
   return make_tuple(env, found.exists() ? make_binary(env, value) : atoms.none,
                     enif_make_uint64(env, moment.last_change(table, key)));

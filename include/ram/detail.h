@@ -7,6 +7,8 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
+#include <string>
 
 #include "ram/export.h"
 
@@ -17,6 +19,8 @@ class Batch;
 class Moment;
 class Node;
 class Status;
+class Watch;
+struct Change;
 namespace value {
 class FrozenKeys;
 struct Operation;
@@ -34,6 +38,15 @@ class RAM_EXPORT Detail {
   // For a Moment that outlives a turn of its thread: other Moments of the thread then do not delay
   // the freeing of memory on its account.
   static void keep_long(Moment& moment);
+  // Frees the copies of paged strings that were read from `moment`. Nothing may refer to them.
+  static void drop_copies(Moment& moment);
+
+  // From now on, `watch` and its replay() do not copy the values of paged strings. Such a change
+  // has an empty value, and is_deferred(). read_deferred() makes the copy, during the call that
+  // delivers the change; nothing: the history no longer has that value.
+  static void defer_values(Watch& watch);
+  static bool is_deferred(const Change& change);
+  static std::optional<std::string> read_deferred(const Change& change);
 
   // Calls `use` in the node's thread, or at once if the call fails; the keys are null then. The
   // first call for a `user` freezes the keys, and the node keeps them until no copy of `user` is

@@ -14,6 +14,7 @@
 #include <array>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "ram/export.h"
@@ -21,8 +22,9 @@
 namespace ram {
 
 namespace value {
+struct StringCopies;
 class Views;
-}
+}  // namespace value
 
 // The numbers are part of the snapshot format.
 enum class Kind : uint8_t {
@@ -70,8 +72,16 @@ class RAM_EXPORT View {
   // The memory that the value takes on this node.
   uint64_t memory_bytes() const;
 
-  // Requires: kind() is kString.
+  // These require that kind() is kString.
+  //
+  // The whole string. A large one that was edited in part is stored in pages: then this makes a
+  // copy, which is kept until the Moment ends.
   std::string_view string() const;
+  // The bytes from `offset` to the end of their page, or of the string; empty beyond its end.
+  // Copies nothing. O(log n).
+  std::string_view piece(uint64_t offset) const;
+  // Appends up to `count` bytes from `offset` on to `out`. Costs only those bytes.
+  void append_to(std::string& out, uint64_t offset = 0, uint64_t count = UINT64_MAX) const;
 
   // The rest requires a collection or an absent key.
 
@@ -122,8 +132,9 @@ class RAM_EXPORT View {
   void visit(uint64_t first, Direction direction, void* each, Call with) const;
   uint64_t scan(uint64_t cursor, uint64_t count, void* each, Call with) const;
 
-  std::string_view stored_;         // a string, or an inline collection
-  std::array<uint64_t, 6> tree_{};  // a tree::Version
+  std::string_view stored_;                // a string, or an inline collection
+  std::array<uint64_t, 6> tree_{};         // a tree::Version
+  value::StringCopies* copies_ = nullptr;  // where string() keeps its copy of pages
   uint64_t revision_ = 0;
   Kind kind_ = Kind::kString;
   bool exists_ = false;

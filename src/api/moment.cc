@@ -24,17 +24,29 @@ bool is_string(const store::Entry& entry) {
   return value::kind_of(entry.type()) == Kind::kString;
 }
 
-View view_of(const store::Entry& entry) {
+View with_copies(View view, value::StringCopies& copies) {
+  value::Views::keep_copies_in(view, copies);
+  return view;
+}
+
+View view_of(const store::Entry& entry, value::StringCopies& copies) {
   const Kind kind = value::kind_of(entry.type());
-  if (entry.is_tree()) return value::Views::of(kind, entry.tree(), entry.revision(), entry.ends());
+  if (entry.is_tree()) {
+    return with_copies(value::Views::of(kind, entry.tree(), entry.revision(), entry.ends()),
+                       copies);
+  }
   return value::Views::of(kind, entry.value(), entry.revision(), entry.ends());
 }
 
+View view_of(const value::Cell& cell, value::StringCopies& copies) {
+  return with_copies(value::Views::of(cell), copies);
+}
+
+Found found_in(const View& view) {
+  return {.value = view.string(), .revision = view.revision(), .ends = view.has_ttl()};
+}
 Found found_in(const store::Entry& entry) {
   return {.value = entry.value(), .revision = entry.revision().value, .ends = entry.ends()};
-}
-Found found_in(const value::Cell& cell) {
-  return {.value = cell.value(), .revision = cell.revision().value, .ends = cell.end().has_value()};
 }
 
 Ending ending_of(int64_t left, int64_t wall, std::chrono::milliseconds cluster_time) {
@@ -63,20 +75,23 @@ std::optional<Found> Moment::get(std::string_view table, std::string_view key) c
   const Inside& inside = Inside::of(*this);
   if (inside.attempt != nullptr) {
     const value::Cell& cell = inside.attempt->look(table, key);
-    if (!cell.is_collection()) return cell.exists() ? std::optional(found_in(cell)) : std::nullopt;
+    if (!cell.exists()) return std::nullopt;
+    if (!cell.is_collection()) return found_in(view_of(cell, inside.copies));
     inside.attempt->wrong_kind = {std::string(table), std::string(key)};
     return std::nullopt;
   }
   const store::Entry* const entry = inside.find(table, key);
   if (entry == nullptr || !is_string(*entry)) return std::nullopt;
+  if (entry->is_tree()) [[unlikely]]
+    return found_in(view_of(*entry, inside.copies));
   return found_in(*entry);
 }
 
 View Moment::find(std::string_view table, std::string_view key) const {
   const Inside& inside = Inside::of(*this);
-  if (inside.attempt != nullptr) return value::Views::of(inside.attempt->look(table, key));
+  if (inside.attempt != nullptr) return view_of(inside.attempt->look(table, key), inside.copies);
   const store::Entry* const entry = inside.find(table, key);
-  return entry == nullptr ? View() : view_of(*entry);
+  return entry == nullptr ? View() : view_of(*entry, inside.copies);
 }
 
 void Moment::prefetch(std::string_view table, std::span<const std::string_view> keys) const {
@@ -117,8 +132,7 @@ std::optional<Ending> Moment::ending(std::string_view table, std::string_view ke
 uint64_t Moment::scan(std::string_view table, uint64_t cursor, size_t count,
                       const std::function<void(std::string_view key, Found found)>& each) const {
   return scan_all(table, cursor, count, [&each](std::string_view key, const View& view) {
-    if (view.kind() != Kind::kString) return;
-    each(key, {.value = view.string(), .revision = view.revision(), .ends = view.has_ttl()});
+    if (view.kind() == Kind::kString) each(key, found_in(view));
   });
 }
 
@@ -128,15 +142,16 @@ uint64_t Moment::scan_all(
   const Inside& inside = Inside::of(*this);
   if (inside.attempt != nullptr) {
     return inside.attempt->scan(table, cursor, count,
-                                [&each](std::string_view key, const value::Cell& cell) {
-                                  each(key, value::Views::of(cell));
+                                [&](std::string_view key, const value::Cell& cell) {
+                                  each(key, view_of(cell, inside.copies));
                                 });
   }
   const store::Reading& reading = *inside.reading;
   const store::Table* const at = reading.table(table);
   if (at == nullptr) return 0;
-  return reading.scan(*at, cursor, count,
-                      [&each](const store::Entry& entry) { each(entry.key(), view_of(entry)); });
+  return reading.scan(*at, cursor, count, [&](const store::Entry& entry) {
+    each(entry.key(), view_of(entry, inside.copies));
+  });
 }
 
 void Moment::tables(const std::function<void(std::string_view name)>& each) const {
@@ -162,6 +177,10 @@ int64_t Detail::cluster_time_ms(const Moment& moment) {
   const Moment::Inside& inside = Moment::Inside::of(moment);
   return static_cast<int64_t>(inside.attempt == nullptr ? inside.slot.time_now()
                                                         : inside.attempt->now().elapsed);
+}
+
+void Detail::drop_copies(Moment& moment) {
+  Moment::Inside::of(moment).copies.newest_first.clear();
 }
 
 void Detail::keep_long(Moment& moment) {

@@ -13,6 +13,7 @@
 #include "ram/moment.h"
 #include "store/reading.h"
 #include "store/store_slot.h"
+#include "value/string_copies.h"
 
 namespace ram {
 
@@ -41,6 +42,7 @@ struct Moment::Inside {
   const store::StoreSlot& slot;
   machine::Attempt* attempt = nullptr;  // whose edits are on top; null: there are none
   WallMs began{};                       // that attempt, by the clock of this machine
+  mutable value::StringCopies copies;
 };
 
 }  // namespace ram

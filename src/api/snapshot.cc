@@ -24,14 +24,15 @@ Snapshot Table::snapshot(std::string_view prefix, ReadOptions options) const {
   if (Status status = check_read(name_, prefix); !status.ok()) return Snapshot(std::move(status));
   if (Status status = node_->fence(options); !status.ok()) return Snapshot(std::move(status));
   std::vector<Snapshot::value_type> entries;
-  const auto copy = [&](std::string_view key, Found found) {
-    if (key.starts_with(prefix)) entries.emplace_back(key, found.value);
+  const auto copy = [&](std::string_view key, const View& found) {
+    if (found.kind() != Kind::kString || !key.starts_with(prefix)) return;
+    found.append_to(entries.emplace_back(key, std::string()).second);
   };
   const Place place = TableAccess::read(*this, [&](const Moment& moment) {
     constexpr size_t kKeysPerScan = 1'024;
     uint64_t cursor = 0;
     do {
-      cursor = moment.scan(name_, cursor, kKeysPerScan, copy);
+      cursor = moment.scan_all(name_, cursor, kKeysPerScan, copy);
     } while (cursor != 0);
   });
   std::sort(entries.begin(), entries.end());

@@ -55,6 +55,13 @@ void History::note(Revision revision, std::string_view table, std::string_view k
   change.place.revision = revision.value;
 }
 
+void History::note(Revision revision, std::string_view table, std::string_view key,
+                   std::unique_ptr<DeferredValue> value) {
+  if (!keeps_any()) return;
+  note(revision, table, key, std::nullopt, Cause::kPut);
+  noted_.back().value = deferred_.emplace_back(std::move(value))->as_view();
+}
+
 std::string_view History::keep(std::string_view text, const SharedBytes* whole) {
   if (text.empty()) return {};
   if (is_within(text, record_.view())) return text;
@@ -96,7 +103,8 @@ void History::add(Revision revision) {
   slot.block = std::make_shared<const Block>(Block{{noted_.begin(), noted_.end()},
                                                    std::exchange(record_, {}),
                                                    std::move(copies_),
-                                                   std::exchange(values_, {})});
+                                                   std::exchange(values_, {}),
+                                                   std::exchange(deferred_, {})});
   if (noted_.size() > kNotedKept) noted_ = {};
   noted_.clear();
   {

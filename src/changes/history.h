@@ -18,6 +18,7 @@
 #include <memory_resource>
 #include <mutex>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <vector>
 
@@ -34,6 +35,22 @@ constexpr bool is_before(const Place& a, const Place& b) {
   return a.revision != b.revision ? a.revision < b.revision : a.left > b.left;
 }
 
+// The value of a change, if it is too large to keep a copy of. Thread-safe.
+class DeferredValue {
+ public:
+  virtual ~DeferredValue() = default;
+  // Nothing: it is lost.
+  virtual std::optional<std::string> read() const = 0;
+
+  // In a block, a change with such a value has an empty view that points to it. Other empty views
+  // there are null.
+  std::string_view as_view() const { return {reinterpret_cast<const char*>(this), 0}; }
+  static const DeferredValue* of(const Change& change) {
+    if (!change.value || !change.value->empty()) return nullptr;
+    return static_cast<const DeferredValue*>(static_cast<const void*>(change.value->data()));
+  }
+};
+
 // What one record changed. Immutable.
 struct Block {
   std::vector<Change> changes;  // some
@@ -41,6 +58,7 @@ struct Block {
   SharedBytes record;
   std::unique_ptr<std::pmr::monotonic_buffer_resource> copies;
   std::vector<SharedBytes> values;
+  std::vector<std::unique_ptr<DeferredValue>> deferred;
 };
 
 class History {
@@ -58,6 +76,11 @@ class History {
   // and spares a copy.
   void note(Revision revision, std::string_view table, std::string_view key,
             std::optional<std::string_view> value, Cause cause, const SharedBytes* whole = nullptr);
+  // The same for a put whose value is read on demand.
+  void note(Revision revision, std::string_view table, std::string_view key,
+            std::unique_ptr<DeferredValue> value);
+  // The record has made such values take this much more memory.
+  void charge(size_t bytes) { copied_ += bytes; }
   // All of it is visible; `revision` is that of the state.
   void add(Revision revision);
 
@@ -123,6 +146,7 @@ class History {
   std::vector<Change> noted_;
   std::unique_ptr<std::pmr::monotonic_buffer_resource> copies_;
   std::vector<SharedBytes> values_;
+  std::vector<std::unique_ptr<DeferredValue>> deferred_;
   size_t copied_ = 0;      // with what is in values_
   size_t unclaimed_ = 0;   // bytes of records that changed nothing, since the last one that did
   std::deque<Slot> over_;  // to be freed

@@ -6,6 +6,7 @@
 
 #include "base/home_process.h"
 #include "base/limits.h"
+#include "ram/detail.h"
 
 namespace ram::changes {
 namespace {
@@ -13,6 +14,35 @@ namespace {
 Place later(const Place& a, const Place& b) {
   return is_before(a, b) ? b : a;
 }
+
+Status value_is_lost() {
+  return Status::overloaded(
+      "this watch fell behind, and a large value that it had not received is no longer in the "
+      "history; read the data again, and watch from the new position");
+}
+
+// A change of the history with its deferred value, which is read at most once.
+class WholeChange {
+ public:
+  explicit WholeChange(const Change& change) : change_(change) {}
+
+  // Null: the value is lost.
+  const Change* get() {
+    const DeferredValue* const deferred = DeferredValue::of(change_);
+    if (deferred == nullptr) return &change_;
+    if (!whole_) {
+      whole_ = change_;
+      bytes_ = deferred->read();
+      if (bytes_) whole_->value = *bytes_;
+    }
+    return bytes_ ? &*whole_ : nullptr;
+  }
+
+ private:
+  const Change& change_;
+  std::optional<Change> whole_;
+  std::optional<std::string> bytes_;
+};
 
 }  // namespace
 
@@ -30,6 +60,13 @@ struct Ear {
     is_called = false;
     if (ended) listener = nullptr;
   }
+  void deliver(const Change& change, WholeChange& whole) {
+    if (is_stuck) return;
+    const Change* const heard = defers_values ? &change : whole.get();
+    if (heard != nullptr) return hear(*heard);
+    is_stuck = true;
+    hear(value_is_lost());
+  }
   // What the listener holds is not kept any longer than it may be called.
   void end() {
     const std::lock_guard lock(calling);
@@ -40,7 +77,7 @@ struct Ear {
   // All up to there was told. The index may have got further, while he is in it.
   void reach(const Place& place) {
     const std::lock_guard lock(placing);
-    last = later(last, place);
+    if (!is_stuck) last = later(last, place);
   }
   Place reached() const {
     const std::lock_guard lock(placing);
@@ -50,6 +87,9 @@ struct Ear {
   std::weak_ptr<Watches> watches;
   Topic topic;
   History::Start start;
+  std::atomic<bool> defers_values{false};
+  // It has ended at a lost value. It stays in the index, but its place no longer advances.
+  std::atomic<bool> is_stuck{false};
   // Under the lock of Watches.
   bool is_listed = true;
   bool is_in_index = false;
@@ -97,8 +137,31 @@ Result<Place> Watch::replay(const Place& after,
   const bool is_here = inside_ != nullptr && !inside_->home.is_elsewhere();
   const auto watches = is_here ? inside_->watches.lock() : nullptr;
   if (watches == nullptr) return Status::unavailable("this watch has no running node");
-  return watches->history().replay(
-      after, [&](const Change& change) { return !inside_->topic.covers(change) || each(change); });
+  bool is_lost = false;
+  bool has_delivered = false;
+  Result<Place> reached = watches->history().replay(after, [&](const Change& change) {
+    if (!inside_->topic.covers(change)) return true;
+    changes::WholeChange whole(change);
+    const Change* const heard = inside_->defers_values ? &change : whole.get();
+    is_lost = heard == nullptr;
+    has_delivered |= !is_lost;
+    return !is_lost && each(*heard);
+  });
+  // What was delivered stands; the next call reports the gap.
+  if (is_lost && !has_delivered) return Status::invalid(changes::value_is_lost().message());
+  return reached;
+}
+
+void Detail::defer_values(Watch& watch) {
+  changes::Watches::defer_values(watch);
+}
+
+bool Detail::is_deferred(const Change& change) {
+  return changes::DeferredValue::of(change) != nullptr;
+}
+
+std::optional<std::string> Detail::read_deferred(const Change& change) {
+  return changes::DeferredValue::of(change)->read();
 }
 
 }  // namespace ram
@@ -150,6 +213,10 @@ Result<Watch> Watches::watch(Topic topic, const std::optional<Place>& after, Lis
   return Watch(std::move(ear));
 }
 
+void Watches::defer_values(Watch& watch) {
+  if (watch.inside_ != nullptr) watch.inside_->defers_values = true;
+}
+
 // Requires: the lock.
 void Watches::unlist(Ear& ear) {
   ear.is_listed = false;
@@ -166,7 +233,7 @@ void Watches::remove(const std::shared_ptr<Ear>& ear) {
 
 Place Watches::place_of(const Ear& ear) const {
   const std::lock_guard lock(mutex_);
-  return ear.is_in_index ? later(ear.reached(), reached_) : ear.reached();
+  return ear.is_in_index && !ear.is_stuck ? later(ear.reached(), reached_) : ear.reached();
 }
 
 // ---- telling ----
@@ -236,8 +303,9 @@ bool Watches::go_on(Index& index, uint64_t& next, uint64_t until) {
   if (!piece.lost.ok()) end_those_before(piece.first, piece.lost, index);
   for (const auto& block : piece.blocks) {
     for (const Change& change : block->changes) {
-      index.for_each(change, [&change](Ear& ear) {
-        if (is_before(ear.start.after, change.place)) ear.hear(change);
+      WholeChange whole(change);
+      index.for_each(change, [&](Ear& ear) {
+        if (is_before(ear.start.after, change.place)) ear.deliver(change, whole);
       });
     }
   }

@@ -37,6 +37,9 @@ class Watches : public std::enable_shared_from_this<Watches> {
   // Errors: as History::find(); kInvalid, a name is too long; kOverloaded, there are too many.
   Result<Watch> watch(Topic topic, const std::optional<Place>& after, Listener listener);
 
+  // As Detail::defer_values().
+  static void defer_values(Watch& watch);
+
   // The node's thread: something was added to the history, or it ended.
   void ring();
 

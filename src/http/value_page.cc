@@ -8,6 +8,7 @@
 #include "http/query.h"
 #include "resp/protocol/scores.h"
 #include "value/stream_view.h"
+#include "value/views.h"
 
 namespace ram::http {
 namespace {
@@ -25,9 +26,11 @@ uint64_t write_position(std::string_view unit, uint64_t total, uint64_t from, ui
   return count;
 }
 
-void write_bytes(std::string_view bytes, uint64_t from, JsonWriter& json) {
-  const uint64_t count = write_position("byte", bytes.size(), from, kPageBytes, json);
-  json.key("text").value(percent_encoded(count == 0 ? "" : bytes.substr(from, count)));
+void write_bytes(const View& string, uint64_t from, JsonWriter& json) {
+  const uint64_t count = write_position("byte", string.bytes(), from, kPageBytes, json);
+  std::string bytes;
+  string.append_to(bytes, from, count);
+  json.key("text").value(percent_encoded(bytes));
 }
 
 void write_columns(std::initializer_list<std::string_view> names, JsonWriter& json) {
@@ -119,7 +122,7 @@ uint64_t length_of(const View& view) {
 
 void write_value_page(const View& view, uint64_t from, JsonWriter& json) {
   if (view.kind() == Kind::kString) {
-    write_bytes(view.string(), from, json);
+    write_bytes(view, from, json);
   } else if (view.kind() == Kind::kStream) {
     write_entries(value::StreamView(view), from, json);
   } else {
@@ -130,7 +133,7 @@ void write_value_page(const View& view, uint64_t from, JsonWriter& json) {
 void write_element_page(const View& view, uint64_t rank, uint64_t from, JsonWriter& json) {
   const Element element = view.at(rank);
   const bool has_value = view.kind() == Kind::kHash || view.kind() == Kind::kList;
-  write_bytes(has_value ? element.value : element.key, from, json);
+  write_bytes(value::Views::of(Kind::kString, has_value ? element.value : element.key), from, json);
 }
 
 }  // namespace ram::http

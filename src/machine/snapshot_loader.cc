@@ -10,6 +10,7 @@
 #include "value/answer.h"
 #include "value/inline_collection.h"
 #include "value/kind.h"
+#include "value/paged_string.h"
 
 namespace ram::machine {
 namespace {
@@ -256,6 +257,9 @@ const char* StateLoader::read_elements(Reader& reader) {
   if (so_far.count() < tree.count) return nullptr;
 
   if (so_far.digest() != tree.digest) return "the digest of a tree is wrong";
+  if (value::kind_of(tree.type) == Kind::kString && !value::is_valid_paged_string(so_far)) {
+    return "the pages of a string have wrong sizes";
+  }
   Tables& tables = machine_->tables_;
   tables.restore(*tree.table, tables.key(tree.key), *tree.draft, tree.revision, tree.type,
                  tree.end);

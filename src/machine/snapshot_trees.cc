@@ -8,14 +8,21 @@
 #include "value/kind.h"
 
 namespace ram::machine {
+namespace {
+
+bool has_only_value(Kind kind) {
+  return value::order_of(kind) == tree::Order::kPosition;
+}
+
+}  // namespace
 
 bool is_tree_type(uint8_t type) {
-  return type > value::kApart && type < value::kApart + value::kKinds;
+  return type >= value::kApart && type < value::kApart + value::kKinds;
 }
 
 void write_element(Writer& writer, Kind kind, const tree::Element& element) {
   if (kind == Kind::kSortedSet) writer.u64(std::bit_cast<uint64_t>(element.score()));
-  const std::string_view first = kind == Kind::kList ? element.value : element.key;
+  const std::string_view first = has_only_value(kind) ? element.value : element.key;
   writer.varint(2 * first.size() + (element.flag ? 1 : 0));
   writer.raw(first);
   if (value::has_key_and_value(kind)) writer.bytes(element.value);
@@ -28,7 +35,7 @@ tree::Element read_element(Reader& reader, Kind kind) {
   }
   const uint64_t flagged = reader.varint();
   element.flag = flagged % 2 == 1;
-  (kind == Kind::kList ? element.value : element.key) = reader.raw(flagged / 2);
+  (has_only_value(kind) ? element.value : element.key) = reader.raw(flagged / 2);
   if (value::has_key_and_value(kind)) element.value = reader.bytes();
   if (element.key.size() > kValueBytesMax || element.value.size() > kValueBytesMax) reader.fail();
   if (value::order_of(kind) == tree::Order::kHashed)

@@ -5,7 +5,7 @@ ram_layer(NAME node
           blocking/waiters.cc
           ephemeral/ephemeral_keys.cc ephemeral/loss_watch.cc ephemeral/sweep.cc
           expiry/expiry.cc expiry/overdue_keys.cc
-          listeners/listeners.cc listeners/subscriber_counts.cc
+          listeners/listeners.cc listeners/paged_history.cc listeners/subscriber_counts.cc
           membership/admin_requests.cc membership/administration.cc membership/admission.cc
           membership/cluster_level.cc membership/founding.cc membership/founding_report.cc
           membership/hand_over.cc membership/joining.cc membership/levels.cc

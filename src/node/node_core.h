@@ -82,9 +82,10 @@ struct Mistakes {
   bool counts_from_uptime = false;  // a leader counts as its machine does
   bool writes_see_overdue = false;  // a write does not have its overdue keys removed first
   // Of messages:
-  bool tells_early = false;    // before what was written with them is visible
-  bool tells_no_gaps = false;  // a state takes the place of entries, and subscribers never know
-  bool changes_early = false;  // the same, of changes and of those who watch
+  bool tells_early = false;        // before what was written with them is visible
+  bool tells_no_gaps = false;      // a state takes the place of entries, and subscribers never know
+  bool changes_early = false;      // the same, of changes and of those who watch
+  bool forgets_old_bytes = false;  // a watch gets a later version of a paged string
   bool changes_no_gaps = false;
   // Of keys that have owners:
   bool owners_never_know = false;     // that others may have their keys

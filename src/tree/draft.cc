@@ -138,6 +138,7 @@ void Draft::replace(uint64_t position, std::string_view value, bool flag) {
   RAM_CHECK(version_.order == Order::kPosition);
   RAM_CHECK(position < version_.count());
   begin_edit();
+  replaced_positions_.push_back(position);
   elements().replace(path_to(version_.root, position), {.value = value, .flag = flag});
   end_edit();
 }
@@ -240,6 +241,7 @@ void Draft::open(const Version& base) {
   opened_at_ = drafts_.allocator_.next_birth();
   captured_at_ = 0;
   edits_ = 0;
+  replaced_positions_ = std::vector<uint64_t>();
   is_committed_ = false;
 }
 

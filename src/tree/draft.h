@@ -93,6 +93,8 @@ class Draft {
   const Version& base() const { return base_; }
   // How many edits were made, undone ones too.
   uint64_t edits() const { return edits_; }
+  // What replace() was given, in order, undone calls too.
+  const std::vector<uint64_t>& replaced_positions() const { return replaced_positions_; }
   // Erases stale members from the index, from `position` in it on, and reduces `budget` by the work
   // done, in units of some 100 ns. Returns the position to go on from, 0 at the end.
   uint64_t sweep(uint64_t position, size_t& budget);
@@ -131,6 +133,7 @@ class Draft {
   uint64_t birth_ = 0;
   std::vector<Replaced> replaced_;
   size_t replaced_at_save_ = 0;
+  std::vector<uint64_t> replaced_positions_;
   uint64_t edits_ = 0;
   bool is_edited_ = false;  // since the saved point
   bool is_committed_ = false;

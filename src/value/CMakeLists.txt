@@ -5,6 +5,7 @@ ram_layer(NAME value
           editor.cc generic.cc inline_collection.cc operation_families.cc views.cc work.cc
           hash.cc
           hyperloglog.cc value_condition.cc
+          bits.cc paged_string.cc patch.cc
   DEPENDS tree base
   PRIVATE_THIRD_PARTY xxhash)
 

@@ -116,7 +116,7 @@ class Cell {
   }
   // To the decimal form of `number`.
   void change(int64_t number);
-  // Requires: it is no collection.
+  // Requires: it is no collection, and no paged string.
   void append(std::string_view suffix, Work& work);
   // To the inline collection in `text`, one of `work`, or to the tree of `draft`. Again after each
   // edit of these.

@@ -9,6 +9,7 @@
 #include "base/codec.h"
 #include "value/arguments.h"
 #include "value/operation_table.h"
+#include "value/paged_string.h"
 
 namespace ram::value {
 namespace hll {
@@ -249,11 +250,14 @@ std::string* raise_dense(std::string_view value, const Operation& operation, Wor
 Outcome raise_registers(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
   if (cell.is_collection()) return Outcome::kWrongKind;
   std::string* raised = nullptr;
-  if (is_dense(cell.value())) {
-    raised = raise_dense(cell.value(), operation, work);
+  std::string copy;
+  const std::string_view before = whole_string(cell, copy);
+  work.spend(copy.size());
+  if (is_dense(before)) {
+    raised = raise_dense(before, operation, work);
   } else {
     Registers registers{};
-    const Damage damage = cell.exists() ? merge_into(registers, cell.value()) : Damage::kNone;
+    const Damage damage = cell.exists() ? merge_into(registers, before) : Damage::kNone;
     if (damage == Damage::kHeader) return Outcome::kNotANumber;
     if (damage == Damage::kRuns) return Outcome::kOutOfRange;
     bool has_changed = !cell.exists();

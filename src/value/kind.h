@@ -21,11 +21,12 @@ constexpr Kind kind_of(uint8_t type) {
   return static_cast<Kind>(type & (kApart - 1));
 }
 
-// Requires: `kind` is a collection.
+// The pages of a string are ordered like the elements of a list.
 constexpr tree::Order order_of(Kind kind) {
   if (kind == Kind::kHash || kind == Kind::kSet) return tree::Order::kHashed;
   if (kind == Kind::kSortedSet) return tree::Order::kScored;
-  return kind == Kind::kList ? tree::Order::kPosition : tree::Order::kBytes;
+  return kind == Kind::kList || kind == Kind::kString ? tree::Order::kPosition
+                                                      : tree::Order::kBytes;
 }
 
 }  // namespace ram::value

@@ -32,6 +32,7 @@ static RowsByNumber all_family_rows() {
   rows.fill(&rows::kOperations[0]);
   RAM_OPERATIONS(generic_operations);
   RAM_OPERATIONS(hyperloglog_operations);
+  RAM_OPERATIONS(patch_operations);
   RAM_OPERATIONS(value_condition_operations);
   RAM_OPERATIONS(hash_operations);
   RAM_OPERATIONS(set_operations);

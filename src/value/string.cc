@@ -1,15 +1,24 @@
 #include "value/string.h"
 
 #include <optional>
+#include <string>
 
 #include "base/limits.h"
 #include "value/decimal.h"
+#include "value/paged_string.h"
 
 namespace ram::value::string {
 namespace {
 
+[[gnu::noinline]] void answer_pages(const Cell& cell, AnswerWriter& answers) {
+  std::string copy;
+  answers.value(whole_string(cell, copy));
+}
+
 void answer_value(const Cell& cell, AnswerWriter& answers) {
-  if (cell.exists()) {
+  if (cell.is_tree()) {
+    answer_pages(cell, answers);
+  } else if (cell.exists()) {
     answers.value(cell.value());
   } else {
     answers.nothing();
@@ -58,15 +67,21 @@ Outcome exchange(Cell& cell, const Operation& operation, AnswerWriter& answers, 
 
 Outcome append(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
   if (cell.is_collection()) return Outcome::kWrongKind;
-  const size_t bytes = cell.value().size() + operation.value.size();
+  const uint64_t before = string_size(cell);
+  const uint64_t bytes = before + operation.value.size();
   if (bytes > kValueBytesMax) return Outcome::kOverflow;
-  cell.append(operation.value, work);
+  if (bytes > kContiguousBytesMax && (cell.is_tree() || work.now().level >= kLevelTwo)) {
+    StringEditor(cell, work).overwrite(before, operation.value);
+  } else {
+    cell.append(operation.value, work);
+  }
   answers.number(static_cast<int64_t>(bytes));
   return Outcome::kApplied;
 }
 
 Outcome add(Cell& cell, const Operation& operation, AnswerWriter& answers, Work&) {
   if (cell.is_collection()) return Outcome::kWrongKind;
+  if (cell.is_tree()) return Outcome::kNotANumber;
   int64_t sum = 0;
   if (cell.exists()) {
     const std::optional<int64_t> number = parse_decimal(cell.value());

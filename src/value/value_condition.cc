@@ -7,21 +7,25 @@
 #include "base/hex.h"
 #include "value/arguments.h"
 #include "value/operation_table.h"
+#include "value/paged_string.h"
 
 namespace ram::value {
 namespace {
 namespace value_condition {
 
-bool matches(std::string_view value, const Operation& operation, Work& work) {
+bool matches(const Cell& cell, const Operation& operation, Work& work) {
   const std::string_view wanted = ArgumentReader(operation).next();
-  if ((operation.flags & kIfValueByDigest) == 0) return value == wanted;
-  work.spend(value.size());
-  return value_digest(value) == wanted;
+  std::string copy;
+  if ((operation.flags & kIfValueByDigest) == 0) {
+    return string_size(cell) == wanted.size() && whole_string(cell, copy) == wanted;
+  }
+  work.spend(string_size(cell));
+  return value_digest(whole_string(cell, copy)) == wanted;
 }
 
 Outcome if_value(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
   if (cell.is_collection()) return Outcome::kWrongKind;
-  const bool is_equal = cell.exists() && matches(cell.value(), operation, work);
+  const bool is_equal = cell.exists() && matches(cell, operation, work);
   if (is_equal == ((operation.flags & kIfValueDiffers) != 0)) return Outcome::kConditionFailed;
   answers.nothing();
   return Outcome::kApplied;

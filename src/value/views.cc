@@ -10,6 +10,8 @@
 #include "value/cell.h"
 #include "value/inline_collection.h"
 #include "value/kind.h"
+#include "value/paged_string.h"
+#include "value/string_copies.h"
 
 namespace ram::value {
 
@@ -51,6 +53,19 @@ Element element_of(Kind kind, const tree::Element& element) {
   return {.key = element.key,
           .value = element.value,
           .score = kind == Kind::kSortedSet ? element.score() : 0};
+}
+
+// Only the latest copies are searched, so that a scan of many strings stays linear.
+[[gnu::noinline]] std::string_view copy_of(const View& view, const tree::Version& pages,
+                                           StringCopies& copies) {
+  size_t tries_left = 16;
+  for (const StringCopies::Copy& copy : copies.newest_first) {
+    if (copy.root == pages.root && copy.digest == pages.digest()) return copy.bytes;
+    if (--tries_left == 0) break;
+  }
+  copies.newest_first.push_front({.root = pages.root, .digest = pages.digest(), .bytes = {}});
+  view.append_to(copies.newest_first.front().bytes);
+  return copies.newest_first.front().bytes;
 }
 
 template <class IsBelow>
@@ -98,7 +113,29 @@ uint64_t View::memory_bytes() const {
 
 std::string_view View::string() const {
   RAM_CHECK(kind_ == Kind::kString);
-  return stored_;
+  if (!is_tree_) [[likely]]
+    return stored_;
+  RAM_CHECK(copies_ != nullptr);
+  return value::copy_of(*this, Views::tree_of(*this), *copies_);
+}
+
+std::string_view View::piece(uint64_t offset) const {
+  RAM_CHECK(kind_ == Kind::kString);
+  if (offset >= bytes()) return {};
+  if (!is_tree_) return stored_.substr(offset);
+  const tree::Element page = Views::tree_of(*this).at(offset / value::kPageBytes);
+  return page.value.substr(offset % value::kPageBytes);
+}
+
+void View::append_to(std::string& out, uint64_t offset, uint64_t count) const {
+  if (offset >= bytes()) return;
+  const uint64_t end = offset + std::min(count, bytes() - offset);
+  out.reserve(out.size() + (end - offset));
+  while (offset < end) {
+    const std::string_view part = piece(offset).substr(0, end - offset);
+    out += part;
+    offset += part.size();
+  }
 }
 
 uint64_t View::size() const {

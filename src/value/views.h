@@ -34,6 +34,10 @@ class Views {
                  bool has_ttl = false);
   static View of(const Cell& cell);
 
+  static bool is_paged(const View& view) { return view.is_tree_ && view.kind_ == Kind::kString; }
+  // View::string() of a paged string requires this.
+  static void keep_copies_in(View& view, StringCopies& copies) { view.copies_ = &copies; }
+
   // Of the answer of kCapture for a key that exists. Nothing: it is a tree that this node has not
   // kept. A tree is valid only while the caller has a Moment from before it committed the capture.
   static std::optional<View> of_capture(int64_t type, std::string_view value);

@@ -130,6 +130,19 @@ class Upgrade(clients.Checks, unittest.TestCase):
         nodes.wait_until(lambda: all(node.ask("EXISTS", *short) == 0 for node in cluster),
                          "keys expire")
         self.check_scripted_ttl(cluster)
+        self.check_edits_of_a_large_string(cluster)
+
+    def check_edits_of_a_large_string(self, cluster):
+        """They send the whole value below level 2. It keeps growing, in both forms."""
+        for node in cluster:
+            size = max(node.ask("STRLEN", "bitmap"), 20_000)
+            self.assertEqual(node.ask("SETBIT", "bitmap", 8 * size + 7, 1), 0)
+            self.assertEqual(node.ask("BITFIELD", "bitmap", "INCRBY", "u8", f"#{size}", 64), [65])
+            self.assertEqual(node.ask("APPEND", "bitmap", "xc"), size + 3)
+            with node.connect() as client:
+                replies = client.call_all([("MULTI",), ("SETRANGE", "bitmap", size + 1, "b"),
+                                           ("GETRANGE", "bitmap", size, -1), ("EXEC",)])
+            self.assertEqual(replies[-1], [size + 3, b"Abc"])
 
     def check_scripted_ttl(self, cluster):
         """Features whose records differ between the levels work at each node of a mixed cluster."""

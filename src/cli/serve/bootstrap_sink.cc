@@ -118,7 +118,8 @@ Status BootstrapSink::amend(std::string_view table, resp::Words words) {
   }
   if (is_user(words)) {
     if (Status added = bootstrap_sink::add_user(words, batch_.step()); !added.ok()) return added;
-  } else if (command.is<resp::WriteHandler>()) {
+  } else if (command.is<resp::WriteHandler>() &&
+             resp::update_of(command, node_.moment()) == nullptr) {
     Step step{.index = batch_.steps(), .command = &command, .answer = nullptr};
     Status added = bootstrap_sink::add_write(command, table, words, batch_.step(), step.answer);
     if (!added.ok()) return added;

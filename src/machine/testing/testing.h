@@ -19,6 +19,7 @@
 #include "machine/snapshot_codec.h"
 #include "store/store.h"
 #include "value/answer.h"
+#include "value/paged_string.h"
 #include "value/testing/testing.h"
 
 namespace ram::machine::testing {
@@ -184,7 +185,8 @@ class Node : public ReplySink, public ChangeSink {
   void on_changed(Revision revision, std::string_view table, std::string_view key,
                   const value::Cell& cell) override {
     changes_.push_back({revision.value, std::string(table), std::string(key), {}});
-    if (cell.exists()) changes_.back().value = cell.value();
+    std::string copy;
+    if (cell.exists()) changes_.back().value = value::whole_string(cell, copy);
   }
   void on_cleared(Revision revision, std::string_view table) override {
     changes_.push_back({revision.value, std::string(table), {}, {}, true});

@@ -36,6 +36,7 @@ Cause cause_of(const value::Cell& cell) {
 
 void Listeners::enter(ClusterId cluster, Revision revision) {
   audience_.open();
+  paged_.forget();
   watches_.history().restart(
       cluster, revision,
       Status::unavailable("this node is part of another cluster than before; changes were missed"));
@@ -44,6 +45,7 @@ void Listeners::enter(ClusterId cluster, Revision revision) {
 
 void Listeners::on_state(ClusterId cluster, Revision revision) {
   waiters_.on_all_changed();
+  paged_.forget();
   const std::string why = "this node fell behind and installed a snapshot; ";
   if (!mistakes_.tells_no_gaps) {
     audience_.end_all(Status::unavailable(why + "messages were missed"));
@@ -62,6 +64,7 @@ void Listeners::on_recovery() {
 void Listeners::close() {
   const Status gone = Status::joining("this node is not part of a cluster now");
   audience_.close(gone);
+  paged_.forget();
   watches_.history().close(gone);
   watches_.ring();
 }
@@ -71,6 +74,7 @@ void Listeners::close() {
 machine::ChangeSink* Listeners::begin(const SharedBytes& record, const machine::Machine& machine) {
   machine_ = &machine;
   watches_.history().begin(record);
+  paged_.begin_record();
   const bool is_heard =
       watches_.history().keeps_any() || !audience_.is_empty() || !waiters_.empty();
   return is_heard ? this : nullptr;
@@ -117,9 +121,14 @@ void Listeners::on_changed(Revision revision, std::string_view table, std::strin
                            const value::Cell& cell) {
   if (is_system_table(table)) return;
   if (!waiters_.empty()) waiters_.on_changed(table, key);
-  const std::optional<std::string_view> value =
-      cell.exists() && !cell.is_collection() ? std::optional(cell.value()) : std::nullopt;
-  watches_.history().note(revision, table, key, value, cause_of(cell), cell.whole());
+  if (cell.is_tree() && !cell.is_collection()) {
+    paged_.on_paged(revision, table, key, cell);
+  } else {
+    paged_.on_replaced(table, key);
+    const std::optional<std::string_view> value =
+        cell.exists() && !cell.is_collection() ? std::optional(cell.value()) : std::nullopt;
+    watches_.history().note(revision, table, key, value, cause_of(cell), cell.whole());
+  }
   if (mistakes_.changes_early) {
     watches_.history().add(revision);
     watches_.tell();
@@ -129,6 +138,7 @@ void Listeners::on_changed(Revision revision, std::string_view table, std::strin
 void Listeners::on_cleared(Revision revision, std::string_view table) {
   if (is_system_table(table)) return;
   waiters_.on_cleared(table);
+  paged_.on_cleared(table);
   watches_.history().note(revision, table, {}, std::nullopt, Cause::kCleared);
 }
 

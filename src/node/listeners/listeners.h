@@ -17,6 +17,7 @@
 #include "machine/change_sink.h"
 #include "machine/machine.h"
 #include "node/blocking/waiters.h"
+#include "node/listeners/paged_history.h"
 #include "node/node_core.h"
 #include "ram/status.h"
 
@@ -27,7 +28,11 @@ class Listeners final : public machine::ChangeSink {
   // The first three outlive this.
   Listeners(channels::Subscriptions& audience, changes::Watches& watches, Waiters& waiters,
             const Mistakes& mistakes)
-      : audience_(audience), watches_(watches), waiters_(waiters), mistakes_(mistakes) {}
+      : audience_(audience),
+        watches_(watches),
+        waiters_(waiters),
+        mistakes_(mistakes),
+        paged_(watches.history(), mistakes.forgets_old_bytes) {}
 
   // ---- a state ----
 
@@ -69,6 +74,7 @@ class Listeners final : public machine::ChangeSink {
   changes::Watches& watches_;
   Waiters& waiters_;
   const Mistakes mistakes_;
+  PagedHistory paged_;
   const machine::Machine* machine_ = nullptr;  // of the record at hand
   std::vector<value::KeyEffect> deeds_;        // in it, messages too, and not told yet
 };

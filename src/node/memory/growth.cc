@@ -10,6 +10,7 @@
 #include "value/function_tables.h"
 #include "value/generic.h"
 #include "value/once_table.h"
+#include "value/patch.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {
@@ -134,7 +135,10 @@ bool SizeOverlay::apply_to_key(const value::Operation& operation) {
       if (before) use.value_bytes += std::ssize(key) + kKeyOverheadBytes;
       break;
     default:
-      if (value::may_grow(operation.kind)) {
+      if (value::is_patch(operation.kind)) {
+        const auto size = static_cast<int64_t>(value::size_after_patch(operation));
+        if (size > before.value_or(0)) resize(use, key, before, size);
+      } else if (value::may_grow(operation.kind)) {
         resize(use, key, before,
                before.value_or(0) + std::ssize(operation.value) + overhead_of(operation));
       }
@@ -201,13 +205,27 @@ Growth growth_of(const store::Store& store, std::string_view transaction) {
   return growth;
 }
 
-// Every operation that stores a value carries that value.
-int64_t growth_bound_of(std::string_view transaction) {
+// Every operation that stores a value carries that value, except for a patch.
+int64_t growth_bound_of(const store::Store& store, std::string_view transaction) {
   value::TransactionReader reader(transaction);
   int64_t bound = std::ssize(transaction) + reader.operations() * kKeyOverheadBytes;
   if (reader.level() < kLevelTwo) return bound;
-  for (value::Operation operation; reader.next(operation);) bound += overhead_of(operation);
+  for (value::Operation operation; reader.next(operation);) {
+    bound += overhead_of(operation);
+    if (!value::is_patch(operation.kind)) continue;
+    const uint64_t size = value::size_after_patch(operation);
+    bound += static_cast<int64_t>(
+        size - std::min(size, string_bytes(store, operation.table, operation.key)));
+  }
   return bound;
+}
+
+uint64_t string_bytes(const store::Store& store, std::string_view table, std::string_view key) {
+  const store::Table* const stored = store.find_table(table);
+  const store::Entry* const entry =
+      stored == nullptr ? nullptr : store.find(*stored, store.key(key));
+  if (entry == nullptr || entry->is_collection()) return 0;
+  return entry->is_tree() ? entry->tree().bytes() : entry->value().size();
 }
 
 int64_t table_bytes(const store::Store& store, std::string_view table) {

@@ -30,9 +30,12 @@ struct Growth {
 // Cost: a lookup for each key. Requires: `transaction` is well formed.
 Growth growth_of(const store::Store& store, std::string_view transaction);
 
-// An upper bound of the growth, whatever the store holds. Cost: O(1), or with collections
-// O(operations).
-int64_t growth_bound_of(std::string_view transaction);
+// An upper bound of the growth, whatever the store holds; except that a patch counts the zeros
+// that it adds to its string as that is now. Cost: O(1), or at level 2 O(operations).
+int64_t growth_bound_of(const store::Store& store, std::string_view transaction);
+
+// The length of the string that `key` holds; 0 if it holds none.
+uint64_t string_bytes(const store::Store& store, std::string_view table, std::string_view key);
 
 // The bytes that a table takes; 0 if it has no keys.
 int64_t table_bytes(const store::Store& store, std::string_view table);

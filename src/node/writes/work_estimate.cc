@@ -5,6 +5,8 @@
 
 #include "value/cell.h"
 #include "value/list.h"
+#include "value/paged_string.h"
+#include "value/patch.h"
 #include "value/set.h"
 #include "value/sorted_set.h"
 #include "value/stream.h"
@@ -24,7 +26,19 @@ uint64_t elements_at_most(const value::Operation& operation) {
   return has_count && operation.delta > 1 ? static_cast<uint64_t>(operation.delta) : 0;
 }
 
+// A page for each argument, and the pages that it has to make first.
+size_t work_of_patch(const store::Store& store, const value::Operation& operation) {
+  const store::Table* const table = store.find_table(operation.table);
+  const store::Entry* const entry =
+      table == nullptr ? nullptr : store.find(*table, store.key(operation.key));
+  const uint64_t paged = entry != nullptr && entry->is_tree() ? entry->tree().bytes() : 0;
+  const uint64_t before = entry != nullptr && !entry->is_tree() ? entry->value().size() : paged;
+  return operation.count * value::kPageBytes +
+         std::max(before, value::size_after_patch(operation)) - paged;
+}
+
 size_t work_of_operation(const store::Store& store, const value::Operation& operation) {
+  if (value::is_patch(operation.kind)) return work_of_patch(store, operation);
   const uint64_t most = elements_at_most(operation);
   if (most == 0) return 0;
   const store::Table* const table = store.find_table(operation.table);

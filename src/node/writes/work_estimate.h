@@ -12,7 +12,8 @@
 
 namespace ram::node {
 
-// Counts only the work that grows with the size of a collection, by the sizes in `store`.
+// Counts only the work that grows with the size of a collection or a string, by the sizes in
+// `store`.
 size_t estimate_work(const store::Store& store, std::string_view transaction);
 
 }  // namespace ram::node

@@ -52,7 +52,7 @@ TEST_F(OwnTest, AConnectionThatMayHaveLostItsKeysIsClosed) {
 
 TEST_F(OwnTest, StandsInTransactions) {
   // As steps, and where one of the others has no such form.
-  for (const char* other : {"SET a 1", "SETRANGE a 0 1"}) {
+  for (const char* other : {"SET a 1", "INCRBYFLOAT a 1"}) {
     ask("DEL lock");
     ask("MULTI");
     ask("RAM.OWN lock n1 NX");

@@ -4,7 +4,11 @@
 #include <bit>
 #include <cstring>
 
+#include "ram/detail.h"
+#include "resp/data/edits.h"
 #include "resp/protocol/numbers.h"
+#include "value/patch.h"
+#include "value/views.h"
 
 namespace ram::resp {
 namespace {
@@ -14,39 +18,7 @@ uint8_t from_bit(char byte, uint64_t first) {
   return static_cast<uint8_t>(static_cast<uint8_t>(byte) & (0xffU >> first));
 }
 
-}  // namespace
-
-std::optional<uint64_t> parse_bit_offset(std::string_view word, uint64_t bytes_max,
-                                         unsigned width) {
-  const bool counts_fields = width > 0 && word.starts_with('#');
-  const std::optional<int64_t> number = parse_i64(word.substr(counts_fields ? 1 : 0));
-  int64_t at = 0;
-  if (!number || __builtin_mul_overflow(*number, counts_fields ? width : 1, &at)) return {};
-  if (at < 0 || bytes_with(static_cast<uint64_t>(at)) > bytes_max) return {};
-  return static_cast<uint64_t>(at);
-}
-
-uint64_t bits_at(std::string_view value, uint64_t at, unsigned width) {
-  uint64_t number = 0;
-  for (uint64_t bit = at; bit < at + width; ++bit) {
-    const bool is_set =
-        bit / 8 < value.size() && (static_cast<uint8_t>(value[bit / 8]) >> (7 - bit % 8) & 1U) != 0;
-    number = number << 1U | static_cast<uint64_t>(is_set);
-  }
-  return number;
-}
-
-void set_bits(std::string& value, uint64_t at, unsigned width, uint64_t number) {
-  for (uint64_t bit = at + width; bit > at; number >>= 1U) {
-    --bit;
-    const auto mask = static_cast<uint8_t>(0x80U >> (bit % 8));
-    auto byte = static_cast<uint8_t>(value[bit / 8]);
-    byte = static_cast<uint8_t>((number & 1U) != 0 ? byte | mask : byte & ~mask);
-    value[bit / 8] = static_cast<char>(byte);
-  }
-}
-
-uint64_t count_ones(std::string_view value, uint64_t first, uint64_t last) {
+uint64_t count_ones_in_piece(std::string_view value, uint64_t first, uint64_t last) {
   const uint64_t end = last + 1;
   // All of the bytes that they begin and end in, but for what is outside of them there.
   uint64_t count = 0;
@@ -65,8 +37,8 @@ uint64_t count_ones(std::string_view value, uint64_t first, uint64_t last) {
   return count - static_cast<uint64_t>(std::popcount(before) + std::popcount(behind));
 }
 
-std::optional<uint64_t> find_bit(std::string_view value, bool wanted, uint64_t first,
-                                 uint64_t last) {
+std::optional<uint64_t> find_bit_in_piece(std::string_view value, bool wanted, uint64_t first,
+                                          uint64_t last) {
   const char without = wanted ? '\0' : '\xff';
   uint64_t at = first;
   while (at <= last) {
@@ -74,13 +46,94 @@ std::optional<uint64_t> find_bit(std::string_view value, bool wanted, uint64_t f
       const size_t next = value.find_first_not_of(without, at / 8);
       if (next == std::string_view::npos) return std::nullopt;
       at = std::max<uint64_t>(at, next * 8);
-    } else if ((bits_at(value, at, 1) != 0) == wanted) {
+    } else if ((value::bits_at(value, at, 1) != 0) == wanted) {
       return at;
     } else {
       ++at;
     }
   }
   return std::nullopt;
+}
+
+// The bits [first, last] of `bytes`, which begin at the bit `start` of their string.
+struct BitPiece {
+  std::string_view bytes;
+  uint64_t start;
+  uint64_t first;
+  uint64_t last;
+};
+
+// Calls `each` with the contiguous pieces of a range of bits, until it returns false.
+template <class Each>
+void for_each_piece(const View& string, uint64_t first, uint64_t last, Each each) {
+  while (first <= last) {
+    const std::string_view bytes = string.piece(first / 8).substr(0, last / 8 - first / 8 + 1);
+    const uint64_t start = first - first % 8;
+    const uint64_t end = start + 8 * bytes.size();
+    if (!each(BitPiece{bytes, start, first - start, std::min(last, end - 1) - start})) return;
+    first = end;
+  }
+}
+
+}  // namespace
+
+std::optional<uint64_t> parse_bit_offset(std::string_view word, uint64_t bytes_max,
+                                         unsigned width) {
+  const bool counts_fields = width > 0 && word.starts_with('#');
+  const std::optional<int64_t> number = parse_i64(word.substr(counts_fields ? 1 : 0));
+  int64_t at = 0;
+  if (!number || __builtin_mul_overflow(*number, counts_fields ? width : 1, &at)) return {};
+  if (at < 0 || value::bytes_with(static_cast<uint64_t>(at)) > bytes_max) return {};
+  return static_cast<uint64_t>(at);
+}
+
+uint64_t count_ones(const View& string, uint64_t first, uint64_t last) {
+  uint64_t count = 0;
+  for_each_piece(string, first, last, [&](const BitPiece& piece) {
+    count += count_ones_in_piece(piece.bytes, piece.first, piece.last);
+    return true;
+  });
+  return count;
+}
+
+std::optional<uint64_t> find_bit(const View& string, bool wanted, uint64_t first, uint64_t last) {
+  std::optional<uint64_t> found;
+  for_each_piece(string, first, last, [&](const BitPiece& piece) {
+    found = find_bit_in_piece(piece.bytes, wanted, piece.first, piece.last);
+    if (found) *found += piece.start;
+    return !found;
+  });
+  return found;
+}
+
+uint64_t size_for(std::span<const value::BitField> fields) {
+  uint64_t size = 0;
+  for (const value::BitField& field : fields) {
+    if (field.writes()) size = std::max(size, field.end_byte());
+  }
+  return size;
+}
+
+void add_fields(WriteCall& call, std::span<const value::BitField> fields) {
+  value::ArgumentWriter arguments;
+  for (const value::BitField& field : fields) value::add_field(arguments, field);
+  const value::OperationKind kind = size_for(fields) > 0 ? value::kEditBits : value::kReadBits;
+  Detail::add(call.batch, arguments.in({.kind = kind, .table = call.table, .key = call.words[1]}));
+}
+
+std::vector<std::optional<int64_t>> run_fields_on_whole_value(
+    UpdateCall& call, std::span<const value::BitField> fields) {
+  const std::string_view before = value_of(call, call.words[1]);
+  std::string after(before);
+  after.resize(std::max<size_t>(after.size(), size_for(fields)));
+  std::vector<std::optional<int64_t>> results;
+  for (const value::BitField& field : fields) {
+    std::string bytes = field.bytes_in(value::Views::of(Kind::kString, after));
+    results.push_back(field.apply(bytes));
+    if (field.writes()) after.replace(field.first_byte(), bytes.size(), bytes);
+  }
+  if (after != before) set_value(call, call.words[1], after, "$ setbit");
+  return results;
 }
 
 }  // namespace ram::resp

@@ -1,13 +1,16 @@
-// Strings as bit arrays. Bit 0 is the most significant bit of the first byte. Bits past the end of
-// the string read as 0.
+// What the commands on bit arrays (value/bits.h) have in common.
 //
 // These functions keep no state of their own.
 #pragma once
 
 #include <cstdint>
 #include <optional>
-#include <string>
+#include <span>
 #include <string_view>
+#include <vector>
+
+#include "resp/registry/calls.h"
+#include "value/bits.h"
 
 namespace ram::resp {
 
@@ -23,21 +26,18 @@ inline constexpr uint64_t kReadableBytes = uint64_t{512} << 20;
 std::optional<uint64_t> parse_bit_offset(std::string_view word, uint64_t bytes_max,
                                          unsigned width = 0);
 
-// Returns the size in bytes of the shortest value that contains `bit`.
-constexpr uint64_t bytes_with(uint64_t bit) {
-  return bit / 8 + 1;
-}
-
-// Returns the `width` bits starting at offset `at`, as a number. Requires: width <= 64.
-uint64_t bits_at(std::string_view value, uint64_t at, unsigned width);
-// Stores `number` in the `width` bits starting at `at`. Requires: those bits lie within `value`.
-void set_bits(std::string& value, uint64_t at, unsigned width, uint64_t number);
-
-// Counts the set bits from `first` to `last`, inclusive. Requires: the range lies within `value`.
-uint64_t count_ones(std::string_view value, uint64_t first, uint64_t last);
+// Counts the set bits from `first` to `last`, inclusive. Requires: the range lies within `string`.
+uint64_t count_ones(const View& string, uint64_t first, uint64_t last);
 // Returns the offset of the first bit equal to `wanted` from `first` to `last`, inclusive, or
-// nullopt if there is none. Requires: the range lies within `value`.
-std::optional<uint64_t> find_bit(std::string_view value, bool wanted, uint64_t first,
-                                 uint64_t last);
+// nullopt if there is none. Requires: the range lies within `string`.
+std::optional<uint64_t> find_bit(const View& string, bool wanted, uint64_t first, uint64_t last);
+
+// Adds the operation that runs `fields` on the call's key. Its answer is a list (value/patch.h).
+void add_fields(WriteCall& call, std::span<const value::BitField> fields);
+// The same below cluster level 2, where the whole value is written again. Returns the results.
+std::vector<std::optional<int64_t>> run_fields_on_whole_value(
+    UpdateCall& call, std::span<const value::BitField> fields);
+// The size of the shortest string that contains all fields that write.
+uint64_t size_for(std::span<const value::BitField> fields);
 
 }  // namespace ram::resp

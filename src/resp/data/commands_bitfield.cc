@@ -1,8 +1,6 @@
 // BITFIELD BITFIELD_RO: numbers of any width in a value.
-#include <algorithm>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "base/limits.h"
@@ -10,84 +8,52 @@
 #include "resp/data/edits.h"
 #include "resp/protocol/numbers.h"
 #include "resp/registry/command_table.h"
+#include "value/answer.h"
 
 namespace ram::resp {
 namespace {
 namespace bitfield_family {
 
-// Holds every sum of two numbers that a field may have.
-using Wide = __int128;
-
-enum class Overflow : uint8_t { kWrap, kSaturate, kFail };
-
-struct Type {
-  bool is_signed = false;
-  unsigned width = 0;  // in bits
-
-  Wide most() const { return (Wide{1} << (is_signed ? width - 1 : width)) - 1; }
-  Wide least() const { return is_signed ? -most() - 1 : 0; }
-
-  // What the bits of a field stand for.
-  int64_t number_of(uint64_t bits) const {
-    const unsigned unused = 64 - width;
-    if (!is_signed) return static_cast<int64_t>(bits);
-    return static_cast<int64_t>(bits << unused) >> unused;
-  }
-  // Nothing: it is too large or too small, and that is to fail.
-  std::optional<uint64_t> bits_of(Wide number, Overflow overflow) const {
-    if (number < least() || number > most()) {
-      if (overflow == Overflow::kFail) return std::nullopt;
-      if (overflow == Overflow::kSaturate) number = number < least() ? least() : most();
-    }
-    return static_cast<uint64_t>(number) & (~uint64_t{0} >> (64 - width));
-  }
-};
-
-struct Step {
-  enum class Kind : uint8_t { kGet, kSet, kAdd };
-  Kind kind = Kind::kGet;
-  Type type;
-  uint64_t at = 0;
-  Overflow overflow = Overflow::kWrap;
-  int64_t operand = 0;
-};
+using value::BitField;
 
 // ---- words ----
 
-std::optional<Type> parse_type(std::string_view word) {
-  const bool is_signed = word.starts_with('i');
-  if (!is_signed && !word.starts_with('u')) return std::nullopt;
+// Sets the sign and the width of `field`. Returns whether `word` is a type.
+bool parse_type(std::string_view word, BitField& field) {
+  field.is_signed = word.starts_with('i');
+  if (!field.is_signed && !word.starts_with('u')) return false;
   const std::optional<int64_t> width = parse_i64(word.substr(1));
   // RESP has no unsigned numbers of 64 bits.
-  if (!width || *width < 1 || *width > (is_signed ? 64 : 63)) return std::nullopt;
-  return Type{.is_signed = is_signed, .width = static_cast<unsigned>(*width)};
+  if (!width || *width < 1 || *width > (field.is_signed ? 64 : 63)) return false;
+  field.width = static_cast<unsigned>(*width);
+  return true;
 }
 
-Step take_step(Args& args, Overflow overflow) {
-  Step step{.overflow = overflow};
+BitField take_field(Args& args, BitField::Overflow overflow) {
+  BitField field{.overflow = overflow};
   if (args.option("SET", 3)) {
-    step.kind = Step::Kind::kSet;
+    field.action = BitField::Action::kSet;
   } else if (args.option("INCRBY", 3)) {
-    step.kind = Step::Kind::kAdd;
+    field.action = BitField::Action::kAdd;
   } else {
     args.require(args.option("GET", 2));
   }
-  const bool writes = step.kind != Step::Kind::kGet;
-  const std::optional<Type> type = parse_type(args.next());
-  args.require(type.has_value(),
+  args.require(parse_type(args.next(), field),
                "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not "
                "supported but i64 is.");
-  step.type = type.value_or(Type());
   const std::optional<uint64_t> at =
-      parse_bit_offset(args.next(), writes ? kValueBytesMax : kReadableBytes, step.type.width);
+      parse_bit_offset(args.next(), field.writes() ? kValueBytesMax : kReadableBytes, field.width);
   args.require(at.has_value(), kBadBitOffset);
-  step.at = at.value_or(0);
-  if (writes) step.operand = args.integer();
-  return step;
+  field.at = at.value_or(0);
+  if (field.writes()) field.operand = args.integer();
+  return field;
 }
 
-std::vector<Step> take_steps(Args& args) {
-  std::vector<Step> steps;
+// Nothing: it has written the error.
+std::optional<std::vector<BitField>> parse_fields(Words words, Reply& error) {
+  using Overflow = BitField::Overflow;
+  Args args(words, error, 2);
+  std::vector<BitField> fields;
   Overflow overflow = Overflow::kWrap;
   while (args.more()) {
     if (args.option("OVERFLOW")) {
@@ -95,10 +61,11 @@ std::vector<Step> take_steps(Args& args) {
           {{"WRAP", Overflow::kWrap}, {"SAT", Overflow::kSaturate}, {"FAIL", Overflow::kFail}},
           "ERR Invalid OVERFLOW type specified");
     } else {
-      steps.push_back(take_step(args, overflow));
+      fields.push_back(take_field(args, overflow));
     }
   }
-  return steps;
+  if (!args.finish()) return std::nullopt;
+  return fields;
 }
 
 AccessNeeds needs_of_bitfield(Words words) {
@@ -106,65 +73,49 @@ AccessNeeds needs_of_bitfield(Words words) {
   return {.key_use = writes ? use::kModify : use::kRead};
 }
 
-// ---- steps ----
-
-void get(const Step& step, std::string_view value, Reply& reply) {
-  reply.integer(step.type.number_of(bits_at(value, step.at, step.type.width)));
-}
-
-// Requires: `value` has the field.
-void change(const Step& step, std::string& value, Reply& reply) {
-  const Type& type = step.type;
-  const int64_t before = type.number_of(bits_at(value, step.at, type.width));
-  const bool adds = step.kind == Step::Kind::kAdd;
-  // What is set in an unsigned field is itself taken for unsigned.
-  const Wide wanted = adds             ? Wide{before} + step.operand
-                      : type.is_signed ? Wide{step.operand}
-                                       : Wide{static_cast<uint64_t>(step.operand)};
-  const std::optional<uint64_t> bits = type.bits_of(wanted, step.overflow);
-  if (!bits) return reply.null();
-  set_bits(value, step.at, type.width, *bits);
-  reply.integer(adds ? type.number_of(*bits) : before);
-}
-
-uint64_t size_for(const std::vector<Step>& steps) {
-  uint64_t size = 0;
-  for (const Step& step : steps) {
-    if (step.kind == Step::Kind::kGet) continue;
-    size = std::max(size, bytes_with(step.at + step.type.width - 1));
-  }
-  return size;
-}
+// ---- handlers ----
 
 void bitfield_ro(ReadCall& call, Reply& reply) {
-  Args args(call.words, reply, 2);
-  const std::vector<Step> steps = take_steps(args);
-  if (!args.finish()) return;
-  if (size_for(steps) > 0) return reply.error("ERR BITFIELD_RO only supports the GET subcommand");
-  const std::optional<Found> found = call.get(call.words[1]);
-  reply.array(steps.size());
-  for (const Step& step : steps) get(step, found ? found->value : std::string_view(), reply);
+  const auto fields = parse_fields(call.words, reply);
+  if (!fields) return;
+  if (size_for(*fields) > 0) return reply.error("ERR BITFIELD_RO only supports the GET subcommand");
+  const View found = call.view(call.words[1], Kind::kString);
+  reply.array(fields->size());
+  for (const BitField& field : *fields) {
+    std::string bytes = field.bytes_in(found);
+    reply.integer(field.apply(bytes).value_or(0));
+  }
 }
 
-void bitfield(UpdateCall& call, Reply& reply) {
-  Args args(call.words, reply, 2);
-  const std::vector<Step> steps = take_steps(args);
-  if (!args.finish()) return;
-  const uint64_t size = size_for(steps);
-  if (!fits(size, reply)) return;
-  const std::string_view before = value_of(call, call.words[1]);
-  std::string value(before);
-  value.resize(std::max<size_t>(value.size(), size));
-  reply.array(steps.size());
-  for (const Step& step : steps) {
-    step.kind == Step::Kind::kGet ? get(step, value, reply) : change(step, value, reply);
+void answer_results(const BatchResult& result, Reply& reply) {
+  const Answer& list = result.answers[0];
+  reply.array(static_cast<size_t>(list.number));
+  value::AnswerReader results = value::AnswerReader::of_list(list);
+  for (value::Answer one; results.next(one);) {
+    one.value ? reply.null() : reply.integer(one.number);
   }
-  if (value != before) set_value(call, call.words[1], value, "$ setbit");
+}
+
+void bitfield(WriteCall& call, Reply& error) {
+  const auto fields = parse_fields(call.words, error);
+  if (!fields || !fits(size_for(*fields), error)) return;
+  add_fields(call, *fields);
+  call.answer = answer_results;
+}
+
+void bitfield_of_whole_value(UpdateCall& call, Reply& reply) {
+  const auto fields = parse_fields(call.words, reply);
+  if (!fields || !fits(size_for(*fields), reply)) return;
+  reply.array(fields->size());
+  for (const std::optional<int64_t>& result : run_fields_on_whole_value(call, *fields)) {
+    result ? reply.integer(*result) : reply.null();
+  }
 }
 
 const Command kRows[] = {
     row("bitfield", "key [operation [operation ...]]", -2, kWrite | kDenyOom,
-        one_key(use::kModify | use::kVariable), "O(n), n: the length of the value",
+        one_key(use::kModify | use::kVariable),
+        "O(n), n: operations; plus the bytes that the value grows by",
         "Reads and writes integers of any width inside a value. The operations run in order: `GET "
         "type offset`, `SET type offset value` and `INCRBY type offset increment`. A type is `i` "
         "(signed) or `u` (unsigned) and a width in bits, such as `u8`. An offset counts bits, or "
@@ -173,6 +124,7 @@ const Command kRows[] = {
         "array: the integer for GET, the old one for SET, the sum for INCRBY; null for an overflow "
         "with FAIL",
         bitfield, "0.2.0")
+        .updating_before_level_two(bitfield_of_whole_value)
         .inspected_by(needs_of_bitfield),
     row("bitfield_ro", "key [operation [operation ...]]", -2, kReadonly | kFast,
         one_key(use::kRead), "O(n), n: operations",

@@ -11,6 +11,7 @@
 #include "resp/data/ranges.h"
 #include "resp/protocol/words.h"
 #include "resp/registry/command_table.h"
+#include "value/answer.h"
 
 namespace ram::resp {
 namespace {
@@ -21,28 +22,39 @@ namespace bits_family {
 void getbit(ReadCall& call, Reply& reply) {
   const std::optional<uint64_t> at = parse_bit_offset(call.words[2], kReadableBytes);
   if (!at) return reply.error(kBadBitOffset);
-  const std::optional<Found> found = call.get(call.words[1]);
-  reply.integer(found ? bits_at(found->value, *at, 1) : uint64_t{0});
+  const View found = call.view(call.words[1], Kind::kString);
+  reply.integer(value::bits_at(found.piece(*at / 8), *at % 8, 1));
 }
 
-void setbit(UpdateCall& call, Reply& reply) {
+// Nothing: it has written the error.
+std::optional<value::BitField> parse_setbit(Words words, Reply& error) {
   constexpr std::string_view kNotABit = "ERR bit is not an integer or out of range";
-  const std::optional<uint64_t> at = parse_bit_offset(call.words[2], kValueBytesMax);
-  if (!at) return reply.error(kBadBitOffset);
-  Args args(call.words, reply, 3);
-  const auto bit = static_cast<uint64_t>(args.integer(kNotABit));
-  args.require(bit <= 1, kNotABit);
-  if (!args.finish()) return;
-  const std::string_view before = value_of(call, call.words[1]);
-  const uint64_t old = bits_at(before, *at, 1);
-  const uint64_t size = std::max<uint64_t>(before.size(), bytes_with(*at));
-  reply.integer(old);
-  // Setting a bit to its current value is no change, so it does not trigger WATCH.
-  if (size == before.size() && old == bit) return;
-  std::string value(before);
-  value.resize(size);
-  set_bits(value, *at, 1, bit);
-  set_value(call, call.words[1], value, "$ setbit");
+  Args args(words, error, 2);
+  const std::optional<uint64_t> at = parse_bit_offset(args.next(), kValueBytesMax);
+  args.require(at.has_value(), kBadBitOffset);
+  const int64_t bit = args.integer(kNotABit);
+  args.require(bit == 0 || bit == 1, kNotABit);
+  if (!args.finish()) return std::nullopt;
+  return value::BitField{
+      .action = value::BitField::Action::kSet, .at = at.value_or(0), .operand = bit};
+}
+
+void answer_old_bit(const BatchResult& result, Reply& reply) {
+  value::Answer old;
+  value::AnswerReader::of_list(result.answers[0]).next(old);
+  reply.integer(old.number);
+}
+
+void setbit(WriteCall& call, Reply& error) {
+  const std::optional<value::BitField> field = parse_setbit(call.words, error);
+  if (!field) return;
+  add_fields(call, {&*field, 1});
+  call.answer = answer_old_bit;
+}
+
+void setbit_of_whole_value(UpdateCall& call, Reply& reply) {
+  const std::optional<value::BitField> field = parse_setbit(call.words, reply);
+  if (field) reply.integer(run_fields_on_whole_value(call, {&*field, 1}).front().value_or(0));
 }
 
 // ---- many ----
@@ -55,8 +67,8 @@ Unit take_unit(Args& args) {
   return args.choice<Unit>({{"BYTE", Unit::kByte}, {"BIT", Unit::kBit}});
 }
 
-int64_t size_in(Unit unit, std::string_view value) {
-  return static_cast<int64_t>(unit == Unit::kBit ? 8 * value.size() : value.size());
+int64_t size_in(Unit unit, const View& string) {
+  return static_cast<int64_t>(unit == Unit::kBit ? 8 * string.bytes() : string.bytes());
 }
 
 // The bits of what is not empty.
@@ -67,27 +79,27 @@ Range in_bits(Range range, Unit unit) {
 
 // Like Redis, BITCOUNT and BITPOS check their range only if the key exists.
 void bitcount(ReadCall& call, Reply& reply) {
-  const std::optional<Found> found = call.get(call.words[1]);
-  if (!found) return reply.integer(uint64_t{0});
+  const View found = call.view(call.words[1], Kind::kString);
+  if (!found.exists()) return reply.integer(uint64_t{0});
   Args args(call.words, reply, 2);
   args.require(args.left() != 1 && args.left() <= 3);
   Range range;
   if (args.more()) range = {.first = args.integer(), .last = args.integer()};
   const Unit unit = take_unit(args);
   if (!args.finish()) return;
-  range = range.in_order_within(size_in(unit, found->value));
+  range = range.in_order_within(size_in(unit, found));
   if (range.is_empty()) return reply.integer(uint64_t{0});
   const Range bits = in_bits(range, unit);
-  reply.integer(count_ones(found->value, static_cast<uint64_t>(bits.first),
-                           static_cast<uint64_t>(bits.last)));
+  reply.integer(
+      count_ones(found, static_cast<uint64_t>(bits.first), static_cast<uint64_t>(bits.last)));
 }
 
 void bitpos(ReadCall& call, Reply& reply) {
   Args args(call.words, reply, 2);
   const bool wanted = args.integer_in(0, 1, "ERR The bit argument must be 1 or 0.") == 1;
   if (!args.ok()) return;
-  const std::optional<Found> found = call.get(call.words[1]);
-  if (!found) return reply.integer(int64_t{wanted ? -1 : 0});
+  const View found = call.view(call.words[1], Kind::kString);
+  if (!found.exists()) return reply.integer(int64_t{wanted ? -1 : 0});
   args.require(args.left() <= 3);
   Range range;
   if (args.more()) range.first = args.integer();
@@ -96,11 +108,11 @@ void bitpos(ReadCall& call, Reply& reply) {
   const Unit unit = take_unit(args);
   range.last = args.to_integer(end);
   if (!args.finish()) return;
-  range = range.within(size_in(unit, found->value));
+  range = range.within(size_in(unit, found));
   if (range.is_empty()) return reply.integer(int64_t{-1});
   const Range bits = in_bits(range, unit);
-  const std::optional<uint64_t> at = find_bit(
-      found->value, wanted, static_cast<uint64_t>(bits.first), static_cast<uint64_t>(bits.last));
+  const std::optional<uint64_t> at =
+      find_bit(found, wanted, static_cast<uint64_t>(bits.first), static_cast<uint64_t>(bits.last));
   if (at) return reply.integer(*at);
   // Without an explicit end, the value counts as padded with zeros.
   reply.integer(wanted || has_end ? int64_t{-1} : bits.last + 1);
@@ -233,9 +245,9 @@ const Command kRows[] = {
         getbit, "0.2.0")
         .capturing(Capture::kSmallValue),
     row("setbit", "key offset value", 4, kGrows, one_key(use::kModify),
-        "O(n), n: the length of the value",
-        "Sets one bit of a value, which grows if needed. The whole value is written again.",
-        "integer: the old bit", setbit, "0.2.0"),
+        "O(1), plus the bytes that the value grows by",
+        "Sets one bit of a value, which grows if needed.", "integer: the old bit", setbit, "0.2.0")
+        .updating_before_level_two(setbit_of_whole_value),
 };
 
 }  // namespace bits_family

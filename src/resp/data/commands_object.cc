@@ -10,10 +10,10 @@ namespace {
 namespace object_family {
 
 // How Redis keeps a string that was set.
-std::string_view encoding_of(std::string_view value) {
+std::string_view encoding_of_string(const View& string) {
   constexpr size_t kEmbeddedBytesMax = 44;
-  if (parse_i64(value)) return "int";
-  return value.size() <= kEmbeddedBytesMax ? "embstr" : "raw";
+  if (string.bytes() > kEmbeddedBytesMax) return "raw";
+  return parse_i64(string.string()) ? "int" : "embstr";
 }
 
 template <class Fits>
@@ -31,7 +31,7 @@ std::string_view encoding_of(const View& view) {
   const auto is_integer = [](const Element& element) { return parse_i64(element.key).has_value(); };
   switch (view.kind()) {
     case Kind::kString:
-      return encoding_of(view.string());
+      return encoding_of_string(view);
     case Kind::kHash:
       return is_compact(view, 128, is_short) ? "listpack" : "hashtable";
     case Kind::kSet:

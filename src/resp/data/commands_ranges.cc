@@ -1,11 +1,13 @@
 // GETRANGE SUBSTR SETRANGE: parts of a value.
 #include <algorithm>
-#include <optional>
 #include <string>
 
+#include "ram/detail.h"
+#include "resp/data/common_replies.h"
 #include "resp/data/edits.h"
 #include "resp/data/ranges.h"
 #include "resp/registry/command_table.h"
+#include "value/patch.h"
 
 namespace ram::resp {
 namespace {
@@ -15,18 +17,33 @@ void getrange(ReadCall& call, Reply& reply) {
   Args args(call.words, reply, 2);
   const Range wanted{.first = args.integer(), .last = args.integer()};
   if (!args.finish()) return;
-  const std::optional<Found> found = call.get(call.words[1]);
-  const std::string_view value = found ? found->value : std::string_view();
-  const Range range = wanted.in_order_within(static_cast<int64_t>(value.size()));
-  reply.bulk(range.is_empty() ? std::string_view()
-                              : value.substr(static_cast<size_t>(range.first),
-                                             static_cast<size_t>(range.last - range.first + 1)));
+  const View found = call.view(call.words[1], Kind::kString);
+  const Range range = wanted.in_order_within(static_cast<int64_t>(found.bytes()));
+  if (range.is_empty()) return reply.bulk({});
+  reply_with_part(found, static_cast<uint64_t>(range.first),
+                  static_cast<uint64_t>(range.last - range.first + 1), reply);
 }
 
-void setrange(UpdateCall& call, Reply& reply) {
+int64_t take_offset(Args& args) {
+  return args.integer_in(0, INT64_MAX, "ERR offset is out of range");
+}
+
+void setrange(WriteCall& call, Reply& error) {
+  Args args(call.words, error);
+  const std::string_view key = args.next();
+  const int64_t offset = take_offset(args);
+  const std::string_view part = args.next();
+  if (!args.finish() || !fits(part.size(), error)) return;
+  Detail::add(call.batch,
+              value::ArgumentWriter().add(part).in(
+                  {.kind = value::kPatch, .table = call.table, .key = key, .delta = offset}));
+  call.answer = answer_new_length;
+}
+
+void setrange_of_whole_value(UpdateCall& call, Reply& reply) {
   Args args(call.words, reply);
   const std::string_view key = args.next();
-  const int64_t offset = args.integer_in(0, INT64_MAX, "ERR offset is out of range");
+  const int64_t offset = take_offset(args);
   const std::string_view part = args.next();
   if (!args.finish()) return;
   const std::string_view before = value_of(call, key);
@@ -48,10 +65,11 @@ const Command kRows[] = {
         "bulk; empty if the range is empty or the key is absent", getrange, "0.2.0")
         .capturing(Capture::kSmallValue),
     row("setrange", "key offset value", 4, kWrite | kDenyOom, one_key(use::kChange),
-        "O(n), n: the new length",
+        "O(n), n: bytes written, with the padding",
         "Overwrites part of a value, starting at `offset`. A shorter value is padded with zero "
         "bytes.",
-        "integer: the new length", setrange, "0.2.0"),
+        "integer: the new length", setrange, "0.2.0")
+        .updating_before_level_two(setrange_of_whole_value),
     row("substr", "key start end", 4, kReadonly, one_key(use::kRead),
         "O(n), n: the length of the reply", "The same as GETRANGE.",
         "bulk; empty if the range is empty or the key is absent", getrange, "0.2.0")

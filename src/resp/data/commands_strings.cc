@@ -14,12 +14,12 @@ namespace strings_family {
 // ---- reads ----
 
 void get(ReadCall& call, Reply& reply) {
-  value_or_null(call.get(call.words[1]), reply);
+  const View found = call.view(call.words[1], Kind::kString);
+  found.exists() ? reply_with_string(found, reply) : reply.null();
 }
 
 void strlen(ReadCall& call, Reply& reply) {
-  const std::optional<Found> found = call.get(call.words[1]);
-  reply.integer(uint64_t{found ? found->value.size() : 0});
+  reply.integer(call.view(call.words[1], Kind::kString).bytes());
 }
 
 void mget(ReadCall& call, Reply& reply) {
@@ -30,7 +30,7 @@ void mget(ReadCall& call, Reply& reply) {
   const auto element = [&call](Reply& out, std::string_view key) {
     const View found = call.find(key);
     call.count_lookup(found.exists());
-    found.exists() && found.kind() == Kind::kString ? out.bulk(found.string()) : out.null();
+    found.exists() && found.kind() == Kind::kString ? reply_with_string(found, out) : out.null();
     return true;
   };
   stream(call, reply, each_of(keys), element, array_of_count, "ask for fewer keys at once");
@@ -46,11 +46,6 @@ void answer_sum(const BatchResult& result, Reply& reply) {
   if (result.outcome == Outcome::kApplied) return reply.integer(result.answers[0].number);
   reply.error(result.outcome == Outcome::kOverflow ? "ERR increment or decrement would overflow"
                                                    : kNotAnInteger);
-}
-
-void answer_length(const BatchResult& result, Reply& reply) {
-  if (result.outcome != Outcome::kApplied) return reply.error(value_too_long());
-  reply.integer(result.answers[0].number);
 }
 
 // ---- writes ----
@@ -85,7 +80,7 @@ void mset(WriteCall& call, Reply& error) {
 
 void append(WriteCall& call, Reply&) {
   call.batch.append(call.table, call.words[1], call.words[2]);
-  call.answer = answer_length;
+  call.answer = answer_new_length;
 }
 
 void add(WriteCall& call, int64_t delta) {
@@ -115,7 +110,7 @@ void decrby(WriteCall& call, Reply& error) {
 constexpr uint32_t kGrows = kWrite | kDenyOom;
 
 const Command kRows[] = {
-    row("append", "key value", 3, kGrows | kFast, one_key(use::kExtend), "O(n), n: the new length",
+    row("append", "key value", 3, kGrows | kFast, one_key(use::kExtend), "O(n), n: bytes appended",
         "Appends to a value. Creates the key if it is absent.", "integer: the new length", append),
     row("decr", "key", 2, kGrows | kFast, one_key(use::kModify), "O(1)",
         "Subtracts 1 from a 64-bit integer. An absent key counts as 0.", "integer: the new value",

@@ -9,16 +9,30 @@
 
 #include "ram/batch.h"
 #include "resp/protocol/reply.h"
+#include "resp/protocol/words.h"
 #include "resp/registry/command.h"
+#include "value/views.h"
 
 namespace ram::resp {
 
-inline void value_or_null(const std::optional<Found>& found, Reply& reply) {
-  found ? reply.bulk(found->value) : reply.null();
+// Replies with `count` bytes of a string, from `offset` on. Requires: they exist.
+void reply_with_part(const View& string, uint64_t offset, uint64_t count, Reply& reply);
+
+// Copies a paged string only once, into the reply.
+inline void reply_with_string(const View& string, Reply& reply) {
+  if (value::Views::is_paged(string)) [[unlikely]]
+    return reply_with_part(string, 0, string.bytes(), reply);
+  reply.bulk(string.string());
 }
 
 inline void answer_ok(const BatchResult&, Reply& reply) {
   reply.ok();
+}
+
+// Replies with the new length of a string, unless it would have become too long.
+inline void answer_new_length(const BatchResult& result, Reply& reply) {
+  if (result.outcome != Outcome::kApplied) return reply.error(value_too_long());
+  reply.integer(result.answers[0].number);
 }
 
 // Replies with the sum of the operations' numeric results, such as the number of keys deleted.

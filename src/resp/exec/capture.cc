@@ -26,10 +26,11 @@ bool has_kinds(const Node& node) {
 }
 
 // For these the operation `get` is enough, which costs less. Its failure says that the key holds a
-// collection.
+// collection. A read of a part or of the length is none of them: `get` copies a paged string.
 bool reads_one_string(const Deferred& read) {
   const Command& command = read.command();
   return (command.group == Group::kString || command.group == Group::kBitmap) &&
+         command.capture != Capture::kSmallValue && command.keys.begin()->use != use::kMetadata &&
          count_keys(command, read.words()) == 1;
 }
 
@@ -64,7 +65,7 @@ bool is_worth_capturing(const Deferred& read, const Node& node) {
   size_t bytes = 0;
   for_each_key(command, read.words(), [&](std::string_view key) {
     const View found = now.find(read.table(), key);
-    if (found.kind() == Kind::kString) bytes += found.bytes();
+    if (found.kind() == Kind::kString && !value::Views::is_paged(found)) bytes += found.bytes();
   });
   return bytes <= kSmallCaptureBytesMax;
 }
@@ -98,7 +99,7 @@ bool reply_from_capture(const Deferred& read, const BatchResult& step, const Att
                         Progress& progress, Lookups& lookups, Reply& reply) {
   if (progress.position == 0 && !reads_one_string(read) && !is_readable(step)) {
     reply.error(
-        "ERR the transaction was applied, but this node could not keep the collection that this "
+        "ERR the transaction was applied, but this node could not keep the large value that this "
         "command reads, because it was catching up; read the key again");
     return true;
   }

@@ -39,9 +39,11 @@ void Written::say(uint64_t revision, Reply& reply) {
 bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimits& limits,
                     Progress& progress, Written& written, Reply& reply) {
   written.answer = nullptr;
-  if (const auto* const update = std::get_if<UpdateHandler>(&command.handler)) {
+  // A script that edits and reads a large string in turn would keep a copy of each version.
+  if (!command.is<ReadHandler>()) Detail::drop_copies(call.attempt);
+  if (const UpdateHandler update = update_of(command, call.attempt)) {
     const size_t start = reply.output().size();
-    if (check_numkeys(command, call.words, reply)) (*update)(call, reply);
+    if (check_numkeys(command, call.words, reply)) update(call, reply);
     if (Detail::take_wrong_kind(call.attempt)) {
       reply.output().resize(start);
       reply.error(kWrongType);

@@ -112,6 +112,16 @@ TEST_F(Transactions, OneBitOfALargeValueIsNotCaptured) {
   EXPECT_EQ(fake_node().commits, commits + 2) << "it was optimistic, and conflicted once";
 }
 
+TEST_F(Transactions, PartsOfAPagedStringAreCapturedWithoutAConflict) {
+  ask("SETBIT a 1000000 1");
+  come_between(1, Batch().append("0", "a", "x"));
+  const size_t commits = fake_node().commits;
+  clients_.front()->type(
+      "MULTI\r\nGETBIT a 7\r\nSETBIT a 7 1\r\nGETBIT a 7\r\nSTRLEN a\r\nEXEC\r\n");
+  all_of(*clients_.front(), "*4\r\n:0\r\n:0\r\n:1\r\n:125002\r\n");
+  EXPECT_EQ(fake_node().commits, commits + 1);
+}
+
 TEST_F(Transactions, ScriptsCallControlCommandsThatTheirRowAllows) {
   TestClient& client = connect();
   client.type("EVAL \"return redis.call('INFO', 'cluster')\" 0\r\nPING\r\n");
@@ -208,18 +218,18 @@ TEST_F(Transactions, DoWithoutStepsWhereTheLogHasNone) {
 // ---- commands that are attempts ----
 
 TEST_F(Transactions, AnAttemptAloneIsAnsweredWhenItHasTakenEffect) {
-  ask("SET a hello");
+  ask("SET a 1");
   TestClient& client = *clients_.front();
-  client.type("SETRANGE a 1 ipp\r\nGET a\r\n");
+  client.type("INCRBYFLOAT a 0.5\r\nGET a\r\n");
   front_->turn();
   fake_node().run_fences();
   front_->turn();
   EXPECT_EQ(client.replies(), "");
   settle();
-  EXPECT_EQ(client.replies(), ":5\r\n$5\r\nhippo\r\n");
-  EXPECT_EQ(ask("SETRANGE a -1 x"), "-ERR offset is out of range\r\n");
+  EXPECT_EQ(client.replies(), "$3\r\n1.5\r\n$3\r\n1.5\r\n");
+  EXPECT_EQ(ask("INCRBYFLOAT a x"), "-ERR value is not a valid float\r\n");
   fake_node().write_status = [] { return Status::unknown_outcome("perhaps"); };
-  EXPECT_EQ(ask("SETRANGE a 1 x"), "-INDOUBT perhaps\r\n");
+  EXPECT_EQ(ask("INCRBYFLOAT a 1"), "-INDOUBT perhaps\r\n");
 }
 
 // A node hears nothing of the time while no key ends and nobody writes.
@@ -241,21 +251,25 @@ TEST_F(Transactions, AnEndThatWasJustSetIsPassedOnAsItWasAskedFor) {
 }
 
 TEST_F(Transactions, AnAttemptThatDoesTooMuchIsRefused) {
-  for (const char* key : {"a", "b", "c"}) ask("SETRANGE " + std::string(key) + " 12582912 x");
-  ask("SET t v EX 1000");
-  EXPECT_THAT(run("APPEND a x\r\nAPPEND b x\r\nAPPEND c x\r\nSETRANGE t 0 w\r\n"),
-              StartsWith("-ERR"));
-  EXPECT_EQ(ask("GET t"), "$1\r\nv\r\n");
+  for (const char* key : {"a", "b", "c"}) {
+    ask("SETRANGE " + std::string(key) + " 12582912 x");
+    ask("COPY " + std::string(key) + " whole-" + key);
+  }
+  ask("SET t 1 EX 1000");
+  EXPECT_THAT(
+      run("APPEND whole-a x\r\nAPPEND whole-b x\r\nAPPEND whole-c x\r\nINCRBYFLOAT t 1\r\n"),
+      StartsWith("-ERR"));
+  EXPECT_EQ(ask("GET t"), "$1\r\n1\r\n");
 }
 
 TEST_F(Transactions, AnAttemptRunsAgainWhenOthersCameBetween) {
-  ask("SET a ....");
+  ask("SET a 1");
   const size_t commits = fake_node().commits;
   TestClient& client = *clients_.front();
-  come_between(1, Batch().append("0", "a", "!"));
-  client.type("SETRANGE a 0 x\r\n");
-  EXPECT_EQ(all_of(client, ":5\r\n"), ":5\r\n");
-  EXPECT_EQ(ask("GET a"), "$5\r\nx...!\r\n");
+  come_between(1, Batch().append("0", "a", "0"));
+  client.type("INCRBYFLOAT a 1\r\n");
+  EXPECT_EQ(all_of(client, "11\r\n"), "$2\r\n11\r\n");
+  EXPECT_EQ(ask("GET a"), "$2\r\n11\r\n");
   EXPECT_GT(fake_node().commits, commits + 1);
 }
 
@@ -264,15 +278,15 @@ TEST_F(Transactions, AnAttemptThatIsAlwaysOutrunGetsThereInTheEnd) {
   ask("SET a ....");
   TestClient& client = *clients_.front();
   come_between(10, Batch().append("0", "a", "!"));
-  client.type("MULTI\r\nSETRANGE a 0 x\r\nPING\r\nGET a\r\nEXEC\r\n");
+  client.type("MULTI\r\nINCRBYFLOAT f 1\r\nSETRANGE a 0 x\r\nPING\r\nGET a\r\nEXEC\r\n");
   EXPECT_THAT(all_of(client, "!\r\n"),
-              testing::EndsWith("*3\r\n:14\r\n+PONG\r\n$14\r\nx...!!!!!!!!!!\r\n"));
+              testing::EndsWith("*4\r\n$1\r\n1\r\n:14\r\n+PONG\r\n$14\r\nx...!!!!!!!!!!\r\n"));
 }
 
 TEST_F(Transactions, MeanTheSameWhenTheyAreOutrunOrHaveAScript) {
   TestClient& client = connect();
   come_between(1, Batch().append("0", "a", "!"));
-  for (const std::string first : {"SETRANGE a 0 x", "EVAL \"return 1\" 0"}) {
+  for (const std::string first : {"COPY a copy REPLACE", "EVAL \"return 1\" 0"}) {
     client.type("MULTI\r\n" + first +
                 "\r\nDEL c\r\nRAM.CAS c 0 v\r\nRAM.OWN o v\r\nECHO end\r\nEXEC\r\n");
     const std::string replies = all_of(client, "end\r\n");
@@ -286,7 +300,8 @@ TEST_F(Transactions, AnAttemptThatTakesLongHoldsUpNobody) {
   TestClient& client = connect();
   TestClient& other = connect();
   fake_node().lease = true;
-  client.type("MULTI\r\nSETRANGE a 0 xxx\r\nSETRANGE a 1 y\r\nGET a\r\nEXEC\r\n");
+  client.type(
+      "MULTI\r\nINCRBYFLOAT f 1\r\nSETRANGE a 0 xxx\r\nSETRANGE a 1 y\r\nGET a\r\nEXEC\r\n");
   other.type("PING\r\n");
   clock_.run(std::chrono::milliseconds(1));
   front_->turn();
@@ -299,7 +314,7 @@ TEST_F(Transactions, AnAttemptThatTakesLongHoldsUpNobody) {
     settle();
     replies += client.replies();
   }
-  EXPECT_THAT(replies, testing::EndsWith("*3\r\n:3\r\n:3\r\n$3\r\nxyx\r\n"));
+  EXPECT_THAT(replies, testing::EndsWith("*4\r\n$1\r\n1\r\n:3\r\n:3\r\n$3\r\nxyx\r\n"));
 }
 
 TEST_F(Transactions, WhatRunsOnceIsAnsweredAgain) {
@@ -332,16 +347,16 @@ TEST_F(Transactions, WhatRunsOnceIsACommandOfKeys) {
 
 TEST_F(Transactions, AnAttemptLeavesWhatIsWatched) {
   ask("WATCH a");
-  ask("SETRANGE b 0 x");
+  ask("INCRBYFLOAT b 1");
   ask(connect(), "SET a 1\r\n");
   EXPECT_EQ(run("GET b\r\n"), "*-1\r\n");
 }
 
 TEST_F(Transactions, AnAttemptIsAPartLikeAnyOther) {
   EXPECT_EQ(run("SET a hello\r\nSETRANGE a 1 ipp\r\nGET a\r\nSETRANGE a x x\r\nSET a 1 NX GET\r\n"
-                "SELECT u\r\nSETRANGE a 2 x\r\nSELECT 0\r\nSTRLEN a\r\n"),
-            "*9\r\n+OK\r\n:5\r\n$5\r\nhippo\r\n-ERR value is not an integer or out of range\r\n"
-            "$5\r\nhippo\r\n+OK\r\n:3\r\n+OK\r\n:5\r\n");
+                "SELECT u\r\nSETRANGE a 2 x\r\nSELECT 0\r\nSTRLEN a\r\nINCRBYFLOAT f 1\r\n"),
+            "*10\r\n+OK\r\n:5\r\n$5\r\nhippo\r\n-ERR value is not an integer or out of range\r\n"
+            "$5\r\nhippo\r\n+OK\r\n:3\r\n+OK\r\n:5\r\n$1\r\n1\r\n");
 }
 
 TEST_F(Transactions, ReplyInResp3AsWell) {

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "ram/detail.h"
+
 namespace ram::resp {
 
 Status ChangeFeed::open() {
@@ -14,6 +16,7 @@ Status ChangeFeed::open() {
     if (!has_news_.exchange(true)) wake_();
   });
   if (!watch.ok()) return watch.status();
+  Detail::defer_values(*watch);
   watch_ = *std::move(watch);
   return {};
 }

@@ -7,6 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/prefixes.h"
+#include "ram/detail.h"
 #include "resp/protocol/reply.h"
 #include "resp/registry/key_words.h"
 
@@ -64,6 +65,7 @@ Status Tracking::listen() {
   Result<Watch> watch =
       node_.watch([keys = keys_](const Result<Change>& heard) { keys->hear(heard); });
   if (!watch.ok()) return watch.status();
+  Detail::defer_values(*watch);
   watch_ = *std::move(watch);
   return {};
 }

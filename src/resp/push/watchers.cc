@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "ram/detail.h"
 #include "resp/protocol/reply.h"
 
 namespace ram::resp {
@@ -207,6 +208,12 @@ bool Watchers::advance(WatchCohort& cohort, size_t bytes) {
       return;
     }
     const SharedBytes message = encode(change, watch.first.key, subscriber.state().version);
+    if (message.empty()) {
+      dismiss(reader, kFellBehind);
+      reader.is_dropping_out = true;
+      dropping_out.push_back(&reader);
+      return;
+    }
     subscriber.feed(message);
     sent += message.size();
     watch.second.sent = change.place;
@@ -235,10 +242,16 @@ bool Watchers::advance(WatchCohort& cohort, size_t bytes) {
 }
 
 // "ram.change", the name that is watched, and the change. A key that is gone has no value.
+// Empty if the history no longer has the value.
 SharedBytes Watchers::encode(const Change& change, const std::string& name, Version version) {
   Encoded& last = encoded_[version == Version::k3 ? 1 : 0];
   if (last.place == change.place && last.name == name) {
     if (auto block = last.block.lock()) return {std::move(block), last.bytes};
+  }
+  std::optional<std::string> deferred;
+  if (Detail::is_deferred(change)) {
+    deferred = Detail::read_deferred(change);
+    if (!deferred) return {};
   }
   std::string bytes;
   Reply reply(bytes, version);
@@ -250,7 +263,7 @@ SharedBytes Watchers::encode(const Change& change, const std::string& name, Vers
   reply.bulk(cause_name(change.cause));
   reply.bulk(change.table);
   reply.bulk(change.key);
-  if (change.value) reply.bulk(*change.value);
+  if (change.value) reply.bulk(deferred ? *deferred : *change.value);
   SharedBytes message = channels_.share(std::move(bytes));
   last = {.place = change.place, .name = name, .block = message.block(), .bytes = message.view()};
   return message;

@@ -31,6 +31,7 @@
 #include "resp/protocol/args.h"
 #include "resp/protocol/reply.h"
 #include "resp/registry/finish.h"
+#include "value/string_copies.h"
 
 namespace ram {
 class Attempt;
@@ -87,7 +88,7 @@ struct Progress {
 // and the handler then runs on the captured data. Such a MULTI never conflicts.
 enum class Capture : uint8_t {
   kValue,       // for get(), view(), find() and contains()
-  kSmallValue,  // the same for a read of a part; a large string makes the MULTI optimistic instead
+  kSmallValue,  // the same for a read of a part; a large contiguous string makes it optimistic
   kKind,        // for find().kind() and contains()
   kTtl,         // for ttl_ms() and contains()
   kExpireTime,  // for expire_time_ms() and contains()
@@ -128,7 +129,8 @@ struct ReadCall {
   // with a `progress` and a `moment` that stay the same from then on.
   bool is_paused = false;
 
-  bool has_wrong_kind = false;  // set by get() and view()
+  bool has_wrong_kind = false;              // set by get() and view()
+  mutable value::StringCopies copies = {};  // of captured strings
 
   // These look up a key of the table, and count a hit or a miss. A key of another kind looks
   // absent, and WRONGTYPE then replaces whatever the handler replies.
@@ -139,6 +141,7 @@ struct ReadCall {
     has_wrong_kind = true;
     return {};
   }
+  // Copies a paged string. To read a part of a string, or to reply with it, use view().
   std::optional<Found> get(std::string_view key) {
     const View found = view(key, Kind::kString);
     if (!found.exists()) return std::nullopt;

@@ -128,6 +128,7 @@ struct Command {
   Inspector inspect = nullptr;
   ControlHandler shortcut = nullptr;
   bool (*blocks)(Words words) = nullptr;
+  UpdateHandler before_level_two = nullptr;
 
   // Adds ACL categories, separated by blanks, to those that its group and flags imply.
   constexpr Command also_in(std::string_view categories) const {
@@ -144,6 +145,11 @@ struct Command {
   // may wait.
   constexpr Command blocking_if(bool (*when)(Words), ControlHandler how) const {
     return with(&Command::blocks, when).with_shortcut(how);
+  }
+
+  // For a released command whose Write needs cluster level 2: `how` runs it until then.
+  constexpr Command updating_before_level_two(UpdateHandler how) const {
+    return with(&Command::before_level_two, how);
   }
 
   bool has(Flag flag) const { return (flags & flag) != 0; }
@@ -174,6 +180,8 @@ struct Command {
 // first one replies WRONGTYPE if the handler has met a key of another kind.
 void run_read(const Command& command, ReadCall& call, Reply& reply);
 void run_write(const Command& command, WriteCall& call, Reply& error);
+// The handler that runs `command` as an Update at the cluster level of `now`; null: it is none.
+UpdateHandler update_of(const Command& command, const Moment& now);
 // Returns false, and writes the error, if the request has an invalid numkeys.
 bool check_numkeys(const Command& command, Words words, Reply& error);
 

@@ -81,7 +81,9 @@ class DumpStream::Running {
     } else if (!is_ephemeral(row)) {
       if (std::exchange(table_, row.table) != row.table) text.table(row.table);
       if (row.kind != Kind::kString) return write_collection(row, text, bytes);
-      text.string(row.key, row.bytes(), deadline_of(row));
+      std::string pages;
+      if (!row.tree.empty()) value::Views::of(row.kind, row.tree).append_to(pages);
+      text.string(row.key, row.tree.empty() ? row.bytes() : pages, deadline_of(row));
     }
     return true;
   }

@@ -16,6 +16,7 @@
 #include "value/answer.h"
 #include "value/key_events.h"
 #include "value/operation_table.h"
+#include "value/paged_string.h"
 #include "value/transaction_codec.h"
 
 namespace ram {
@@ -93,7 +94,8 @@ void FakeCluster::on_changed(Revision revision, std::string_view table, std::str
   if (cell.is_collection()) {
     return watches_->history().note(revision, table, key, std::nullopt, Cause::kEdited);
   }
-  const auto value = cell.exists() ? std::optional(cell.value()) : std::nullopt;
+  std::string copy;
+  const auto value = cell.exists() ? std::optional(value::whole_string(cell, copy)) : std::nullopt;
   const bool is_expired = cell.why_gone() == value::Gone::kExpired;
   const Cause gone = is_expired ? Cause::kExpired : Cause::kErased;
   watches_->history().note(revision, table, key, value, value ? Cause::kPut : gone, cell.whole());

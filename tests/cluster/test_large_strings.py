@@ -1,0 +1,161 @@
+"""Small edits of large strings: what they send, and what watches, dumps and new members see."""
+
+import concurrent.futures
+import pathlib
+import random
+import subprocess
+import unittest
+
+import nodes
+import resp
+
+SIZE = 10_000_000
+FLAGS = ("--request-timeout", "30s", "--failover-after", "2s")
+
+
+def written_bytes(node):
+    """What the process has written to sockets and files."""
+    lines = pathlib.Path(f"/proc/{node.process.pid}/io").read_text(encoding="ascii").splitlines()
+    return int(dict(line.split(": ") for line in lines)["wchar"])
+
+
+def with_bits(size, bits):
+    value = bytearray(size)
+    for bit in bits:
+        value[bit // 8] |= 0x80 >> bit % 8
+    return bytes(value)
+
+
+class LargeStrings(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.nodes = cls.enterClassContext(nodes.Nodes())
+        cls.cluster = cls.nodes.cluster(3, FLAGS)
+
+    def setUp(self):
+        self.leader = nodes.leader_of(self.cluster)
+        self.client = self.enterContext(self.leader.connect())
+        self.client.call("FLUSHALL")
+
+    def tearDown(self):
+        digests = nodes.wait_equal_digests(self.cluster)
+        self.assertEqual(digests, digests[:1] * 3)
+
+    def assert_same(self, found, expected):
+        """Without a diff of megabytes."""
+        self.assertTrue(found == expected, "the values differ")
+
+    def sent_for(self, commands):
+        before = written_bytes(self.leader)
+        self.client.call_all(commands)
+        nodes.wait_equal_digests(self.cluster)
+        return written_bytes(self.leader) - before
+
+    def test_only_the_edit_is_sent(self):
+        self.assertGreater(self.sent_for([("SET", "whole", bytes(100_000))]), 200_000)
+        self.client.call("SETBIT", "b", 8 * SIZE - 1, 1)
+        script = "redis.call('GETBIT', KEYS[1], ARGV[1]) redis.call('SETBIT', KEYS[1], ARGV[1], 1)"
+        edits = {
+            "SETBIT": lambda at: [("SETBIT", "b", at, 1)],
+            "BITFIELD": lambda at: [("BITFIELD", "b", "INCRBY", "u8", at, 1)],
+            "SETRANGE": lambda at: [("SETRANGE", "b", at, "text")],
+            "APPEND": lambda at: [("APPEND", "b", "text")],
+            "script": lambda at: [("EVAL", script, 1, "b", at + 1)],
+            "MULTI": lambda at: [("MULTI",), ("SETBIT", "b", at + 2, 1), ("GETBIT", "b", at),
+                                 ("STRLEN", "b"), ("EXEC",)],
+        }
+        for name, edit in edits.items():
+            with self.subTest(name):
+                commands = [words for at in range(100) for words in edit(at * 99_991)]
+                self.assertLess(self.sent_for(commands) / 100, 2_000)
+
+    def test_twelve_clients_fill_one_filter(self):
+        def run(number):
+            bits = random.Random(number).sample(range(8 * SIZE), 120)
+            script = "for _, bit in ipairs(ARGV) do redis.call('SETBIT', KEYS[1], bit, 1) end"
+            with self.cluster[number % 3].connect() as client:
+                for start in range(0, len(bits), 6):
+                    some = bits[start:start + 6]
+                    sets = [("SETBIT", "b", bit, 1) for bit in some]
+                    fields = [word for bit in some for word in ("SET", "u1", bit, 1)]
+                    ways = (sets, [("BITFIELD", "b", *fields)], [("EVAL", script, 1, "b", *some)],
+                            [("MULTI",), *sets, ("GETBIT", "b", 0), ("EXEC",)])
+                    client.call_all(ways[number % 4])
+                    self.assertEqual(client.call_all([("GETBIT", "b", bit) for bit in some]),
+                                     [1] * 6)
+            return bits
+
+        self.client.call("SETBIT", "b", 8 * SIZE - 1, 0)
+        with concurrent.futures.ThreadPoolExecutor(12) as pool:
+            bits = [bit for some in pool.map(run, range(12)) for bit in some]
+        self.assert_same(self.client.call("GET", "b"), with_bits(SIZE, bits))
+
+    def test_edits_do_not_push_other_keys_out_of_the_history(self):
+        with self.leader.connect() as watcher:
+            place = watcher.call("RAM.WATCH", "other")
+        self.client.call("SET", "other", "seen")
+        self.client.call_all([("SETBIT", "b", 8 * SIZE - 1 - bit, 1) for bit in range(200)])
+        with self.leader.connect() as watcher:
+            watcher.call("RAM.WATCH", "other", "AFTER", place)
+            self.assertEqual(watcher.reply()[2][4], b"seen")
+
+    def test_a_watch_gets_every_version_live_and_after_the_key_is_gone(self):
+        live = self.enterContext(self.cluster[0].connect())
+        place = live.call("RAM.WATCH", "b")
+        chance = random.Random(1)
+        commands, versions = [], []
+        for ending in (("DEL", "b"), ("RENAME", "b", "c"), ("SET", "b", ""), ("FLUSHALL",)):
+            value = bytearray()
+            for _ in range(15):
+                at = chance.randrange(20_000, 40_000)
+                part = chance.randbytes(chance.choice((1, 5000)))
+                value.extend(bytes(max(0, at - len(value))))
+                value[at:at + len(part)] = part
+                commands.append(("SETRANGE", "b", at, part))
+                versions.append([bytes(value)])
+            commands += [("EXPIRE", "b", 600), ending]
+            versions += [versions[-1], [b""] if ending[0] == "SET" else []]
+        self.client.call_all(commands)
+        late = self.enterContext(self.cluster[1].connect())
+        late.call("RAM.WATCH", "b", "AFTER", place)
+        for watcher in (live, late):
+            for version in versions:
+                self.assert_same(watcher.reply()[2][4:], version)
+
+    def test_conditions_dumps_and_a_restarted_node(self):
+        value = with_bits(100_000, [5, 799_999])
+        self.client.call_all([("SETBIT", "b", 799_999, 1), ("EXPIRE", "b", 600),
+                              ("SETBIT", "b", 5, 1)])
+        self.client.call("RESTORE", "copy", 0, self.client.call("DUMP", "b"))
+        self.assertEqual(self.client.call("DIGEST", "b"), self.client.call("DIGEST", "copy"))
+        self.assertEqual(self.client.call("OBJECT", "ENCODING", "b"), b"raw")
+
+        node = next(node for node in self.cluster if node is not self.leader)
+        node.kill()
+        node.start()
+        node.wait_ok()
+        self.assertEqual(node.ask("SETBIT", "b", 5, 1), 1)
+        self.assert_same(node.ask("GET", "b"), value)
+        self.assertGreater(node.ask("TTL", "b"), 0)
+
+        address = f"127.0.0.1:{node.client_port}"
+        dump = subprocess.run([nodes.BINARY, "dump", address], capture_output=True, check=True)
+        self.assertIn(b"ram dump 1", dump.stdout[:200])
+        self.assertEqual(self.client.call("DELIFEQ", "b", value[:-1] + b"x"), 0)
+        self.assertEqual(self.client.call("DELIFEQ", "b", value), 1)
+        self.client.call("FLUSHALL")
+        subprocess.run([nodes.BINARY, "load", "-", address], input=dump.stdout,
+                       capture_output=True, check=True)
+        self.assert_same(self.client.call("GET", "b"), value)
+
+    def test_the_padding_counts_against_the_memory_limit(self):
+        node, = self.enterContext(nodes.Nodes()).cluster(1, ("--max-memory", "16MiB"))
+        node.ask("SETBIT", "b", 8 * SIZE - 1, 1)
+        for words in (("SETBIT", "c", 8 * SIZE, 1), ("SETRANGE", "c", SIZE, "x")):
+            with self.assertRaisesRegex(resp.NotApplied, "OOM"):
+                node.ask(*words)
+        self.assertEqual(node.ask("SETBIT", "b", 7, 1), 0)
+
+
+if __name__ == "__main__":
+    unittest.main()
