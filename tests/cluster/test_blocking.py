@@ -3,6 +3,7 @@
 import collections
 import contextlib
 import signal
+import socket
 import threading
 import unittest
 
@@ -124,6 +125,17 @@ class SharedCluster(BlockingCase):
         self.other.ask("RPUSH", "q", "a")
         self.assertEqual(self.node.ask("BLPOP", "q", 0.001), [b"q", b"a"])
 
+    def test_a_client_that_closes_its_sending_side_gets_no_error(self):
+        for command in (b"BLPOP q 0", b"BRPOPLPUSH q r 5", b"BZPOPMIN q 5",
+                        b"XREAD BLOCK 0 STREAMS q $"):
+            address = ("127.0.0.1", self.node.client_port)
+            with self.subTest(command), socket.create_connection(address, timeout=30) as client:
+                client.sendall(command + b"\r\n")
+                wait_until(lambda: blocked_clients(self.node) == 1, "blocked")
+                client.shutdown(socket.SHUT_WR)
+                self.assertEqual(client.recv(100), b"")
+                wait_until(lambda: blocked_clients(self.node) == 0, "the client has gone")
+
     def test_a_pop_for_a_client_that_has_gone_is_pushed_back(self):
         self.other.ask("RPUSH", "q", "a", "b", "c")
         self.other.ask("ZADD", "z", 1, "a", 2, "b")
@@ -212,19 +224,26 @@ class Failures(BlockingCase):
             if not errors:  # a very busy machine can take long enough to report no quorum
                 self.assertEqual(idle.reply(), [b"idle", b"a"])
 
-    def test_clients_are_told_when_their_node_stops_or_has_no_quorum(self):
+    def test_clients_are_disconnected_when_their_node_stops(self):
         with Nodes() as all_nodes:
-            nodes = all_nodes.cluster(3)
-            clients = [self.block(node, "BLPOP", "q", 0) for node in nodes[:2]]
-            for node in nodes[:2]:
-                node.ask("BLPOP", "q", 0.001)  # the clients have no pop in flight any more
-            nodes[0].kill(signal.SIGTERM)
-            nodes[2].kill()
-            if wait_until(nodes[1].status, "it answers")["voters"] == 1:
-                nodes[1].kill(signal.SIGTERM)
-            for client in clients:
-                with self.assertRaisesRegex(resp.NotApplied, "^CLUSTERDOWN"):
-                    client.reply()
+            # The last node has no cluster to leave.
+            for node in all_nodes.cluster(3):
+                clients = [self.block(node, "BLPOP", "q", 0),
+                           self.block(node, "XREAD", "BLOCK", 0, "STREAMS", "s", "$")]
+                node.kill(signal.SIGTERM)
+                for client in clients:
+                    with self.assertRaisesRegex(resp.Unknown, "closed"):
+                        client.reply()
+
+    def test_clients_are_told_when_their_node_has_no_quorum(self):
+        with Nodes() as all_nodes:
+            node, *others = all_nodes.cluster(3)
+            client = self.block(node, "BLPOP", "q", 0)
+            node.ask("BLPOP", "q", 0.001)  # the client has no pop in flight any more
+            for other in others:
+                other.kill()
+            with self.assertRaisesRegex(resp.NotApplied, "^CLUSTERDOWN"):
+                client.reply()
 
 
 if __name__ == "__main__":

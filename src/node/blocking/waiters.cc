@@ -2,6 +2,9 @@
 
 #include <algorithm>
 #include <iterator>
+#include <string>
+
+#include "base/wait_errors.h"
 
 namespace ram::node {
 
@@ -49,7 +52,7 @@ void Waiters::close() {
   for (const Pointer& waiter : std::exchange(unsettled_, {})) {
     if (waiter->is_queued() && waiter->result_) end(waiter, *waiter->result_);
   }
-  end_all(Status::unavailable("the node stopped; nothing was taken"), /*awaits_pops=*/false);
+  end_all(Status::unavailable(std::string(kWaitEndedByLeaving)), /*awaits_pops=*/false);
 }
 
 // ---- changes ----
@@ -90,7 +93,7 @@ void Waiters::turn(Instant now) {
     end_all(refusal, /*awaits_pops=*/false);
   } else {
     if (port_.is_leaving()) {
-      end_all(Status::unavailable("this node is leaving the cluster; nothing was taken"),
+      end_all(Status::unavailable(std::string(kWaitEndedByLeaving)),
               /*awaits_pops=*/true);
     }
     send_repairs();

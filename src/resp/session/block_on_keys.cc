@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "base/wait_errors.h"
 #include "resp/exec/transaction.h"
 #include "resp/session/blocked_command.h"
 #include "resp/session/connection.h"
@@ -41,8 +42,14 @@ class KeyWaitState {
       }
     }
     is_over_ = true;
+    if (served.ok() && *served) return command_->write_reply(reply);
+    // No reply, as when Redis shuts down. A worker of Celery or RQ reconnects after a closed
+    // connection, but exits after an error.
+    if (served.ok() ? error_ == kWaitEndedByLeaving
+                    : served.status().message() == kWaitEndedByLeaving) {
+      return connection_.close_after_reply();
+    }
     if (!served.ok()) return reply.error(served.status());
-    if (*served) return command_->write_reply(reply);
     error_ && !error_->empty() ? reply.error(*error_) : reply.null_array();
   }
 

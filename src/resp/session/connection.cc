@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/wait_errors.h"
 #include "resp/push/tracking.h"
 #include "resp/session/front.h"
 
@@ -85,8 +86,7 @@ void Connection::pump() {
 void Connection::cancel_blocked() {
   if (!ended_ && pipeline_.blocked()->waits_for_keys()) {
     // The client is still there, and gets its element if the pop has been sent.
-    return pipeline_.blocked()->interrupt(
-        "CLUSTERDOWN this node is stopping; nothing was taken. Connect to another node");
+    return pipeline_.blocked()->interrupt(kWaitEndedByLeaving);
   }
   const Instant now = front_.clock().now();
   const Instant deadline = pipeline_.blocked()->deadline_after_end(now, owner_ != nullptr);

@@ -40,7 +40,11 @@ void Pipeline::run(bool may_parse) {
 }
 
 void Pipeline::cancel_blocked() {
+  const bool waits_for_keys = blocked_->waits_for_keys();
   blocked_.reset();
+  // As in Redis. Clients such as ioredis stop a waiting worker by closing their sending side, and
+  // would report a reply as a failure.
+  if (waits_for_keys) return;
   reply([](Reply& to) {
     to.error("UNBLOCKED the connection is closing, so this command and all later ones are dropped");
     return true;

@@ -76,7 +76,7 @@ class Pipeline {
   // Null: the first command is not blocked.
   BlockedCommand* blocked() { return blocked_.get(); }
   bool is_blocked() const { return blocked_ != nullptr; }
-  // Ends the blocked command with an error. The caller must close the connection.
+  // Ends the blocked command; only WAIT gets a reply. The caller must close the connection.
   void cancel_blocked();
 
   void set_limits(const Parser::Limits& limits) { parser_.set_limits(limits); }
