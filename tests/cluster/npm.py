@@ -1,0 +1,45 @@
+"""Installs pinned npm packages below the build directory. Where that is not possible (no Node.js,
+no npm, no network) the test prints SKIPPED and why, and exits."""
+
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+from typing import NoReturn
+
+
+def skip(why: str) -> NoReturn:
+    # ctest looks for this word at the beginning of a line.
+    print(f"SKIPPED: {why}")
+    sys.exit(0)
+
+
+def install(source: pathlib.Path, name: str) -> pathlib.Path:
+    """The node_modules, in the folder `name`, that has what `source`/package-lock.json names."""
+    if shutil.which("node") is None:
+        skip("Node.js is not installed; scripts/install_packages, as root, installs it")
+    home = pathlib.Path(os.environ.get("RAM_BUILD_DIR", "build/release")).resolve() / name
+    modules = home / "node_modules"
+    lock = (source / "package-lock.json").read_bytes()
+    done = home / "installed"  # written last: an interrupted installation is begun again
+    if done.exists() and done.read_bytes() == lock:
+        return modules
+    if shutil.which("npm") is None:
+        skip("npm is not installed; scripts/install_packages, as root, installs it")
+    home.mkdir(parents=True, exist_ok=True)
+    for file in ("package.json", "package-lock.json"):
+        shutil.copy(source / file, home)
+    try:
+        npm = subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=home,
+                             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                             stderr=subprocess.STDOUT, text=True, timeout=120, check=False)
+    except subprocess.TimeoutExpired:
+        skip("npm ci did not end within two minutes; is there a network?")
+    if npm.returncode != 0:
+        print(npm.stdout)
+        if "EINTEGRITY" in npm.stdout:
+            sys.exit("what npm fetched is not what package-lock.json says")
+        skip("npm ci failed, see above; is there a network?")
+    done.write_bytes(lock)
+    return modules
