@@ -1,5 +1,5 @@
 # What crosses layers. package/ and platforms/ are steps of ./test of their own.
 
-foreach(directory IN ITEMS api cluster cost docs resp http)
+foreach(directory IN ITEMS api cluster cost docs queues resp http)
   add_subdirectory(${directory})
 endforeach()

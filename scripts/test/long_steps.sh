@@ -6,7 +6,7 @@ long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long split
   hand_off_long upgrade security_0_1)
 mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
 long_steps=(plain analyzer seeds-3 seeds-5 seeds-short rare-bugs asan-seeds deb-source image
-  generated beam-projects beam-newest "${platforms[@]}" "${long_cluster_tests[@]}")
+  generated queues beam-projects beam-newest "${platforms[@]}" "${long_cluster_tests[@]}")
 
 long_usage() {
   cat <<USAGE
@@ -19,6 +19,7 @@ long_usage() {
   deb-source   the Debian packages, built from source and checked by lintian
   image        the container image
   generated    1,000 generated command sequences for each family, against redis-server
+  queues       BullMQ, Sidekiq, Celery and RQ run 10,000 jobs while leaders are killed
   beam-projects
                new mix and rebar3 projects that depend on ram, and their releases
   beam-newest  the Erlang and Elixir tests on the newest OTP of conda-forge
@@ -49,6 +50,12 @@ sanitized_seeds() {
   done
 }
 
+# None of these packages starts a daemon.
+job_queues() {
+  run_command scripts/install_packages --also ruby-sidekiq --also python3-celery --also python3-rq
+  run_ctest build/release -R '^queues_'
+}
+
 long_step() {
   case $1 in
     plain) build_preset plain && tests_passed=1 ;;
@@ -61,6 +68,7 @@ long_step() {
     deb-source) run_command tests/package/deb_source build/release ;;
     image) build_preset release ram ram_library && run_command tests/package/image build/release ;;
     generated) build_preset release ram && run_ctest build/release -R '^resp_generated_long$' ;;
+    queues) build_preset release ram && job_queues ;;
     beam-projects) run_command beam/test/new_project mix rebar3 ;;
     beam-newest) build_preset release ram && run_command beam/test/newest_otp ;;
     page-sizes | old-kernel)

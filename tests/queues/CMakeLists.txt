@@ -1,0 +1,14 @@
+# Real job queue libraries against real nodes. `./test long --only queues` installs the libraries
+# that come from Debian.
+if(NOT TARGET ram OR NOT RAM_TESTS)
+  return()
+endif()
+set(test_queues -B ${CMAKE_CURRENT_SOURCE_DIR}/test_queues.py)
+ram_script_test(NAME queues
+  COMMAND python3 ${test_queues} bullmq Queues.test_workers_on_every_node
+          Queues.test_the_check_notices_a_lost_job
+  LABELS process TIMEOUT 600)
+foreach(library IN ITEMS bullmq sidekiq celery rq)
+  ram_script_test(NAME queues_${library} COMMAND python3 ${test_queues} ${library}
+    LABELS process long TIMEOUT 1500)
+endforeach()

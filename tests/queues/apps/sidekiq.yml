@@ -1,0 +1,2 @@
+:concurrency: 5
+:poll_interval_average: 1
