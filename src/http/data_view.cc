@@ -49,6 +49,8 @@ class DataRequest {
       : node_(node), user_(user), catalogue_(catalogue), query_(query) {}
 
   Answer answer() {
+    // Without a quorum the data is still worth a look, so a failure only marks the answer.
+    is_stale_ = !node_.fence({.timeout = kBarrierTimeout}).ok();
     if (!query_.contains("table")) return tables();
     table_ = text("table");
     if (table_.size() > kTableNameBytesMax) return one_line(400, "the table name is too long");
@@ -58,8 +60,6 @@ class DataRequest {
     if (!cursor || !from || !element) {
       return one_line(400, "cursor, from and element must be whole numbers");
     }
-    // Without a quorum the data is still worth a look, so a failure only marks the answer.
-    is_stale_ = !node_.fence({.timeout = kBarrierTimeout}).ok();
     const Moment moment = node_.moment();
     if (!query_.contains("key")) return keys(moment, text("prefix"), *cursor);
     return value(moment, text("key"), query_.contains("element") ? element : std::nullopt, *from);
@@ -99,6 +99,11 @@ class DataRequest {
       fill(json);
     });
     return {.type = "application/json", .body = json.take()};
+  }
+
+  Answer not_found(const std::string& what) const {
+    const char* const doubt = " on this node, which cannot reach a quorum and may be out of date";
+    return one_line(404, "there is no such " + what + (is_stale_ ? doubt : ""));
   }
 
   Answer tables() const {
@@ -158,10 +163,10 @@ class DataRequest {
     if (!may_run(command_that_reads(view.kind()), key)) {
       return one_line(403, "this user may not read this key");
     }
-    if (!view.exists()) return one_line(404, "there is no such key");
+    if (!view.exists()) return not_found("key");
     const bool has_elements = view.kind() != Kind::kString && view.kind() != Kind::kStream;
     if (element && (!has_elements || *element >= view.size())) {
-      return one_line(404, "there is no such element");
+      return not_found("element");
     }
     return json_of([&](JsonWriter& json) {
       describe(moment, key, view, json);

@@ -113,6 +113,18 @@ class Json(WithData):
         self.node.ask("ACL", "DELUSER", "ann")
         self.assertEqual(self.get("ann:pw", table="0", key="greeting")[0], 401)
 
+    def test_every_answer_warns_without_a_quorum(self):
+        with nodes.Nodes() as others:
+            survivor, other = others.cluster(2, support.FLAGS)
+            survivor.ask("SET", "k", "v")
+            other.kill()
+            nodes.wait_until(lambda: not survivor.is_ok(), "the quorum is lost")
+            port = port_of(survivor)
+            for query in ("table=0&key=k", "table=0", ""):
+                nodes.wait_until(lambda query=query: '"warning":"stale"' in
+                                 get(port, "/data.json?" + query)[2], "it warns")
+            self.assertIn("out of date", get(port, "/data.json?table=0&key=absent")[2])
+
     def test_a_proxy_on_this_machine_needs_the_option(self):
         def status(port, headers):
             connection = http.client.HTTPConnection("127.0.0.1", port, timeout=nodes.PATIENCE)
