@@ -3,12 +3,16 @@
 Debian's Redis 7.0 writes its files during the test. The others are in saved/: see redis_files.py.
 """
 
+import bz2
+import io
 import json
+import lzma
 import os
 import pathlib
 import shutil
 import struct
 import subprocess
+import tarfile
 import tempfile
 import unittest
 
@@ -173,6 +177,26 @@ class Import(unittest.TestCase):
         self.load(f"redis://127.0.0.1:{port}")
         self.assert_has(self.servers[-1] / "rdb.json")
 
+    def test_loads_what_redis_cli_writes_to_standard_output(self):
+        port = self.start_redis_7(self.servers[-1] / "dump.rdb")
+        with connect(port) as client:
+            client.execute_command("CONFIG", "SET", "repl-diskless-sync-delay", 0)
+        data = subprocess.run(["redis-cli", "-p", str(port), "--rdb", "-"], capture_output=True,
+                              timeout=60, check=True).stdout
+        self.assertRegex(data[-40:], b"[0-9a-f]{40}")
+        self.load(self.write(data))
+        self.clear()
+        self.load("-", piped=data)
+        self.assert_has(self.servers[-1] / "rdb.json")
+        self.assertIn("damaged", self.load("-", piped=data + support.encode("PING"), code=2))
+
+    def test_a_logged_command_may_have_more_elements_than_a_transaction(self):
+        pairs = [number // 2 for number in range(2 * 175_000)]
+        self.load(self.write(support.encode("ZADD", "z", 7, 174_999) +
+                             support.encode("ZADD", "z", "NX", *pairs)))
+        self.assertEqual(self.run_in_ram("ZCARD", "z"), 175_000)
+        self.assertEqual(self.run_in_ram("ZMSCORE", "z", 4_000, 174_999), [b"4000", b"7"])
+
     def test_restores_the_payloads_of_every_server(self):
         for server in self.servers:
             wanted = json.loads((server / "rdb.json").read_text(encoding="ascii"))
@@ -281,6 +305,35 @@ class Import(unittest.TestCase):
                     self.assertIn(cause, self.load("-", piped=data, code=2))
                 self.assertEqual(self.run_in_ram("RAM.TABLES"), [])
 
+    def test_the_advice_for_a_damaged_end_saves_the_rest(self):
+        intact = rdb(expiring(FUTURE, b"a")) + support.encode("INCR", "a")
+        for damage in (bytes(50), b"*2\r\n$4\r\nINCR" + bytes(50)):
+            said = self.load(self.write(intact + damage), code=2)
+            self.assertTrue(said.endswith(f"truncate -s {len(intact)}\n"), said)
+        self.load(self.write(intact))
+        self.assertEqual(self.run_in_ram("GET", "a"), b"2")
+
+    def test_a_compressed_file_or_an_archive_is_recognized(self):
+        archive = io.BytesIO()
+        with tarfile.open(fileobj=archive, mode="w") as tar:
+            tar.add(self.write(rdb()), "dump.rdb")
+        for data, advice in ((lzma.compress(rdb(), preset=0), "with unxz"),
+                             (bz2.compress(rdb()), "with bunzip2"),
+                             (archive.getvalue(), "if it is an archive, unpack it")):
+            self.assertIn(advice, self.load(self.write(data), code=2))
+            self.assertIn(advice, self.load("-", piped=data, code=2))
+
+    def test_another_directory_is_answered_with_what_to_load(self):
+        parts = self.directory_of(rdb(expiring(FUTURE, b"a")), support.encode("INCR", "a"))
+        self.assertIn(f"such as {self.write(rdb(), 'dump.rdb')} or {parts}\n",
+                      self.load(self.directory, code=2))
+        (parts / "._a b.manifest").write_bytes(b"attributes that macOS has copied")
+        self.load(parts)
+        (parts / "a b.manifest").unlink()
+        self.assertIn("with cat", self.load(parts, code=2))
+        self.load(self.write(b"".join(path.read_bytes() for path in sorted(parts.glob("a b.*")))))
+        self.assertEqual(self.run_in_ram("GET", "a"), b"2")
+
     def test_a_directory_needs_all_its_parts(self):
         command = support.encode("INCR", "a")
         parts = self.directory_of(rdb(expiring(FUTURE, b"a")), command + command[:-3], command)
@@ -330,6 +383,7 @@ class Import(unittest.TestCase):
         for node in founders:
             nodes.wait_until(lambda node=node: "bootstrapped from" in node.log(), "it is loaded")
             node.wait_ok()
+        self.assertIn(f"{parts}, an append-only file", "".join(node.log() for node in founders))
         nodes.wait_until(lambda: not founders[0].ask("EXISTS", "gone"), "it has expired")
         self.assertEqual(contents(founders[0].client_port), {
             "0 b": [["string", "2"], FUTURE], "0 c": [["string", "1"], -1],

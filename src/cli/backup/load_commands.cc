@@ -18,6 +18,12 @@ bool has_bare_returns(std::string_view line, bool is_comment) {
   return odd < line.size() && line[odd] == '\r';
 }
 
+// Whether the name of the command has a control character.
+bool is_binary(std::string_view line) {
+  const std::string_view name = line.substr(0, line.find_first_of(" \t\r"));
+  return std::ranges::any_of(name, [](unsigned char byte) { return byte < ' '; });
+}
+
 }  // namespace
 
 std::string_view CommandReader::peek(size_t bytes) {
@@ -94,6 +100,9 @@ CommandReader::Next CommandReader::next_line() {
     is_whole = take_line(line, bytes_max);
   }
   if (!is_whole) return malformed("a line is longer than " + std::to_string(bytes_max) + " bytes");
+  if (line_ == 1 && !has_arrays_ && is_binary(line)) {
+    return malformed("this is binary data, and no RDB file; if it is an archive, unpack it first");
+  }
   const size_t first = line.find_first_not_of(" \t");
   const bool is_comment = first < line.size() && line[first] == '#';
   if (has_bare_returns(line, is_comment)) {

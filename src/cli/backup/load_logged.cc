@@ -128,6 +128,28 @@ std::optional<Translation> add_or_trim(Words words) {
   return translation;
 }
 
+// Redis accepts more elements in one command than fit into a transaction. Only commands that may
+// run twice are split, because a resumed load repeats the parts.
+std::optional<Translation> split_elements(Words words) {
+  constexpr size_t kPartWords = 8'000;  // even, so that pairs stay together
+  if (words.size() <= 2 * kPartWords) return std::nullopt;
+  const bool has_pairs = is_any(words[0], {"HSET", "HMSET", "ZADD"});
+  if (!has_pairs && !is_any(words[0], {"SADD", "SREM", "HDEL", "ZREM"})) return std::nullopt;
+  size_t first = 2;
+  while (is_word(words[0], "ZADD") && first < kPartWords &&
+         is_any(words[first], {"NX", "XX", "GT", "LT", "CH"})) {
+    ++first;
+  }
+  if (has_pairs && (words.size() - first) % 2 != 0) return std::nullopt;
+  Translation translation;
+  for (size_t at = first; at < words.size(); at += kPartWords) {
+    Command& part = translation.commands.emplace_back(join({}, words.first(first)));
+    const Words elements = words.subspan(at, std::min(kPartWords, words.size() - at));
+    part.insert(part.end(), elements.begin(), elements.end());
+  }
+  return translation;
+}
+
 }  // namespace logged
 }  // namespace
 
@@ -149,7 +171,7 @@ std::optional<Translation> translate_logged(resp::Words words, int64_t final_ms)
   // These change no data that is loaded: TTLs of fields, the cached count of a HyperLogLog, the
   // limits of XADD IDMP, and the script cache of Redis 6.2.
   if (is("HPERSIST") || is("PFCOUNT") || is("XCFGSET") || is("SCRIPT")) return Translation();
-  return std::nullopt;
+  return logged::split_elements(words);
 }
 
 }  // namespace ram::cli

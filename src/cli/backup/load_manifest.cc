@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <fstream>
+#include <iterator>
 #include <map>
 #include <sstream>
 #include <system_error>
@@ -22,22 +23,61 @@ bool is_aof_part(const std::string& name) {
   return name.ends_with(".incr.aof") || name.ends_with(".base.aof") || name.ends_with(".base.rdb");
 }
 
-Result<fs::path> manifest_in(const fs::path& directory) {
-  std::vector<fs::path> manifests;
+// Sorted, and without the "._NAME" files in which macOS copies attributes.
+Result<std::vector<fs::path>> entries_of(const fs::path& directory) {
+  std::vector<fs::path> entries;
   std::error_code error;
   for (fs::directory_iterator next(directory, error), end; next != end; next.increment(error)) {
-    if (next->path().extension() == kManifestSuffix) manifests.push_back(next->path());
+    if (!next->path().filename().string().starts_with("._")) entries.push_back(next->path());
   }
   if (error) return Status::invalid("it cannot be read: " + error.message());
+  std::ranges::sort(entries);
+  return entries;
+}
+
+bool is_manifest(const fs::path& path) {
+  return path.extension() == kManifestSuffix;
+}
+
+bool looks_like_backup(const fs::path& path) {
+  const fs::path extension = path.extension();
+  if (extension == ".rdb" || extension == ".aof" || extension == ".ram") return true;
+  const Result<std::vector<fs::path>> entries = entries_of(path);
+  return entries.ok() && std::ranges::any_of(*entries, is_manifest);
+}
+
+// A server's data directory may have a stale backup beside the current one, so the user chooses.
+std::string advice_without_manifest(const std::vector<fs::path>& entries) {
+  constexpr size_t kNamedMax = 5;
+  std::string names;
+  size_t count = 0;
+  for (const fs::path& entry : entries) {
+    if (is_aof_part(entry.filename().string())) {
+      return "restore it, or join the base file and then the incr files with cat, and load that";
+    }
+    if (count < kNamedMax && looks_like_backup(entry)) {
+      names.append(count++ == 0 ? "" : " or ").append(printable(entry.string()));
+    }
+  }
+  return count == 0 ? "name a file in it" : "name what to load, such as " + names;
+}
+
+Result<fs::path> manifest_in(const fs::path& directory) {
+  const Result<std::vector<fs::path>> entries = entries_of(directory);
+  if (!entries.ok()) return entries.status();
+  std::vector<fs::path> manifests;
+  std::ranges::copy_if(*entries, std::back_inserter(manifests), is_manifest);
+  if (manifests.empty()) {
+    return Status::invalid("this is a directory without a manifest; " +
+                           advice_without_manifest(*entries));
+  }
   // The server writes a new manifest under such a name first.
   const auto is_temporary = [](const fs::path& path) {
     return path.filename().string().starts_with("temp-");
   };
   if (!std::ranges::all_of(manifests, is_temporary)) std::erase_if(manifests, is_temporary);
   if (manifests.size() == 1) return manifests.front();
-  return Status::invalid(manifests.empty()
-                             ? "this is a directory without a manifest; name a file in it"
-                             : "this directory has several append-only files; name one's manifest");
+  return Status::invalid("this directory has several append-only files; name one's manifest");
 }
 
 Result<std::vector<fs::path>> read_manifest(const fs::path& manifest) {
@@ -101,7 +141,7 @@ Result<std::vector<fs::path>> find_aof_parts(const fs::path& path) {
     if (!manifest.ok()) return manifest.status();
     return read_manifest(*manifest);
   }
-  if (path.extension() == kManifestSuffix) return read_manifest(path);
+  if (is_manifest(path)) return read_manifest(path);
   if (!is_aof_part(path.filename().string())) return std::vector<fs::path>();
 
   const fs::path manifest = path.parent_path() / path.stem().stem().stem().concat(kManifestSuffix);

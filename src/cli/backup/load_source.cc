@@ -81,8 +81,20 @@ Result<std::string> read_head(const OpenFile& file) {
 
 // Refuses what would otherwise be taken for lines of unknown commands.
 Status check_head(std::string_view head, std::string_view path) {
-  if (head.starts_with("\x1F\x8B")) {
-    return Status::invalid("this is compressed; unpack it first, with gunzip");
+  struct Compression {
+    std::string_view magic;
+    std::string_view tool;
+  };
+  static constexpr std::array<Compression, 6> kCompressions = {{{"\x1F\x8B", "gunzip"},
+                                                                {"\xFD\x37zXZ", "unxz"},
+                                                                {"\x28\xB5\x2F\xFD", "unzstd"},
+                                                                {"\x04\x22\x4D\x18", "unlz4"},
+                                                                {"BZh", "bunzip2"},
+                                                                {"PK\x03\x04", "unzip"}}};
+  for (const auto& [magic, tool] : kCompressions) {
+    if (head.starts_with(magic)) {
+      return Status::invalid("this is compressed; unpack it first, with " + std::string(tool));
+    }
   }
   if (head.starts_with("\xFF\xFE") || head.starts_with("\xFE\xFF")) {
     return Status::invalid("this is text in UTF-16; save it as UTF-8");
@@ -122,6 +134,14 @@ class RdbVisit final : public resp::rdb::CommandSink {
   resp::rdb::Input& input_;
   const LoadSource::Visitor& visit_;
 };
+
+// `redis-cli --rdb -` cannot remove the marker that ends a diskless transfer from its output.
+constexpr size_t kTransferMarkerBytes = 40;
+
+bool is_transfer_marker(std::string_view rest) {
+  return rest.size() == kTransferMarkerBytes &&
+         rest.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
 
 Status in_part(const std::string& name, const Status& status) {
   if (status.ok() || name.empty()) return status;
@@ -173,9 +193,10 @@ Result<SourceInfo> LoadSource::read(Visitor visit) const {
   Status stopped;
   const auto visit_once = [&](const SourceCommand& command) { return stopped = visit(command); };
   for (const Part& part : parts_) {
-    Status done = read_part(part, visit_once, info);
+    const bool is_last = &part == &parts_.back();
+    Status done = read_part(part, is_last, visit_once, info);
     if (!stopped.ok()) return stopped;
-    if (done.ok() && info.is_cut && &part != &parts_.back()) {
+    if (done.ok() && info.is_cut && !is_last) {
       done = Status::invalid("it is truncated, and is not the last part");
     }
     if (!done.ok()) return in_part(part.name, done);
@@ -183,7 +204,7 @@ Result<SourceInfo> LoadSource::read(Visitor visit) const {
   return info;
 }
 
-Status LoadSource::read_part(const Part& part, Visitor visit, SourceInfo& info) {
+Status LoadSource::read_part(const Part& part, bool is_last, Visitor visit, SourceInfo& info) {
   uint64_t offset = 0;
   const auto next_bytes = [&part, &offset](std::span<char> to) {
     Result<size_t> read = part.read_at(offset, to);
@@ -202,6 +223,9 @@ Status LoadSource::read_part(const Part& part, Visitor visit, SourceInfo& info) 
     if (!file.ok()) return file.status();
     offset = file->bytes;
     info.created_seconds = file->created_seconds;
+    std::array<char, kTransferMarkerBytes + 1> rest{};
+    const Result<size_t> size = part.read_at(offset, rest);
+    if (size.ok() && is_transfer_marker({rest.data(), *size})) offset += *size;
   }
   CommandReader reader(next_bytes);
   if (is_of_redis) {
@@ -211,8 +235,15 @@ Status LoadSource::read_part(const Part& part, Visitor visit, SourceInfo& info) 
   using Next = CommandReader::Next;
   using Fault = SourceCommand::Fault;
   for (;;) {
+    const uint64_t intact_bytes = reader.bytes();
     const Next came = reader.next();
-    if (came == Next::kMalformed) return Status::invalid(reader.error());
+    if (came == Next::kMalformed) {
+      if (!is_of_redis || !is_last) return Status::invalid(reader.error());
+      return Status::invalid(reader.error() +
+                             "; to load what precedes the damage, shorten a copy of the file with "
+                             "truncate -s " +
+                             std::to_string(intact_bytes));
+    }
     info.is_cut = came == Next::kCut;
     if (info.is_cut || came == Next::kEnd) return {};
     info.has_log = true;

@@ -67,7 +67,7 @@ class LoadSource {
   };
 
   Status add_part(const std::string& path, std::string name);
-  static Status read_part(const Part& part, Visitor visit, SourceInfo& info);
+  static Status read_part(const Part& part, bool is_last, Visitor visit, SourceInfo& info);
 
   std::vector<Part> parts_;
   bool can_be_read_twice_ = true;

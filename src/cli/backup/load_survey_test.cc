@@ -111,7 +111,7 @@ TEST_F(LoadSurvey, NamesTheWayForWhatIsNoStreamOfCommands) {
   EXPECT_NE(why(write("dump.rdb", "REDI")).find("damaged or truncated"), std::string::npos);
   const std::string part = write("a.aof.1.incr.aof", "SET a 1\n");
   EXPECT_NE(why(part).find("a.aof.manifest is not beside it"), std::string::npos);
-  EXPECT_EQ(why(directory_), "this is a directory without a manifest; name a file in it");
+  EXPECT_NE(why(directory_).find("without a manifest; restore it"), std::string::npos);
   EXPECT_NE(why(write("dump.gz", "\x1F\x8B")).find("gunzip"), std::string::npos);
   EXPECT_NE(why(write("text", "\xFF\xFEs")).find("UTF-16"), std::string::npos);
   EXPECT_NE(why("no such file").find("No such file"), std::string::npos);

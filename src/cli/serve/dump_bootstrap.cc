@@ -28,6 +28,11 @@ std::string_view take_word(std::string_view& text) {
   return word;
 }
 
+// The time of an append-only file ends in "+" and a count, and serves only to compare two files.
+std::string describe_dump(const std::string& time) {
+  return time.find('+') == std::string::npos ? "the dump of " + time : "an append-only file";
+}
+
 uint64_t count_keys(Node& node) {
   Attempt now = node.attempt();
   std::vector<std::string> tables;
@@ -189,7 +194,7 @@ DumpBootstrap::Step DumpBootstrap::take_over(BootstrapState state, uint64_t revi
   // It was not known yet that nobody else had written: then nothing is to be cleared.
   if (state.writes != 0 && revision != state.writes) return after(leave_as_it_is(revision));
   if (options_.file.time < state.time) {
-    say(Severity::kWarning, "the node that was loading the dump of " + state.time +
+    say(Severity::kWarning, "the node that was loading " + describe_dump(state.time) +
                                 " is unreachable, and this node's dump is older; restart that "
                                 "node, or start one with the same dump");
     return Step::kAgain;
@@ -231,7 +236,7 @@ DumpBootstrap::Committed DumpBootstrap::leave_as_it_is(uint64_t revision) {
 
 DumpBootstrap::Step DumpBootstrap::load(uint64_t revision) {
   say(Severity::kInfo,
-      "bootstrapping from " + options_.file.path + ", the dump of " + options_.file.time);
+      "bootstrapping from " + options_.file.path + ", " + describe_dump(options_.file.time));
   BootstrapSink sink(node_, revision,
                      [this](const Batch& edits) { return commit_until_known(edits); });
   Status loaded = feed_bootstrap_file(
