@@ -49,6 +49,9 @@ struct ServerOptions : NodeOptions {
   std::string master_name = "mymaster";
   // The version of Redis that INFO and HELLO report.
   std::string redis_version = "7.0.15";
+  // Presents the cluster to clients of Redis Cluster, as one shard. They then discover all nodes,
+  // and can spread their reads over them. Set it on every node that has a port for clients.
+  bool redis_cluster = false;
 };
 
 }  // namespace ram

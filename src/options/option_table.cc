@@ -83,6 +83,10 @@ constexpr OptionRow kRows[] = {
        return !name.empty() && name.size() <= 128 &&
               std::ranges::none_of(name, [](unsigned char byte) { return byte <= ' '; });
      }},
+    {"redis-cluster", "", &ServeOptions::redis_cluster, "",
+     "Answer clients of Redis Cluster, which then discover\n"
+     "all nodes and can spread their reads over them",
+     ""},
     {"redis-version", "", &ServeOptions::redis_version, "X.Y.Z",
      "The version of Redis that INFO and HELLO report, for\n"
      "libraries that check it. It changes nothing else",

@@ -101,6 +101,7 @@ resp::ServerOptions front_of(const ServerOptions& options) {
   front.limits.when_full = options.when_full;
   front.limits.reads = options.reads;
   front.limits.master_name = options.master_name;
+  front.limits.redis_cluster = options.redis_cluster;
   front.limits.redis_version = options.redis_version;
   front.limits.request_timeout = client_timeout_of(options);
   front.limits.leave_timeout = options.leave_timeout;

@@ -15,3 +15,12 @@ ram_script_test(NAME resp_generated COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DI
 ram_script_test(NAME resp_generated_long
   COMMAND env RAM_SEEDS=1000 ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py
   LABELS process long TIMEOUT 3300)
+ram_script_test(NAME resp_redis_cluster
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_redis_cluster.py Protocol Members
+  LABELS process TIMEOUT 300)
+ram_script_test(NAME resp_redis_cluster_failover
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_redis_cluster.py LeaderFaults
+  LABELS process TIMEOUT 300)
+ram_script_test(NAME resp_redis_cluster_long
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_redis_cluster.py SlowFaults
+  LABELS process long TIMEOUT 300)

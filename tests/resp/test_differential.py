@@ -382,7 +382,7 @@ class Differential(unittest.TestCase):
         ours = self.enterContext(support.nodes.resp.Client(self.node.client_port))
         theirs = self.enterContext(support.nodes.resp.Client(self.redis.port))
         names = set(ours.call("COMMAND", "LIST")) & set(theirs.call("COMMAND", "LIST"))
-        names.remove(b"cluster")  # has no subcommands here
+        names.remove(b"cluster")  # it answers unknown subcommands itself
         self.assertGreater(len(names), 150)
         return ours, theirs, sorted(names)
 

@@ -153,7 +153,7 @@ void hello(ControlCall& call, Reply& reply) {
   reply.field("version", call.front().options().redis_version);
   reply.field("proto", static_cast<uint64_t>(version));
   reply.field("id", client.id);
-  reply.field("mode", "standalone");
+  reply.field("mode", call.front().options().redis_cluster ? "cluster" : "standalone");
   reply.field("role", "master");
   reply.bulk("modules");
   reply.array(0);

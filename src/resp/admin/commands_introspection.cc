@@ -13,6 +13,7 @@
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
+#include "resp/session/server_state.h"
 
 namespace ram::resp {
 namespace {
@@ -101,41 +102,49 @@ void write_key_range(const KeySpecs& keys, Reply& reply) {
   for (const int number : {shown.first, shown.last, shown.step}) reply.integer(int64_t{number});
 }
 
+// Clients of Redis Cluster refuse to send a command without a key. They route RAM.ONCE by its
+// token.
+KeySpecs routing_keys(const Command& command, const FrontOptions& options) {
+  if (options.redis_cluster && command.has(kWraps) && command.keys.size() == 0) {
+    return one_key(use::kNotKey);
+  }
+  return command.keys;
+}
+
 // NOLINTNEXTLINE(misc-no-recursion): subcommands have none of their own
-void write_info(const Command& command, Reply& reply) {
+void write_info(const Command& command, const FrontOptions& options, Reply& reply) {
+  const KeySpecs keys = routing_keys(command, options);
   reply.array(10);
   reply.bulk(command.name);
   reply.integer(int64_t{command.arity});
   write_names(flags_of(command), "", reply);
-  write_key_range(command.keys, reply);
+  write_key_range(keys, reply);
   write_names(categories_of(command), "@", reply);
   reply.set(0);  // tips
-  reply.set(command.keys.size());
-  for (const KeySpec& spec : command.keys) write_key_spec(spec, reply);
+  reply.set(keys.size());
+  for (const KeySpec& spec : keys) write_key_spec(spec, reply);
   // In RESP3, Redis sends an array of subcommands, but an empty set for none.
   command.is_container() ? reply.array(count_subcommands(command)) : reply.set(0);
   if (command.is_container()) {
-    for_each_subcommand(command, [&](const Command& row) { write_info(row, reply); });
+    for_each_subcommand(command, [&](const Command& row) { write_info(row, options, reply); });
   }
 }
 
-void write_all_info(Reply& reply) {
+void command(ControlCall& call, Reply& reply) {
+  const auto options = call.server().options();
   reply.array(count_commands());
   for (const Command& row : command_table()) {
-    if (!row.is_subcommand()) write_info(row, reply);
+    if (!row.is_subcommand()) write_info(row, *options, reply);
   }
-}
-
-void command(ControlCall&, Reply& reply) {
-  write_all_info(reply);
 }
 
 void command_info(ControlCall& call, Reply& reply) {
-  if (call.words.size() == 2) return write_all_info(reply);
+  if (call.words.size() == 2) return command(call, reply);
+  const auto options = call.server().options();
   reply.array(call.words.size() - 2);
   for (const std::string_view name : call.words.subspan(2)) {
     const Command* found = find_command(name);
-    found == nullptr ? reply.null() : write_info(*found, reply);
+    found == nullptr ? reply.null() : write_info(*found, *options, reply);
   }
 }
 

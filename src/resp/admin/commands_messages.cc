@@ -1,4 +1,5 @@
 // PUBLISH SPUBLISH PUBSUB.
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -42,8 +43,71 @@ void publish(WriteCall& call, Reply& error) {
   error.error("ERR only the server publishes on this channel; use another name");
 }
 
+// Clients of Redis Cluster ask every node, and add up the answers.
+bool counts_only_this_node(const ControlCall& call) {
+  return call.server().options()->redis_cluster;
+}
+
+// Replies with `write(answers, reply)`, where each front has answered `ask(channels)`. Unlike
+// ask_every_front(), it also works in a script.
+template <class Ask, class Write>
+void ask_channels(ControlCall& call, Ask ask, Write write) {
+  Front* const own = &call.front();
+  using Answer = decltype(ask(own->channels()));
+  call.server().ask_other_fronts<Answer>(
+      own, [ask](Front& front) { return ask(front.channels()); },
+      [own, ask, write, finish = call.later()](std::vector<Answer> answers) {
+        finish([own, ask, write, others = std::move(answers)](Reply& reply) {
+          std::vector<Answer> all = others;
+          all.push_back(ask(own->channels()));
+          write(all, reply);
+        });
+      });
+}
+
+// Replies with the topics on this node that match the request's pattern, or with their number.
+void list_on_this_node(ControlCall& call, ChannelKind kind, bool only_number) {
+  using Names = std::vector<std::string>;
+  const Names patterns(call.words.begin() + 2, call.words.end());
+  const auto ask = [kind, patterns](const Channels& channels) {
+    Names names;
+    channels.for_each_topic(kind, [&](const std::string& name) {
+      if (patterns.empty() || glob_match(patterns[0], name)) names.push_back(name);
+    });
+    return names;
+  };
+  ask_channels(call, ask, [only_number](const std::vector<Names>& answers, Reply& reply) {
+    std::set<std::string_view> all;
+    for (const Names& names : answers) all.insert(names.begin(), names.end());
+    if (only_number) return reply.integer(uint64_t{all.size()});
+    reply.array(all.size());
+    for (const std::string_view name : all) reply.bulk(name);
+  });
+}
+
+void count_on_this_node(ControlCall& call, ChannelKind kind) {
+  using Counts = std::vector<uint64_t>;
+  const std::vector<std::string> names(call.words.begin() + 2, call.words.end());
+  const auto ask = [kind, names](const Channels& channels) {
+    Counts counts;
+    counts.reserve(names.size());
+    for (const std::string& name : names) counts.push_back(channels.subscribers({kind, name}));
+    return counts;
+  };
+  ask_channels(call, ask, [names](const std::vector<Counts>& answers, Reply& reply) {
+    reply.array(2 * names.size());
+    for (size_t i = 0; i < names.size(); ++i) {
+      uint64_t sum = 0;
+      for (const Counts& counts : answers) sum += counts[i];
+      reply.bulk(names[i]);
+      reply.integer(sum);
+    }
+  });
+}
+
 void list(ControlCall& call, ChannelKind kind, Reply& reply) {
   if (call.words.size() > 3) return reply.error(wrong_arity(*find_command(call.words)));
+  if (counts_only_this_node(call)) return list_on_this_node(call, kind, /*only_number=*/false);
   std::vector<std::string> names;
   call.node().subscribed(kind, [&](std::string_view name, uint64_t) {
     if (call.words.size() == 2 || glob_match(call.words[2], name)) names.emplace_back(name);
@@ -53,6 +117,7 @@ void list(ControlCall& call, ChannelKind kind, Reply& reply) {
 }
 
 void count(ControlCall& call, ChannelKind kind, Reply& reply) {
+  if (counts_only_this_node(call)) return count_on_this_node(call, kind);
   const Words names = call.words.subspan(2);
   reply.array(2 * names.size());
   for (const std::string_view name : names) {
@@ -75,6 +140,9 @@ void shard_numsub(ControlCall& call, Reply& reply) {
 }
 
 void numpat(ControlCall& call, Reply& reply) {
+  if (counts_only_this_node(call)) {
+    return list_on_this_node(call, ChannelKind::kPattern, /*only_number=*/true);
+  }
   uint64_t patterns = 0;
   call.node().subscribed(ChannelKind::kPattern, [&](std::string_view, uint64_t) { ++patterns; });
   reply.integer(patterns);
@@ -95,7 +163,8 @@ const Command kRows[] = {
         .inspected_by(needs_of_publish),
     row("pubsub", "subcommand ...", -2, kContainer, "",
         "The subscriptions in the whole cluster. A client that disconnects is counted for up to a "
-        "tenth of `--failover-after` longer.",
+        "tenth of `--failover-after` longer. With `--redis-cluster`, only the clients of this node "
+        "are counted, as in Redis Cluster.",
         "", {}, "0.2.0"),
     row("pubsub|channels", "[pattern]", -2, kFlags, "O(n), n: channels",
         "The channels that have subscribers.", "array", channels, "0.2.0"),

@@ -1,4 +1,4 @@
-// INFO ROLE TIME WAIT CLUSTER MODULE.
+// INFO ROLE TIME WAIT MODULE.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -103,13 +103,6 @@ void wait(ControlCall& call, Reply& error) {
   }
 }
 
-void cluster(ControlCall&, Reply& reply) {
-  // The first words are what clients look for.
-  reply.error(
-      "ERR This instance has cluster support disabled: ram is no Redis Cluster, every node takes "
-      "every command (see RAM.MEMBERS)");
-}
-
 void module_list(ControlCall&, Reply& reply) {
   reply.array(0);
 }
@@ -117,8 +110,6 @@ void module_list(ControlCall&, Reply& reply) {
 constexpr uint32_t kAlways = kLoading | kStale;
 
 const Command kRows[] = {
-    row("cluster", "subcommand [argument [argument ...]]", -2, kAlways, "O(1)",
-        "Fails. Ram is not a Redis Cluster, and every node has every key.", "error", cluster),
     row("info", "[section [section ...]]", -1, kAlways | kInScripts,
         "O(n), n: connections and tables",
         "Information about the node, in the sections server, clients, memory, persistence, stats, "

@@ -201,8 +201,7 @@ TEST_F(Commands, Connection) {
             "you sure your configuration is correct?\r\n");
   EXPECT_EQ(ask("AUTH default secret"), "+OK\r\n");
   EXPECT_EQ(ask("AUTH bob secret").substr(0, 10), "-WRONGPASS");
-  EXPECT_EQ(ask("CLUSTER INFO").substr(0, 50),
-            "-ERR This instance has cluster support disabled: r");
+  EXPECT_EQ(ask("CLUSTER INFO"), "-ERR This instance has cluster support disabled\r\n");
   EXPECT_EQ(ask("QUIT"), "+OK\r\n");
   EXPECT_TRUE(clients_.front()->wire.finished);
 }

@@ -12,6 +12,7 @@
 #include "base/text.h"
 #include "resp/admin/health.h"
 #include "resp/admin/metrics.h"
+#include "resp/admin/shard.h"
 #include "resp/protocol/words.h"
 #include "resp/session/front.h"
 #include "resp/stats/command_stats.h"
@@ -44,13 +45,11 @@ struct Told {
 void server(const Told& told, Lines lines) {
   const NodeStatus& node = told.source.node;
   const uint64_t up_seconds = node.uptime_ms / 1000;
-  // Redis shows 40 digits; an incarnation has 16.
-  const std::string run_id = std::string(24, '0') + hex_of(node.id);
-  lines.add("redis_mode", "standalone")
+  lines.add("redis_mode", told.source.front.options().redis_cluster ? "cluster" : "standalone")
       .add("arch_bits", 8 * sizeof(void*))
       .add("multiplexing_api", "libuv")
       .add("process_id", static_cast<uint64_t>(getpid()))
-      .add("run_id", run_id)
+      .add("run_id", redis_node_id(node.id))
       .add("tcp_port", uint64_t{told.source.front.options().port})
       .add("uptime_in_seconds", up_seconds)
       .add("uptime_in_days", up_seconds / 86'400);
@@ -118,8 +117,8 @@ void latencystats(const Told& told, Lines lines) {
   lines.add(latencystats_text(told.source.clients.commands.value()));
 }
 
-void cluster(const Told&, Lines lines) {
-  lines.add("cluster_enabled", 0);
+void cluster(const Told& told, Lines lines) {
+  lines.add("cluster_enabled", uint64_t{told.source.front.options().redis_cluster});
 }
 
 // Monitors poll INFO, and a cluster may have tens of thousands of tables.

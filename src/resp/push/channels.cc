@@ -96,6 +96,18 @@ void Channels::forget(Subscriber& subscriber) {
   }
 }
 
+size_t Channels::subscribers(const Topic& topic) const {
+  const auto place = by_topic_.find(topic);
+  return place == by_topic_.end() ? 0 : place->second.clients.size();
+}
+
+void Channels::for_each_topic(ChannelKind kind, FunctionRef<void(const std::string&)> each) const {
+  for (auto place = by_topic_.lower_bound({kind, ""});
+       place != by_topic_.end() && place->first.kind == kind; ++place) {
+    each(place->first.name);
+  }
+}
+
 void Channels::leave(Subscriber& subscriber, TopicSubscribers& group) {
   group.clients.erase(subscriber.state().id);
   count(group);

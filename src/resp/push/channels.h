@@ -23,6 +23,7 @@
 #include <string_view>
 
 #include "base/bytes.h"
+#include "base/function_ref.h"
 #include "base/log.h"
 #include "ram/node.h"
 #include "ram/status.h"
@@ -52,6 +53,10 @@ class Channels {
 
   // The number of topics of that kind that clients of this server subscribe to.
   size_t topics(ChannelKind kind) const { return topics_[static_cast<size_t>(kind)]; }
+  // The number of clients of this server that subscribe to `topic`.
+  size_t subscribers(const Topic& topic) const;
+  // Calls `each` with the name of every topic of that kind that they subscribe to.
+  void for_each_topic(ChannelKind kind, FunctionRef<void(const std::string&)> each) const;
   // The size of the shared messages. Each counts once, until the last connection has sent it.
   size_t unread_bytes() const { return *unread_bytes_; }
   // Makes a shared message of `bytes`.

@@ -104,7 +104,10 @@ const Command* find_command(Words words) {
   if (command == nullptr || !command->is_container() || words.size() < 2) return command;
   name.add("|");
   name.add(words[1]);
-  return name.fits ? index().find(name.view()) : nullptr;
+  const Command* const subcommand = name.fits ? index().find(name.view()) : nullptr;
+  // A container's handler that requires an argument answers the unknown subcommands.
+  const bool takes_others = !command->is<std::monostate>() && command->arity < -1;
+  return subcommand == nullptr && takes_others ? command : subcommand;
 }
 
 bool arity_fits(const Command& command, Words words) {

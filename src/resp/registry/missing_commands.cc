@@ -90,7 +90,7 @@ string_view why_missing(string_view name) {
 }
 
 bool exists_elsewhere(string_view name) {
-  // CLUSTER has no subcommands here: all are refused alike.
+  // Redis has many more subcommands of CLUSTER than ram.
   constexpr string_view kOfCluster = "CLUSTER|";
   bool found =
       name.size() > kOfCluster.size() && is_word(name.substr(0, kOfCluster.size()), kOfCluster);

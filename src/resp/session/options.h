@@ -104,6 +104,8 @@ struct FrontOptions {
 
   // What SENTINEL MASTERS calls the master.
   std::string master_name = "mymaster";
+  // Whether clients of Redis Cluster are answered (admin/shard.h).
+  bool redis_cluster = false;
   // The version of Redis that INFO and HELLO report.
   std::string redis_version = std::string(kRedisVersion);
 

@@ -1,0 +1,201 @@
+// CLUSTER: with --redis-cluster, clients of Redis Cluster discover the nodes here (shard.h). Every
+// node accepts every command, so no reply is MOVED, and a client with an old list loses nothing.
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "resp/admin/health.h"
+#include "resp/admin/shard.h"
+#include "resp/registry/command_help.h"
+#include "resp/registry/command_table.h"
+#include "resp/session/connection.h"
+#include "resp/session/server_state.h"
+
+namespace ram::resp {
+namespace {
+namespace redis_cluster_family {
+
+struct Topology {
+  NodeStatus status;
+  std::vector<ShardNode> nodes;  // the master first; empty if this node does not serve
+};
+
+// Replies with `write`, once the node has reported its status and members.
+template <void (*write)(const Topology&, Reply&)>
+void with_topology(ControlCall& call, Reply&) {
+  ReachedAt reached;
+  if (!call.in_script()) {
+    const Client& client = call.connection().client();
+    reached = {client.local_address, client.unadvertised_address};
+  }
+  const ServerState* const server = &call.server();  // outlives the reply
+  Node* const node = &call.node();
+  node->status([server, node, reached, finish = call.later()](const Result<NodeStatus>& status) {
+    if (!status.ok()) {
+      return finish([why = status.status()](Reply& reply) { reply.error(why); });
+    }
+    node->members(answer_with(
+        finish, [server, reached, own = *status](const std::vector<Member>& members, Reply& reply) {
+          Topology topology{.status = server->as_served(own), .nodes = {}};
+          if (health_of(topology.status) == Health::kServes) {
+            topology.nodes = shard_of(own.id, members, reached);
+          }
+          write(topology, reply);
+        }));
+  });
+}
+
+// After an error clients ask the next node. They would believe an empty list.
+template <void (*write)(const Topology&, Reply&)>
+void if_serving(const Topology& topology, Reply& reply) {
+  if (!topology.nodes.empty()) return write(topology, reply);
+  const Status why = why_unwell(topology.status);
+  if (health_of(topology.status) == Health::kLoads) return reply.error(why);
+  // redis-py 4 strips the first word, and then looks for it in the rest.
+  reply.error(Status::unavailable(
+      (why.ok() ? "no node advertises an address for clients" : std::string(why.message())) +
+      "; after CLUSTERDOWN, ask another node"));
+}
+
+void write_slots(const Topology& topology, Reply& reply) {
+  std::vector<const ShardNode*> listed;
+  for (const ShardNode& node : topology.nodes) {
+    if (listed.empty() || node.takes_clients()) listed.push_back(&node);
+  }
+  reply.array(1);
+  reply.array(2 + listed.size());
+  reply.integer(uint64_t{0});
+  reply.integer(kSlotCount - 1);
+  for (const ShardNode* node : listed) {
+    reply.array(3);  // without the metadata of Redis 7, which older clients reject
+    reply.bulk(node->host);
+    reply.integer(node->port);
+    reply.bulk(redis_node_id(node->id));
+  }
+}
+
+void write_shards(const Topology& topology, Reply& reply) {
+  reply.array(1);
+  reply.map(2);
+  reply.bulk("slots");
+  reply.array(2);
+  reply.integer(uint64_t{0});
+  reply.integer(kSlotCount - 1);
+  reply.bulk("nodes");
+  reply.array(topology.nodes.size());
+  const uint64_t applied = topology.status.applied;
+  for (const ShardNode& node : topology.nodes) {
+    const bool is_master = &node == &topology.nodes.front();
+    const std::string_view trouble = node.state == MemberState::kCatchingUp ? "loading" : "fail";
+    reply.map(7);
+    reply.field("id", redis_node_id(node.id));
+    reply.field("port", node.port);
+    reply.field("ip", node.host);
+    reply.field("endpoint", node.host);
+    reply.field("role", is_master ? "master" : "replica");
+    reply.field("replication-offset", applied - std::min(applied, node.lag));
+    reply.field("health", is_master || node.takes_clients() ? "online" : trouble);
+  }
+}
+
+// id host:port@peer-port flags master ping-sent pong-received epoch link [slots]
+void write_nodes(const Topology& topology, Reply& reply) {
+  const ShardNode& master = topology.nodes.front();
+  std::string text;
+  for (const ShardNode& node : topology.nodes) {
+    const bool is_master = &node == &master;
+    text += redis_node_id(node.id) + " " + node.host + ":" + std::to_string(node.port) + "@" +
+            std::to_string(node.peer_port) + " ";
+    if (node.id == topology.status.id) text += "myself,";
+    text += is_master ? "master" : "slave";
+    if (!is_master && !node.takes_clients()) text += ",fail";
+    text += " " + (is_master ? "-" : redis_node_id(master.id));
+    text += " 0 0 " + std::to_string(topology.status.term);
+    text += node.state == MemberState::kSilent ? " disconnected" : " connected";
+    if (is_master) text += " 0-" + std::to_string(kSlotCount - 1);
+    text += "\n";
+  }
+  reply.text(text);
+}
+
+void write_state(const Topology& topology, Reply& reply) {
+  const bool is_ok = !topology.nodes.empty();
+  std::string text = is_ok ? "cluster_state:ok\r\n" : "cluster_state:fail\r\n";
+  const auto add = [&text](std::string_view name, uint64_t value) {
+    text.append("cluster_").append(name).append(":" + std::to_string(value) + "\r\n");
+  };
+  add("slots_assigned", kSlotCount);
+  add("slots_ok", is_ok ? kSlotCount : 0);
+  add("slots_pfail", 0);
+  add("slots_fail", is_ok ? 0 : kSlotCount);
+  add("known_nodes", std::max<size_t>(topology.nodes.size(), 1));
+  add("size", 1);
+  add("current_epoch", topology.status.term);
+  add("my_epoch", topology.status.term);
+  reply.text(text);
+}
+
+void write_own_id(const Topology& topology, Reply& reply) {
+  reply.bulk(redis_node_id(topology.status.id));
+}
+
+void key_slot(ControlCall& call, Reply& reply) {
+  reply.integer(slot_of(call.words[2]));
+}
+
+void other_subcommand(ControlCall& call, Reply& reply) {
+  reply.error(unknown_command(call.words));
+}
+
+template <ControlHandler handler>
+void if_enabled(ControlCall& call, Reply& reply) {
+  if (call.server().options()->redis_cluster) return handler(call, reply);
+  // Some clients compare the whole line with that of Redis.
+  reply.error("ERR This instance has cluster support disabled");
+}
+
+constexpr uint32_t kAlways = kLoading | kStale | kInScripts;
+
+const Command kRows[] = {
+    row("cluster", "subcommand ...", -2, kLoading | kStale | kContainer, "O(1)",
+        "With `--redis-cluster`, describes the nodes to clients of Redis Cluster as one shard that "
+        "has all slots (docs/operating/clients.md). Without it, every subcommand fails.",
+        "an error, for subcommands that are not listed here", if_enabled<other_subcommand>),
+    row("cluster|help", "", 2, kAlways, "O(n), n: subcommands", "Prints this help.",
+        "array of lines", if_enabled<command_help>, "0.3.0"),
+    row("cluster|info", "", 2, kAlways, "O(n), n: members",
+        "The state of the cluster. `cluster_state` is `ok` if this node can serve clients, and "
+        "`fail` otherwise.",
+        "text", if_enabled<with_topology<write_state>>, "0.3.0"),
+    row("cluster|keyslot", "name", 3, kAlways, "O(n), n: the length of the name",
+        "The hash slot that clients compute for a key. Ram itself does not use slots.", "integer",
+        if_enabled<key_slot>, "0.3.0"),
+    row("cluster|myid", "", 2, kAlways, "O(n), n: members",
+        "The ID of this node, in 40 digits. It changes when the node restarts.", "bulk",
+        if_enabled<with_topology<write_own_id>>, "0.3.0"),
+    row("cluster|nodes", "", 2, kAlways, "O(n), n: members",
+        "One line for each node that has a client port. A node that is unreachable, catching up or "
+        "leaving has the flag `fail`.",
+        "text; an error if this node cannot serve clients",
+        if_enabled<with_topology<if_serving<write_nodes>>>, "0.3.0"),
+    row("cluster|shards", "", 2, kAlways, "O(n), n: members",
+        "The one shard, with the address, role and health of each node that has a client port.",
+        "array with one map; an error if this node cannot serve clients",
+        if_enabled<with_topology<if_serving<write_shards>>>, "0.3.0"),
+    row("cluster|slots", "", 2, kAlways, "O(n), n: members",
+        "One range with all slots. Its master is the leader, or this node while there is no "
+        "leader. Its replicas are the other nodes that are up.",
+        "array with one range: 0, 16383, and each node's host, port and ID; an error if this node "
+        "cannot serve clients",
+        if_enabled<with_topology<if_serving<write_slots>>>, "0.3.0"),
+};
+
+}  // namespace redis_cluster_family
+}  // namespace
+
+std::span<const Command> redis_cluster_commands() {
+  return redis_cluster_family::kRows;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,91 @@
+#include "resp/admin/shard.h"
+
+#include <algorithm>
+#include <optional>
+#include <tuple>
+
+#include "base/hex.h"
+#include "base/host.h"
+#include "resp/protocol/numbers.h"
+#include "resp/push/sentinel_events.h"
+
+namespace ram::resp {
+namespace {
+
+// 0: the address has none.
+uint64_t port_in_address(std::string_view address) {
+  const std::optional<HostPort> parts = split_host_port(address);
+  const int64_t port = parts ? parse_i64(parts->port).value_or(0) : 0;
+  return port > 0 ? static_cast<uint64_t>(port) : 0;
+}
+
+// Leaves the members that the client can connect to, with the addresses that it must use.
+void keep_reachable(uint64_t self, const ReachedAt& reached, std::vector<Member>& members) {
+  if (!reached.unadvertised_address.empty()) {
+    std::erase_if(members, [self](const Member& member) { return member.id != self; });
+  }
+  if (const auto own = std::ranges::find(members, self, &Member::id); own != members.end()) {
+    if (!reached.unadvertised_address.empty()) {
+      own->client = with_host(reached.unadvertised_address, own->client);
+    } else if (port_in_address(own->client) == 0 && !reached.local_address.empty()) {
+      own->client = with_host(reached.local_address, own->address);
+    }
+  }
+  std::erase_if(members, [](const Member& member) {
+    return member.state == MemberState::kJoining || port_in_address(member.client) == 0;
+  });
+}
+
+}  // namespace
+
+uint64_t slot_of(std::string_view key) {
+  const size_t open = key.find('{');
+  const size_t close = key.find('}', open);
+  if (close != std::string_view::npos && close > open + 1) {
+    key = key.substr(open + 1, close - open - 1);
+  }
+  uint32_t crc = 0;  // CRC-16/XMODEM
+  for (const char byte : key) {
+    crc ^= uint32_t{static_cast<unsigned char>(byte)} << 8U;
+    for (int bit = 0; bit < 8; ++bit) crc = (crc << 1U) ^ ((crc & 0x8000U) != 0 ? 0x1021U : 0U);
+  }
+  return crc % kSlotCount;
+}
+
+std::string redis_node_id(uint64_t member) {
+  return std::string(24, '0') + hex_of(member);
+}
+
+std::vector<ShardNode> shard_of(uint64_t self, std::vector<Member> members,
+                                const ReachedAt& reached) {
+  const auto leads = [](const Member& member) {
+    return member.leader && member.state == MemberState::kUp;
+  };
+  const bool has_leader = std::ranges::any_of(members, leads);
+  keep_reachable(self, reached, members);
+
+  // The master comes first. If the leader has no port for clients, all nodes choose the same one in
+  // its place. During an election this node is the only one that is known to be alive.
+  std::ranges::sort(members, {}, [&](const Member& member) {
+    const bool is_preferred = has_leader ? leads(member) : member.id == self;
+    return std::tuple(!is_preferred, member.state != MemberState::kUp,
+                      std::string_view(member.client), member.id != self);
+  });
+  std::vector<ShardNode> nodes;
+  for (const Member& member : members) {
+    ShardNode node{.id = member.id,
+                   .host = std::string(split_host_port(member.client).value_or(HostPort{}).host),
+                   .port = port_in_address(member.client),
+                   .peer_port = port_in_address(member.address),
+                   .state = member.state,
+                   .lag = member.lag};
+    // A restarted node has the address of its old incarnation.
+    const auto has_address = [&node](const ShardNode& other) {
+      return other.host == node.host && other.port == node.port;
+    };
+    if (std::ranges::none_of(nodes, has_address)) nodes.push_back(std::move(node));
+  }
+  return nodes;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,360 @@
+"""--redis-cluster: clients of Redis Cluster find all nodes, spread their reads, and fail over."""
+
+import logging
+import os
+import pathlib
+import re
+import select
+import shutil
+import signal
+import subprocess
+import unittest
+
+import redis
+import redis.cluster
+import redis.crc
+
+import test_ioredis
+from support import Raw, nodes, run
+from test_security import Authority
+
+FLAG = ("--redis-cluster",)
+READS = 90  # as in cluster.cjs
+HOST = "127.0.0.1"
+logging.getLogger("redis.cluster").disabled = True  # it logs a traceback for each retry
+
+
+def slots(node):
+    """The client ports in CLUSTER SLOTS, the master's first. None: the node does not serve."""
+    try:
+        (first, last, *listed), = node.ask("CLUSTER", "SLOTS")
+    except nodes.resp.NotApplied:
+        return None
+    assert (first, last) == (0, 16383)
+    return [port for _, port, _ in listed]
+
+
+def lines(node):
+    """The fields of CLUSTER NODES, by client port."""
+    rows = [line.split() for line in node.ask("CLUSTER", "NODES").decode().splitlines()]
+    return {int(re.search(r":(\d+)@", row[1])[1]): row for row in rows}
+
+
+def wait_listed(asked, master, replicas):
+    wanted = [master.client_port, *sorted((node.client_port for node in replicas), key=str)]
+    for node in asked:
+        nodes.wait_until(lambda node=node: slots(node) == wanted, f"{node.name} lists {wanted}")
+
+
+def settled(cluster):
+    """The leader and the followers, once all nodes list them."""
+    leader = nodes.leader_of(cluster)
+    followers = [node for node in cluster if node is not leader]
+    wait_listed(cluster, leader, followers)
+    return leader, followers
+
+
+def redis_py(*ports, **options):
+    seeds = [redis.cluster.ClusterNode(HOST, port) for port in ports]
+    return redis.cluster.RedisCluster(startup_nodes=seeds, read_from_replicas=True, **options)
+
+
+def calls(node, command):
+    found = re.search(rb"cmdstat_%b:calls=(\d+)" % command, node.ask("INFO", "commandstats"))
+    return int(found[1]) if found else 0
+
+
+class NodeClient:
+    """cluster.cjs, with one library."""
+
+    def __init__(self, library, port):
+        self.library = library
+        self.process = subprocess.Popen(
+            ["node", str(test_ioredis.SOURCE / "cluster.cjs"), library, str(port)],
+            env={**os.environ, "NODE_PATH": str(test_ioredis.install())},
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.process.kill()
+        self.process.communicate()
+
+    def begin(self, step):
+        self.process.stdin.write(step + b"\n")
+
+    def finish(self, step):
+        ready, _, _ = select.select([self.process.stdout], [], [], nodes.PATIENCE)
+        if not ready or self.process.stdout.readline() != step + b"\n":
+            raise AssertionError(f"{self.library} did not finish {step}")
+
+
+class Protocol(unittest.TestCase):
+    """These cases share three nodes."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.nodes = cls.enterClassContext(nodes.Nodes())
+        cls.all = cls.nodes.cluster(3, FLAG)
+
+    def setUp(self):
+        self.leader, self.followers = settled(self.all)
+        self.follower = self.followers[0]
+
+    def test_all_nodes_give_the_same_slots(self):
+        answers = [node.ask("CLUSTER", "SLOTS") for node in self.all]
+        self.assertEqual(answers, [answers[0]] * 3)
+        for node in self.all:
+            own = node.ask("CLUSTER", "MYID")
+            self.assertRegex(own, rb"^[0-9a-f]{40}$")
+            self.assertIn([HOST.encode(), node.client_port, own], answers[0][0])
+
+    def test_nodes_and_shards_agree_with_the_slots(self):
+        listed = lines(self.follower)
+        master = self.leader.ask("CLUSTER", "MYID").decode()
+        row = listed[self.leader.client_port]
+        self.assertEqual(row[:4] + row[7:], [
+            master, f"{HOST}:{self.leader.client_port}@{self.leader.peer_port}", "master", "-",
+            "connected", "0-16383"])
+        self.assertEqual([listed[node.client_port][2:4] for node in self.followers],
+                         [["myself,slave", master], ["slave", master]])
+        shard, = map(nodes.resp.as_map, self.follower.ask("CLUSTER", "SHARDS"))
+        self.assertEqual(shard["slots"], [0, 16383])
+        self.assertEqual([(node["port"], node["role"], node["health"])
+                          for node in map(nodes.resp.as_map, shard["nodes"])],
+                         list(zip(slots(self.leader), ("master", "replica", "replica"),
+                                  ["online"] * 3)))
+
+    def test_the_mode_is_cluster(self):
+        self.assertIn(b"cluster_state:ok\r\n", self.follower.ask("CLUSTER", "INFO"))
+        info = self.follower.ask("INFO")
+        self.assertIn(b"redis_mode:cluster\r\n", info)
+        self.assertIn(b"cluster_enabled:1\r\n", info)
+        self.assertEqual(nodes.resp.as_map(self.follower.ask("HELLO", 2))["mode"], "cluster")
+
+    def test_key_slots_are_those_of_clients(self):
+        for key in (b"", b"123456789", b"{a}b", b"{}a", b"a{{b}}", b"}a{", b"{a", b"a{}{b}",
+                    b"{a}{b}", b"\xff\x00\x80"):
+            self.assertEqual(self.follower.ask("CLUSTER", "KEYSLOT", key), redis.crc.key_slot(key))
+
+    def test_a_replica_refuses_nothing(self):
+        with Raw(self.follower.client_port) as raw:
+            for line in ("READONLY", "SELECT 5", "MSET a 1 b 2", "RENAME a c", "MULTI"):
+                self.assertEqual(raw.ask(*line.split()), b"+OK\r\n", line)
+            raw.ask("CLUSTER", "SLOTS")
+            raw.ask("PUBSUB", "NUMPAT")
+            self.assertRegex(raw.ask("EXEC"), rb"(?s)^\*2\r\n\*1\r\n\*5\r\n:0\r\n.*\r\n:0\r\n$")
+            self.assertIn(b"unknown subcommand 'MEET'", raw.ask("CLUSTER", "MEET", HOST, 1))
+        self.assertEqual(self.follower.ask("EVAL", "return redis.call('cluster', 'slots')", 0),
+                         self.leader.ask("CLUSTER", "SLOTS"))
+
+    def test_subscribers_are_counted_at_one_node_each(self):
+        for node in (self.leader, self.follower, self.follower):
+            subscriber = self.enterContext(node.connect())
+            for command in ("SUBSCRIBE", "SSUBSCRIBE", "PSUBSCRIBE"):
+                subscriber.call(command, f"{command[:2]}-room")
+        asked = (self.leader, *self.followers)
+        for words, expected in (
+                (("NUMSUB", "SU-room"), [[b"SU-room", count] for count in (1, 2, 0)]),
+                (("SHARDNUMSUB", "SS-room"), [[b"SS-room", count] for count in (1, 2, 0)]),
+                (("CHANNELS",), [[b"SU-room"], [b"SU-room"], []]),
+                (("CHANNELS", "x*"), [[], [], []]),
+                (("SHARDCHANNELS", "*room"), [[b"SS-room"], [b"SS-room"], []]),
+                (("NUMPAT",), [1, 1, 0])):
+            self.assertEqual([node.ask("PUBSUB", *words) for node in asked], expected, words)
+        script = "return redis.call('pubsub', 'numsub', 'SU-room')[2]"
+        self.assertEqual(self.follower.ask("EVAL", script, 0), 2)
+        self.assertEqual(self.followers[1].ask("SPUBLISH", "SS-room", "text"), 3)
+
+    def test_redis_py_routes_scripts_and_idempotent_writes(self):
+        client = redis_py(self.follower.client_port)
+        self.addCleanup(client.close)
+        client.flushall()
+        for _ in range(2):
+            self.assertEqual(client.execute_command("RAM.ONCE", "{n}token", "INCR", "n"), 1)
+        self.assertEqual(client.eval("return redis.call('incr', KEYS[1])", 1, "n"), 2)
+        self.assertEqual(client.pipeline().set("a", 1).rpush("b", 2).execute(), [True, 1])
+        self.assertEqual((client.dbsize(), sorted(client.scan_iter())), (3, [b"a", b"b", b"n"]))
+        self.assertEqual(client.blpop("b"), (b"b", b"2"))
+        self.assertEqual(self.leader.ask("COMMAND", "INFO", "spublish")[0][3:6], [1, 1, 1])
+
+    def test_the_user_of_the_manual_can_connect(self):
+        manual = pathlib.Path(__file__).parents[2] / "docs/operating/clients.md"
+        rights, = re.findall(r"`ACL SETUSER shop (.*?)`", manual.read_text())
+        self.leader.ask("ACL", "SETUSER", "shop", "on", ">secret", "~shop:*", "+@read", "+@write",
+                        "+@connection", "-@dangerous", *rights.split())
+        client = redis_py(self.leader.client_port, username="shop", password="secret")
+        self.addCleanup(client.close)
+        client.set("shop:a", 1)
+        self.assertEqual([client.get("shop:a") for _ in range(3)], [b"1"] * 3)
+        self.assertRaises(redis.exceptions.NoPermissionError, client.execute_command,
+                          "RAM.ONCE", "shop:token", "SET", "other", 1)
+
+    def test_redis_cli(self):
+        port = str(self.follower.client_port)
+        self.assertEqual(run("redis-cli", "-c", "-p", port, text="set cli 1\nget cli\n"), "OK\n1\n")
+        report = run("redis-cli", "--cluster", "check", f"{HOST}:{port}")
+        self.assertIn("All 16384 slots covered", report)
+        self.assertIn("2 additional replica(s)", report)
+
+
+class Members(unittest.TestCase):
+    def setUp(self):
+        self.nodes = self.enterContext(nodes.Nodes())
+
+    def test_without_the_flag_every_subcommand_has_the_error_of_redis(self):
+        node, = self.nodes.cluster(1)
+        with Raw(node.client_port) as raw:
+            for line in ("SLOTS", "info", "HELP", "KEYSLOT a", "MEET a 1"):
+                self.assertEqual(raw.ask("CLUSTER", *line.split()),
+                                 b"-ERR This instance has cluster support disabled\r\n")
+        self.assertIn(b"cluster_enabled:0", node.ask("INFO"))
+        self.assertEqual(node.ask("COMMAND", "INFO", "ram.once")[0][3:6], [0, 0, 0])
+
+    def test_a_standby_is_listed_from_joining_until_leaving(self):
+        flags = (*FLAG, "--max-voters", "1")
+        ports = nodes.free_ports(4)
+        first = self.nodes.add("n1", *ports[:2], flags=flags)
+        standby = self.nodes.add("n2", *ports[2:], [first.peer], flags).start()
+        nodes.wait_until(standby.status, "n2 answers")
+        with Raw(standby.client_port) as raw:
+            self.assertRegex(raw.ask("CLUSTER", "SLOTS"), rb"^-LOADING")
+            self.assertIn(b"cluster_state:fail", raw.ask("CLUSTER", "INFO"))
+        first.start().wait_ok()
+        standby.wait_ok()
+        wait_listed([first, standby], first, [standby])
+        self.assertEqual(first.status()["voters"], 1)
+        standby.kill(signal.SIGTERM)
+        wait_listed([first], first, [])
+
+    def test_a_node_without_a_quorum_sends_clients_on(self):
+        alone, other = self.nodes.cluster(2, FLAG)
+        single, = self.nodes.cluster(1, FLAG)
+        nodes.wait_until(lambda: alone.status()["voters"] == 2, "both vote")
+        other.pause()
+        nodes.wait_until(lambda: alone.status().get("state") == "no-quorum", "it knows")
+        self.assertIn(b"cluster_state:fail", alone.ask("CLUSTER", "INFO"))
+        with redis_py(alone.client_port, single.client_port) as client:
+            self.assertEqual([node.port for node in client.get_nodes()], [single.client_port])
+
+    def test_a_leader_that_advertises_no_client_port_is_not_listed(self):
+        # As for an embedded ram::Node, the other members learn of no address for its clients.
+        cluster = self.nodes.cluster(2, FLAG)
+        hidden = self.nodes.add("hidden", 0, *nodes.free_ports(1), [cluster[0].peer], FLAG).start()
+        nodes.wait_until(lambda: cluster[0].status()["voters"] == 3, "it votes")
+        cluster[0].ask("RAM.TRANSFER", hidden.name)
+        master, replica = sorted(cluster, key=lambda node: str(node.client_port))
+        for node in cluster:
+            nodes.wait_until(lambda node=node: node.status()["leader"] == hidden.name, "it leads")
+        wait_listed(cluster, master, [replica])
+
+    def test_clients_learn_of_the_addresses_that_speak_their_protocol(self):
+        authority = Authority(self.nodes.directory)
+        ports = nodes.free_ports(6)
+        join = [f"{HOST}:{port}" for port in ports[2:4]]
+        for i, port in enumerate(ports[4:]):
+            flags = (*FLAG, *authority.issue(f"n{i}"), "--tls-listen", f"{HOST}:{port}",
+                     "--advertise-client", f"{HOST}:{port}")
+            self.nodes.add(f"n{i}", ports[i], ports[2 + i], join, flags).start()
+        for node in self.nodes.all:
+            self.assertEqual(slots(node.wait_ok()), [node.client_port])
+
+        def reads_at_both():
+            with redis_py(ports[4], ssl=True, ssl_ca_certs=authority.path) as client:
+                self.assertEqual([client.get("a") for _ in range(4)], [None] * 4)
+                self.assertLessEqual({node.port for node in client.get_nodes()}, set(ports[4:]))
+            return all(calls(node, b"get") for node in self.nodes.all)
+        nodes.wait_until(reads_at_both, "both nodes answer reads over TLS")
+
+
+@unittest.skipUnless(shutil.which("node"), "Node.js is not installed")
+class Faults(unittest.TestCase):
+    """Three libraries at once, each of which is given the address of one follower."""
+
+    def setUp(self):
+        self.all = self.enterContext(nodes.Nodes()).cluster(3, FLAG)
+        self.leader, self.followers = settled(self.all)
+        port = self.followers[0].client_port
+        self.scripts = [self.enterContext(NodeClient(library, port))
+                        for library in ("ioredis", "node-redis")]
+        self.client = self.connect()
+        self.writes = 0
+
+    def connect(self):
+        return self.enterContext(redis_py(self.followers[0].client_port, socket_timeout=1))
+
+    def step(self, name, meanwhile=lambda: None):
+        for script in self.scripts:
+            script.begin(name)
+        meanwhile()
+        for script in self.scripts:
+            script.finish(name)
+
+    def read_with_redis_py(self, serving):
+        self.writes += 1
+        try:
+            self.client.set("key", self.writes)
+            for _ in range(READS):
+                self.assertEqual(int(self.client.get("key")), self.writes)
+        except (redis.ConnectionError, redis.TimeoutError):
+            return False
+        except (redis.exceptions.RedisClusterException, IndexError):
+            if redis.VERSION[0] > 4 or self.leader in serving:
+                raise
+            self.client = self.connect()  # as the manual says: it cannot follow a new master
+            return False
+        return True
+
+    def assert_reads_are_spread(self, serving):
+        def counts():
+            return {(node.name, command): calls(node, command) for node in serving
+                    for command in (b"get", b"strlen", b"getrange")}
+
+        def are_spread():
+            before = counts()
+            self.step(b"read", lambda: nodes.wait_until(lambda: self.read_with_redis_py(serving),
+                                                        "redis-py reads"))
+            reads = {place: count - before[place] for place, count in counts().items()}
+            print(reads)
+            return min(reads.values()) >= READS // 6
+        # A client may still have the list that it got during an election.
+        nodes.wait_until(are_spread, "every node answers a share of each library's reads")
+
+    def go_on_after(self, victim, fault):
+        self.assert_reads_are_spread(self.all)
+        for name in (b"pipeline", b"subscribe", b"hear"):
+            self.step(name)
+        others = [node for node in self.all if node is not victim]
+
+        def fail_and_push():
+            nodes.wait_until(lambda: b"blocked_clients:2" in self.leader.ask("INFO"), "both wait")
+            fault(victim)
+            settled(others)
+            for script in self.scripts:
+                others[0].ask("RPUSH", script.library, "job", "job")
+        self.step(b"pop", fail_and_push)
+        self.assert_reads_are_spread(others)
+        self.step(b"hear")
+        row = lines(others[0])[victim.client_port]
+        self.assertEqual((row[2], row[7]), ("slave,fail", "disconnected"))
+
+
+class LeaderFaults(Faults):
+    def test_the_leader_dies(self):
+        self.go_on_after(self.leader, nodes.Node.kill)
+
+
+class SlowFaults(Faults):
+    def test_the_leader_freezes(self):
+        self.go_on_after(self.leader, nodes.Node.pause)
+
+    def test_a_follower_dies(self):
+        self.go_on_after(self.followers[0], nodes.Node.kill)
+
+    def test_a_follower_freezes(self):
+        self.go_on_after(self.followers[0], nodes.Node.pause)
+
+
+if __name__ == "__main__":
+    unittest.main(verbosity=2)
