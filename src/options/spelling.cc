@@ -74,8 +74,9 @@ constexpr Absent kAbsent[] = {
     {" user aclfile ", "users are part of the data, so use ACL SETUSER or ram load --users"},
     {" notifykeyspaceevents slowloglogslowerthan slowlogmaxlen trackingtablemaxkeys ",
      "set it with CONFIG SET"},
-    {" clusterenabled minreplicastowrite ",
-     "every node has all the data and every write waits for a majority, so remove it"},
+    {" clusterenabled ",
+     "every node has all the data, so remove it; for clients of Redis Cluster, set redis-cluster"},
+    {" minreplicastowrite ", "every write waits for a majority, so remove it"},
 };
 
 std::string bare(std::string_view word) {
