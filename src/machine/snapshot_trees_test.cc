@@ -198,7 +198,7 @@ TEST(SnapshotTrees, TheLoaderNamesWhatIsWrong) {
   EXPECT_EQ(fault_with("017a 01 13 02", "017a 01 13 03"), "snapshot: elements are missing");
   EXPECT_EQ(fault_with("017a 01 13 02", "017a 01 13 00"), "snapshot: bad tree");
   EXPECT_EQ(fault_with("017a 01 13", "017a 01 03"), "snapshot: bad tree");
-  EXPECT_EQ(fault_with("017a 01 13", "017a 01 10"), "snapshot: bad tree");
+  EXPECT_EQ(fault_with("017a 01 13", "017a 01 10"), "snapshot: the digest of a tree is wrong");
   EXPECT_EQ(fault_with("017a 01 13", "017a 01 17"), "snapshot: bad tree");
   EXPECT_EQ(fault_with(kTreeItem, ""), "snapshot: elements without a tree");
   // The entry of the string "s".
