@@ -18,6 +18,11 @@ bool Waiter::has_any() const {
 void Waiters::add(Instant now, Pointer waiter) {
   const Waiter::Request& request = waiter->request_;
   if (request.keys.empty()) return waiter->done(Status::invalid("there is no key to wait for"));
+  if (request.keys.size() > kKeysOfWaiterMax) {
+    return waiter->done(Status::invalid("a blocking command can wait for at most " +
+                                        std::to_string(kKeysOfWaiterMax) +
+                                        " keys; spread them over several connections"));
+  }
   if (const Status refusal = port_.refusal(now); !refusal.ok()) return waiter->done(refusal);
   if (waited_keys_ + request.keys.size() > kWaitedKeysMax) {
     return waiter->done(Status::overloaded("the blocked clients of this node wait for " +
@@ -85,6 +90,10 @@ void Waiters::on_all_changed() {
 // ---- a turn ----
 
 void Waiters::turn(Instant now) {
+  for (Pointer& waiter : std::exchange(postponed_, {})) {
+    waiter->is_postponed_ = false;
+    unsettled_.push_back(std::move(waiter));
+  }
   if (queues_.empty() && unsettled_.empty() && arrived_.empty() && repairs_.empty()) return;
   ++turns_;
   turned_at_ = now;
@@ -149,7 +158,7 @@ void Waiters::look(Queues::iterator queue, Instant now) {
       continue;
     }
     if (!waiter.popped_in_) {
-      if (waiter.result_ || waiter.available(key) <= claimed) return;
+      if (waiter.result_ || waiter.is_postponed_ || waiter.available(key) <= claimed) return;
       pop(place.waiter, now, /*all_keys=*/false);
     }
     // An earlier pop can lose its element to another node, and a later one could then overtake it
@@ -181,12 +190,29 @@ void Waiters::greet(const Pointer& waiter, Instant now) {
 
 // ---- pops ----
 
-void Waiters::pop(const Pointer& waiter, Instant now, bool all_keys) {
+std::vector<std::string_view> Waiters::choose_keys(const Waiter& waiter, bool all_keys) {
   std::vector<std::string_view> keys;
-  for (const Link& link : waiter->links_) {
+  for (const Link& link : waiter.links_) {
+    const std::string& key = std::get<1>(link.queue->first);
     link.place->is_popped = all_keys || link.place == link.queue->second.places.begin() ||
                             std::prev(link.place)->is_popped;
-    if (link.place->is_popped) keys.emplace_back(std::get<1>(link.queue->first));
+    if (link.place->is_popped) {
+      keys.emplace_back(key);
+    } else if (!waiter.is_current_ || waiter.available(key) > 0) {
+      break;  // earlier keys have priority, so only one that is known to be empty may be skipped
+    }
+  }
+  return keys;
+}
+
+void Waiters::pop(const Pointer& waiter, Instant now, bool all_keys) {
+  const std::vector<std::string_view> keys = choose_keys(*waiter, all_keys);
+  const auto has_elements = [&](std::string_view key) { return waiter->available(key) > 0; };
+  if (!all_keys && std::ranges::none_of(keys, has_elements)) {
+    for (const Link& link : waiter->links_) link.place->is_popped = false;
+    waiter->is_postponed_ = true;
+    postponed_.push_back(waiter);
+    return;
   }
   Result<HeadroomBuffer> transaction = waiter->take(keys);
   if (!transaction.ok() || transaction->size() == 0) {

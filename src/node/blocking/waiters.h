@@ -35,6 +35,8 @@ namespace ram::node {
 
 // The most keys that the waiters of one node may wait for together.
 inline constexpr size_t kWaitedKeysMax = size_t{1} << 20;
+// The most for one waiter. The node's thread handles all of them in one step.
+inline constexpr size_t kKeysOfWaiterMax = 10'000;
 
 class Waiter;
 
@@ -107,6 +109,8 @@ class Waiters {
   void expire(Instant now);
   void look(Queues::iterator queue, Instant now);
   void greet(const Pointer& waiter, Instant now);
+  // Marks the places that its next pop may name, and returns their keys.
+  static std::vector<std::string_view> choose_keys(const Waiter& waiter, bool all_keys);
   // `all_keys`: also those for which earlier waiters are ahead of it.
   void pop(const Pointer& waiter, Instant now, bool all_keys);
   void on_popped(const Pointer& waiter, const Status& status, const value::Reply* reply);
@@ -125,6 +129,8 @@ class Waiters {
   std::vector<Pointer> unsettled_;
   std::vector<Queues::iterator> changed_;
   std::vector<std::string> repairs_;  // transactions that give elements back
+  // They wait for a barrier or for an earlier waiter's pop, either of which brings a turn.
+  std::vector<Pointer> postponed_;
 
   uint64_t turns_ = 0;
   Instant turned_at_ = Instant::min();
@@ -172,6 +178,7 @@ class Waiter {
   bool is_current_ = false;             // the store has all writes acknowledged before the call
   bool is_started_ = false;             // it has been current, and found no reason to fail
   bool is_stopped_ = false;
+  bool is_postponed_ = false;    // it is in postponed_
   bool holds_elements_ = false;  // that have not been given back
 };
 

@@ -159,6 +159,31 @@ TEST_F(WaiterQueues, APopLeavesOutKeysForWhichOthersAreAhead) {
   EXPECT_EQ(first->outcome + second->outcome, "axby");
 }
 
+TEST_F(WaiterQueues, ANewWaiterDoesNotSkipAnEarlierKeyThatItHasNotSeen) {
+  const auto first = block("a");
+  set('b', "z");
+  const auto second = arrive("ab");
+  EXPECT_TRUE(log.empty());
+  set('a', "xy");  // acknowledged before the call, and applied here only now
+  settle();
+  EXPECT_EQ(first->outcome + second->outcome, "axay");
+}
+
+TEST_F(WaiterQueues, AWaiterGoesOnToALaterKeyOnceTheEarlierOneIsEmpty) {
+  const auto first = block("a"), second = block("a"), third = block("ab");
+  set('a', "x");
+  set('a', "xy");  // the second waits for the first one's pop
+  set('b', "z");
+  EXPECT_EQ(log.size(), 1U);
+  EXPECT_EQ(waiters.next_deadline(), kNever);
+  settle();
+  EXPECT_EQ(first->outcome + second->outcome + third->outcome, "axaybz");
+}
+
+TEST_F(WaiterQueues, RefusesAWaiterWithTooManyKeys) {
+  EXPECT_EQ(arrive(std::string(kKeysOfWaiterMax + 1, 'a'))->outcome, code_name(Code::kInvalid));
+}
+
 TEST_F(WaiterQueues, TimesOutOnlyAfterFindingItsKeysEmpty) {
   const auto first = block("a");
   const auto hasty = arrive("a", now);
