@@ -172,9 +172,10 @@ class WithoutBlocking(SharedCluster):
 
 
 class Blocking(SharedCluster):
-    def block(self, *words):
+    def block(self, *words, before=()):
         """A client of `node` that has sent `words` and found nothing."""
         client = self.enterContext(self.node.connect())
+        client.call_all(before)
         number = client.call("CLIENT", "ID")
         client.send(*words)
         wait_until(lambda: b"flags=b" in self.node.ask("CLIENT", "LIST", "ID", number), "blocked")
@@ -182,6 +183,24 @@ class Blocking(SharedCluster):
         self.node.ask("XREAD", "BLOCK", 1, "STREAMS", "absent", "$")
         self.node.ask("DEL", "absent")
         return client
+
+    def test_a_reply_is_bounded_however_often_a_key_is_named(self):
+        self.call("XADD", "s", 1, "f", "v" * (4 << 20))
+        self.assertEqual(len(self.call("XREAD", "BLOCK", 0, "STREAMS", *"s" * 20, *"0" * 20)), 4)
+
+    def test_a_user_that_loses_its_right_is_told_whether_the_command_was_applied(self):
+        for words, write, effect in (
+                (new_entries("a", "BLOCK", 0), ("XADD", "s", 1, "f", "v"),
+                 lambda: self.call("XPENDING", "s", "g")[0]),
+                (("BLMOVE", "q", "to", "LEFT", "LEFT", 0), ("RPUSH", "q", "a"),
+                 lambda: self.call("LLEN", "to"))):
+            self.call("ACL", "SETUSER", "worker", "reset", "on", ">secret", "~*", "+@all")
+            client = self.block(*words, before=[("AUTH", "worker", "secret")])
+            self.call("ACL", "SETUSER", "worker", "resetkeys")
+            self.call(*write)
+            with self.assertRaisesRegex((resp.CommandError, resp.Unknown), "NOPERM") as raised:
+                client.reply()
+            self.assertEqual(effect(), int(isinstance(raised.exception, resp.Unknown)))
 
     def test_every_reader_gets_the_entries_after_its_id(self):
         self.fill(2)

@@ -115,7 +115,9 @@ class Tracking(unittest.TestCase):
         news.clear()
         for line in ("r GET a", "w SET a 1", "w SET a 2", "r GET a", "r SET a 3", "r MGET a b",
                      "w DEL a", "w SET b 1", "r GET ab", "w APPEND ab x",
-                     "r EVAL 'return redis.call(\"GET\", KEYS[1])' 1 a", "w SET a 4", "w FLUSHALL"):
+                     "r EVAL 'return redis.call(\"GET\", KEYS[1])' 1 a", "w SET a 4",
+                     "w XADD s 1 f v", "r XREAD BLOCK 1 STREAMS s 0", "w XADD s 2 f v",
+                     "r XREAD BLOCK 1 STREAMS s 0", "w DEL s", "w FLUSHALL"):
             words = shlex.split(line)
             (read if words[0] == "r" else writer.ask)(*words[1:])
             catch_up()

@@ -189,6 +189,9 @@ class WaitingPop final : public BlockingCommand {
     return batch;
   }
   void write_reply(Reply& reply) override { reply_to_write(pop_.answer, result_, reply); }
+  bool has_lasting_effect() const override {
+    return pop_.destination && result_.outcome == Outcome::kApplied;
+  }
 
  private:
   bool is_other_kind(const Moment& moment, string_view key) const {

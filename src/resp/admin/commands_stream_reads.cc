@@ -2,6 +2,7 @@
 // (session/block_on_keys.h). Their other forms are in data/stream_reads.h.
 #include <algorithm>
 #include <chrono>
+#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
@@ -34,6 +35,48 @@ std::optional<StreamView> find_stream(const Moment& moment, string_view table, s
 
 // ---- XREAD ----
 
+std::optional<uint64_t> revision_of(const StreamView& stream) {
+  return stream.exists() ? std::optional(stream.rows().revision()) : std::nullopt;
+}
+
+// Entries on their way from the node's thread to a connection.
+struct CopiedEntries {
+  struct Origin {
+    std::string table;
+    std::string key;
+    uint64_t revision;
+    uint64_t first_row;
+    uint64_t rows;
+    uint64_t bytes_max;
+
+    bool operator==(const Origin&) const = default;
+  };
+
+  Origin origin;
+  std::vector<std::pair<StreamId, std::string>> entries = {};
+  uint64_t bytes = 0;
+};
+
+// One XADD can wake thousands of readers at once. They share one copy of its entry.
+std::shared_ptr<const CopiedEntries> copy_entries(const StreamView& stream,
+                                                  CopiedEntries::Origin origin) {
+  constexpr size_t kRecentMax = 16;
+  thread_local std::deque<std::weak_ptr<const CopiedEntries>> recent;
+  for (const auto& each : recent) {
+    if (auto copy = each.lock(); copy && copy->origin == origin) return copy;
+  }
+  const auto copy = std::make_shared<CopiedEntries>(CopiedEntries{std::move(origin)});
+  stream.for_each({copy->origin.first_row, copy->origin.rows}, [&copy](const Element& row) {
+    const value::StreamEntry entry = value::stream_rows::entry_in(row);
+    copy->entries.emplace_back(entry.id, entry.fields);
+    copy->bytes += entry.fields.size();
+    return copy->bytes < copy->origin.bytes_max;
+  });
+  if (recent.size() == kRecentMax) recent.pop_back();
+  recent.emplace_front(copy);
+  return copy;
+}
+
 class WaitingRead final : public BlockingCommand {
  public:
   WaitingRead(string_view table, const StreamRead& read) : table_(table), count_(read.count) {
@@ -48,6 +91,7 @@ class WaitingRead final : public BlockingCommand {
       const std::optional<StreamView> view = find_stream(moment, table_, source.key);
       has_wrong_kind_ = !view;
       if (!view) return true;
+      source.revision = revision_of(*view);
       if (!source.after) source.after = view->last_id();
       StreamId& lowest = lowest_.try_emplace(source.key, *source.after).first->second;
       lowest = std::min(lowest, *source.after);
@@ -63,21 +107,21 @@ class WaitingRead final : public BlockingCommand {
 
   // This runs on the node's thread, so it copies no more than XREADGROUP would deliver.
   Batch take(const Moment& moment, Words) override {
+    // Each key yields at least one entry, which can be larger than its share.
+    constexpr uint64_t kBytesMax = 2 * value::kStreamDeliveryBytesMax;
     if (has_wrong_kind_) return {};
+    const DeliveryShare share = delivery_share(count_, sources_.size());
+    uint64_t bytes = 0;
     for (Source& source : sources_) {
       const std::optional<StreamView> view = find_stream(moment, table_, source.key);
-      if (!view || !source.after) continue;
-      const DeliveryShare share = delivery_share(count_, sources_.size());
-      uint64_t bytes = 0;
-      view->for_each(view->entries_after(*source.after).at_most(share.entries),
-                     [&](const Element& row) {
-                       const value::StreamEntry entry = value::stream_rows::entry_in(row);
-                       source.entries.emplace_back(entry.id, entry.fields);
-                       bytes += entry.fields.size();
-                       return bytes < share.bytes;
-                     });
+      if (!view || !source.after || bytes >= kBytesMax) continue;
+      source.revision = revision_of(*view);
+      const value::RowRange range = view->entries_after(*source.after).at_most(share.entries);
+      if (range.count == 0) continue;
+      source.copy = copy_entries(*view, {table_, source.key, view->rows().revision(), range.first,
+                                         range.count, share.bytes});
+      bytes += source.copy->bytes;
     }
-    std::erase_if(sources_, [](const Source& source) { return source.entries.empty(); });
     return {};
   }
 
@@ -85,19 +129,29 @@ class WaitingRead final : public BlockingCommand {
 
   void write_reply(Reply& reply) override {
     if (has_wrong_kind_) return reply.error(kWrongType);
-    begin_streams(reply, sources_.size());
+    const auto has_entries = [](const Source& source) { return source.copy != nullptr; };
+    begin_streams(reply, static_cast<uint64_t>(std::ranges::count_if(sources_, has_entries)));
     for (const Source& source : sources_) {
+      if (!has_entries(source)) continue;
       begin_stream(reply, source.key);
-      reply.array(source.entries.size());
-      for (const auto& [id, fields] : source.entries) write_stream_entry(reply, {id, fields});
+      reply.array(source.copy->entries.size());
+      for (const auto& [id, fields] : source.copy->entries) write_stream_entry(reply, {id, fields});
     }
+  }
+
+  std::vector<Looked> keys_read() const override {
+    std::vector<Looked> keys;
+    keys.reserve(sources_.size());
+    for (const Source& source : sources_) keys.push_back({table_, source.key, source.revision});
+    return keys;
   }
 
  private:
   struct Source {
     std::string key;
     std::optional<StreamId> after;  // empty for `$`, until start()
-    std::vector<std::pair<StreamId, std::string>> entries = {};
+    std::optional<uint64_t> revision = std::nullopt;
+    std::shared_ptr<const CopiedEntries> copy = nullptr;
   };
 
   const std::string table_;
@@ -173,6 +227,12 @@ class WaitingGroupRead final : public BlockingCommand {
       return reply.error("NOGROUP the consumer group this client was blocked on no longer exists");
     }
     reply_to_write(answer_group_read, result_, reply);
+  }
+
+  bool has_lasting_effect() const override {
+    return result_.outcome == Outcome::kApplied &&
+           std::ranges::none_of(result_.answers,
+                                [](const Answer& one) { return lack_in(one).has_value(); });
   }
 
  private:

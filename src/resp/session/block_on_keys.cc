@@ -6,8 +6,10 @@
 
 #include "base/wait_errors.h"
 #include "resp/exec/transaction.h"
+#include "resp/push/tracking.h"
 #include "resp/session/blocked_command.h"
 #include "resp/session/connection.h"
+#include "resp/session/front.h"
 
 namespace ram::resp {
 namespace {
@@ -16,8 +18,11 @@ namespace {
 // node's thread and is only used on the connection's.
 class KeyWaitState {
  public:
-  KeyWaitState(Connection& connection, std::shared_ptr<BlockingCommand> command)
-      : connection_(connection), command_(std::move(command)) {}
+  KeyWaitState(const ControlCall& call, std::shared_ptr<BlockingCommand> command)
+      : connection_(call.connection()),
+        tracking_(call.front().tracking()),
+        command_(std::move(command)),
+        is_tracked_(connection_.client().tracked && connection_.client().tracked->remembers()) {}
 
   Transaction& request() { return request_; }
   void set_waiting(Waiting waiting) { waiting_ = std::move(waiting); }
@@ -28,8 +33,13 @@ class KeyWaitState {
     waiting_.stop();
   }
 
-  void cancel() {
-    if (!std::exchange(is_over_, true)) waiting_.cancel();
+  // After the reply, or instead of it.
+  void end() {
+    if (!std::exchange(is_over_, true)) return waiting_.cancel();
+    // Not earlier: invalidations overtake the reply of a blocked command.
+    if (is_tracked_ && connection_.client().tracked) {
+      tracking_.follow(connection_, command_->keys_read());
+    }
   }
 
   void write_reply(const Result<bool>& served, Reply& reply) {
@@ -37,8 +47,11 @@ class KeyWaitState {
     if (served.ok() && *served) {
       // Rights that were changed at another node may not have interrupted it yet.
       if (const std::string why = connection_.login().lost_rights(request_); !why.empty()) {
-        cancel();
-        return reply.error(why);
+        is_tracked_ = false;
+        end();
+        if (!command_->has_lasting_effect()) return reply.error(why);
+        return reply.error(
+            Status::unknown_outcome("the command was applied, but its reply is withheld: " + why));
       }
     }
     is_over_ = true;
@@ -55,7 +68,9 @@ class KeyWaitState {
 
  private:
   Connection& connection_;  // exists when its reply is written
+  Tracking& tracking_;
   const std::shared_ptr<BlockingCommand> command_;
+  bool is_tracked_;
   Transaction request_;
   Waiting waiting_{nullptr};
   std::optional<std::string> error_;  // with which it was interrupted
@@ -67,7 +82,7 @@ class KeyWaitState {
 void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, KeyWait options) {
   Connection& connection = call.connection();
   options.reads = call.read_options().reads;
-  const auto state = std::make_shared<KeyWaitState>(connection, command);
+  const auto state = std::make_shared<KeyWaitState>(call, command);
   state->request().table = call.table;
   // A request that is too large for this is too large for the pop, too.
   (void)state->request().add(*connection.client().last_command, call.words);
@@ -77,7 +92,7 @@ void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, 
         finish([state, result = std::move(served)](Reply& to) { state->write_reply(result, to); });
       }));
   connection.pipeline().block(std::make_unique<BlockedCommand>(BlockedCommand::Handlers{
-      .cancel = [state] { state->cancel(); },
+      .cancel = [state] { state->end(); },
       .interrupt = [state](std::string_view error) { state->interrupt(error); },
       .request = &state->request()}));
 }

@@ -6,6 +6,7 @@
 
 #include <memory>
 #include <string_view>
+#include <vector>
 
 #include "ram/blocking.h"
 #include "resp/protocol/reply.h"
@@ -18,6 +19,10 @@ class BlockingCommand : public Consumer {
  public:
   // On the connection's thread, after it was served.
   virtual void write_reply(Reply& reply) = 0;
+  // Likewise. Whether it has changed data that give_back() does not restore.
+  virtual bool has_lasting_effect() const { return false; }
+  // On the connection's thread, after it has ended. The keys whose contents a client may cache.
+  virtual std::vector<Looked> keys_read() const { return {}; }
 };
 
 // Blocks the connection of `call`, and defers its reply. A timeout replies with a null array.
