@@ -35,6 +35,8 @@ class Budget {
     note_collection();
   }
   End end() const { return end_; }
+  Instant deadline() const { return deadline_; }
+  void set_deadline(Instant deadline) { deadline_ = deadline; }
 
   // For what takes time in which no instruction of the script is counted: about `work` bytes were
   // looked at. False: it is over.

@@ -1,5 +1,6 @@
 #include "script/interpreter.h"
 
+#include <algorithm>
 #include <lua.hpp>
 #include <utility>
 
@@ -113,6 +114,9 @@ struct Interpreter::Task {
   Registration* registration = nullptr;  // not null: a library is only loaded
   Ending ending = Ending::kDone;
   State* state = nullptr;
+  const Clock* clock = nullptr;
+  Duration setup_time{};
+  bool has_compiled = false;
 
   static int perform(lua_State* lua) {
     static_cast<Task*>(lua_touserdata(lua, 1))->perform_in(lua);
@@ -121,7 +125,7 @@ struct Interpreter::Task {
 
  private:
   void perform_in(lua_State* lua) {
-    if (state->globals == LUA_NOREF) open(lua);
+    if (state->globals == LUA_NOREF) set_up([&] { open(lua); });
     lua_rawgeti(lua, LUA_REGISTRYINDEX, state->describe);
     const int handler = lua_gettop(lua);
     const bool is_library = run != nullptr && !run->library.empty();
@@ -141,6 +145,21 @@ struct Interpreter::Task {
     Output output(lua);
     failed ? write_error(string_at(lua, -1), output) : write_reply(lua, run->version, output);
     finish(output, failed ? Ending::kFailed : Ending::kDone);
+  }
+
+  // Runs `step`, which only a program's first run in this state needs, within its allowance.
+  template <class Step>
+  void set_up(Step step) {
+    const Duration allowance = run == nullptr ? Duration() : run->compile_allowance;
+    const Duration left = std::max(allowance - setup_time, Duration());
+    Budget& budget = state->inside.budget;
+    const Instant deadline = budget.deadline();
+    const Instant began = clock->now();
+    budget.set_deadline(deadline + left);
+    step();
+    const Duration spent = clock->now() - began;
+    budget.set_deadline(deadline + std::min(spent, left));
+    setup_time += spent;
   }
 
   // A function gets them as its parameters instead.
@@ -188,14 +207,15 @@ struct Interpreter::Task {
   }
 
   // Pushes the script, or the callbacks of the library. False: an error line instead.
-  bool push_compiled(lua_State* lua, bool is_library) const {
+  bool push_compiled(lua_State* lua, bool is_library) {
     const auto push_sha = [&] { lua_pushlstring(lua, program.sha.data(), program.sha.size()); };
     lua_rawgeti(lua, LUA_REGISTRYINDEX, state->compiled);
     push_sha();
     lua_rawget(lua, -2);
     if (!lua_isnil(lua, -1) && registration == nullptr) return true;
     lua_pop(lua, 1);
-    if (!(is_library ? compile_library(lua) : compile_script(lua))) return false;
+    set_up([&] { has_compiled = is_library ? compile_library(lua) : compile_script(lua); });
+    if (!has_compiled) return false;
     if (++state->compiled_count > kCompiledMax) {
       state->compiled_count = 1;
       lua_newtable(lua);
@@ -245,6 +265,7 @@ Ending Interpreter::perform(Task& task, Instant deadline, const std::atomic<bool
     inside.json = {};
     inside.chance = mix64(++seed_) >> 16U;
     task.state = state_.get();
+    task.clock = &clock_;
     watch_instructions(lua);
     const size_t before = task.reply.size();
     if (lua_cpcall(lua, Task::perform, &task) != 0 && inside.budget.end() == Budget::End::kNone) {
@@ -255,6 +276,7 @@ Ending Interpreter::perform(Task& task, Instant deadline, const std::atomic<bool
       lua_settop(lua, 0);
     }
   }
+  compile_time_ = task.has_compiled ? std::optional(task.setup_time) : std::nullopt;
   const Budget::End end = inside.budget.end();
   const bool is_over = end != Budget::End::kNone;
   if (is_over || inside.budget.used() > kKeptBytesMax) state_.reset();

@@ -50,6 +50,8 @@ struct Run {
   Instant deadline = kNever;
   const std::atomic<bool>* stop = nullptr;  // ends it as well, from any thread
   std::string_view library = {};            // the source, if the program is a function
+  // The deadline moves by the time that compiling takes, up to this. Requires: zero with kNever.
+  Duration compile_allowance{};
 };
 
 enum class Ending : uint8_t {
@@ -79,6 +81,9 @@ class Interpreter {
 
   // Appends the reply.
   Ending run(const Run& run, std::string& reply);
+  // How long the last call took to compile its program, with the setup of a new Lua state. Empty if
+  // it did not have to, or did not finish.
+  std::optional<Duration> compile_time() const { return compile_time_; }
 
   // Whether it is a script at all. If not, the reply is why.
   Ending check(const Program& program, Instant deadline, std::string& reply);
@@ -97,6 +102,7 @@ class Interpreter {
   const Limits limits_;
   uint64_t seed_;
   std::unique_ptr<State> state_;  // kept from one script to the next
+  std::optional<Duration> compile_time_;
 };
 
 }  // namespace ram::script

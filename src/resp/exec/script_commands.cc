@@ -23,6 +23,11 @@ namespace {
 constexpr Duration kStaysSlow = std::chrono::seconds(10);
 // Unless it was only kept waiting by a busy machine: each quick run takes so much off.
 constexpr Duration kForgiven = std::chrono::milliseconds(100);
+// A script that has been quick before counts as slow only if it overruns twice within this time.
+constexpr Duration kOverrunsWithin = std::chrono::seconds(1);
+// A script that is stopped loses its compiled form. If compiling counted against the slice, a long
+// source would never get to run in it.
+constexpr Duration kQuickCompile = std::chrono::milliseconds(10);
 constexpr size_t kSlowMax = 1'000;
 // To read a longer source takes long by itself.
 constexpr size_t kQuickSourceBytesMax = size_t{256} << 10;
@@ -229,7 +234,8 @@ ScriptCommands::End ScriptCommands::run_script(ScriptJob& job, const Deferred& c
                       .host = host_,
                       .deadline = slice_end_,
                       .stop = &stop_,
-                      .library = function ? function->source : std::string_view()},
+                      .library = function ? function->source : std::string_view(),
+                      .compile_allowance = compile_allowance(*known, job)},
                      known, words, job, reply);
 }
 
@@ -238,7 +244,7 @@ ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
                                                 ScriptJob& job, std::string& reply) {
   if (has_slice(job) && is_slow(*known, job)) return End::kSlow;
   has_begun_ = true;
-  const Instant began = clock_.now();
+  Instant began = clock_.now();
   const bool is_function = !run.library.empty();
   const bool wrote_before = std::exchange(job.writes, false);
   stop_ = false;
@@ -248,6 +254,11 @@ ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
     listed.emplace(sources_.running_functions(), words, began, stop_);
   script::Ending ending = interpreter_.run(run, reply);
   listed.reset();
+  if (const std::optional<Duration> compiling = interpreter_.compile_time()) {
+    if (*compiling < kQuickCompile) known->compiles_quickly = true;
+    if (known->compiles_quickly) began += *compiling;
+    slice_end_ += std::min(*compiling, run.compile_allowance);
+  }
   // Also if it was done by then: somebody was told that nothing of it is applied.
   if (stop_.exchange(true)) ending = script::Ending::kStopped;
   if (job.writes) known->writes = true;
@@ -275,10 +286,15 @@ ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
   }
   const Instant slow_until = known->slow_until;
   if ((!known->has_run || began < slow_until) && clock_.now() - began < kScriptSlice) {
-    known->has_run = true;
-    known->slow_until = slow_until - kForgiven;
+    // If this is its first quick run, it has probably been late only for compiling.
+    known->slow_until = known->has_run.exchange(true) ? slow_until - kForgiven : Instant();
   }
   return End::kDone;
+}
+
+Duration ScriptCommands::compile_allowance(const KnownScript& known, const ScriptJob& job) const {
+  constexpr Duration kAllowance = 2 * kQuickCompile;
+  return known.compiles_quickly && slice_end_ + kAllowance < job.deadline ? kAllowance : Duration();
 }
 
 std::string ScriptCommands::why_ended(script::Ending ending, const ScriptJob& job,
@@ -306,6 +322,8 @@ bool ScriptCommands::is_slow(const KnownScript& known, const ScriptJob& job) con
 
 void ScriptCommands::remember_slow(const ScriptJob& job) {
   if (late_ == nullptr) return;
+  const Instant overran_before = late_->overran_at.exchange(slice_end_);
+  if (late_->has_run && overran_before < slice_end_ - kOverrunsWithin) return;
   if (slow_clients_.size() >= kSlowMax) slow_clients_.clear();
   const Instant until = slice_end_ + kStaysSlow;
   late_->slow_until = until;

@@ -94,6 +94,8 @@ class ScriptCommands {
   End run_script(ScriptJob& job, const Deferred& command, Version version, std::string& reply);
   End run_program(const script::Run& run, const ScriptSources::Known& known, Words words,
                   ScriptJob& job, std::string& reply);
+  // How much longer than its slice `known` may take if it has to be compiled first.
+  Duration compile_allowance(const KnownScript& known, const ScriptJob& job) const;
   End manage_functions(ScriptJob& job, const Deferred& command, std::string& reply);
   End load(ScriptJob& job, std::string_view source, std::string& reply);
   void flush(Words how, Reply& reply);

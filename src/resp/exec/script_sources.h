@@ -32,9 +32,11 @@ struct KnownScript {
   explicit KnownScript(script::Program of) : program(std::move(of)) {}
 
   const script::Program program;
-  std::atomic<bool> has_run = false;  // without delaying other jobs
-  std::atomic<bool> writes = false;   // it has written at least once
+  std::atomic<bool> has_run = false;           // without delaying other jobs
+  std::atomic<bool> writes = false;            // it has written at least once
+  std::atomic<bool> compiles_quickly = false;  // so compiling does not count against its slice
   std::atomic<Instant> slow_until{Instant{}};
+  std::atomic<Instant> overran_at{Instant::min()};  // when it last used up its slice
 };
 
 class ScriptSources {

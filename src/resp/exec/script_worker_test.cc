@@ -592,6 +592,38 @@ TEST_F(ScriptWorking, WhoSendsSlowOnesIsPutAsideWhateverTheirText) {
   EXPECT_FALSE(is_put_aside("return 3", 8));
 }
 
+TEST_F(ScriptWorking, AQuickScriptCountsAsSlowOnlyAfterItsSecondOverrun) {
+  const auto is_put_aside = [this](const std::string& rounds) {
+    add({"EVAL", "for i = 1, ARGV[1] do end", "0", rounds});
+    return work(std::chrono::milliseconds(1)).slow.size() == 1;
+  };
+  EXPECT_FALSE(is_put_aside("1"));
+  EXPECT_TRUE(is_put_aside("1e7"));
+  EXPECT_FALSE(is_put_aside("1"));
+  EXPECT_TRUE(is_put_aside("1e7"));
+  EXPECT_TRUE(is_put_aside("1"));
+}
+
+TEST_F(ScriptWorking, CompilingALibraryDoesNotMakeItsFunctionsSlow) {
+  // Its top-level code takes about two slices.
+  add({"FUNCTION", "LOAD",
+       "#!lua name=a\nfor i = 1, 2e5 do end redis.register_function('f', function() end)"});
+  work();
+  const auto lose_compiled_code = [this] {
+    add({"EVAL", "while true do end", "0"}, std::chrono::milliseconds(2));
+    work();
+  };
+  lose_compiled_code();
+  add({"FCALL", "f", "0"});
+  jobs_ = work(std::chrono::milliseconds(1)).slow;
+  ASSERT_EQ(jobs_.size(), 1U);
+  work();
+  lose_compiled_code();
+  add({"FCALL", "f", "0"});
+  work(std::chrono::milliseconds(1));
+  EXPECT_EQ(replies_.back(), "$-1\r\n");
+}
+
 TEST_F(ScriptWorking, LongSourcesAreReadElsewhere) {
   const std::string source = "return 1 --" + std::string(300'000, 'x');
   add({"EVAL", source, "0"});
