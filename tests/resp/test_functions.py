@@ -193,6 +193,20 @@ class Functions(unittest.TestCase):
                      "FUNCTION FLUSH", "FUNCTION DUMP"):
             self.same(*line.split())
 
+    def test_a_restore_stops_at_the_limits_before_it_has_run_all_libraries(self):
+        described = (f"{REGISTER}{{function_name='f%d', description=('x'):rep(1e6),"
+                     " callback=function() end}")
+        sources = [library(f"a{i}", described % i) for i in range(32)] + [library("z", "error()")]
+        body = b"".join(b"\xf5\x80" + len(each).to_bytes(4, "big") + each.encode()
+                        for each in sources) + b"\x0a\x00"
+        crc = 0
+        for byte in body:
+            crc ^= byte
+            for _ in range(8):
+                crc = crc >> 1 ^ (0x95ac9329ac4bc9b5 if crc & 1 else 0)
+        self.assertIn(b"FUNCTION DELETE makes room",
+                      self.ours.ask("FUNCTION", "RESTORE", body + crc.to_bytes(8, "little")))
+
     def test_limits_are_errors_that_change_nothing(self):
         many = f"for i = 1, 6000 do {REGISTER}('%s' .. i, function() end) end"
         self.load(library("a", many % "a"))

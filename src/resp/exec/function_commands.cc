@@ -17,6 +17,7 @@ namespace {
 namespace function_commands {
 
 constexpr size_t kShownMax = 128;
+constexpr size_t kLibrariesPerCheck = 32;
 
 enum class Policy : uint8_t { kAppend, kReplace, kFlush };
 
@@ -109,6 +110,9 @@ void restore(FunctionCall& call, Reply& reply) {
   FunctionLibraries incoming;
   for (const std::string& source : *sources) {
     if (!read_library(call, source, incoming, reply)) return;
+    // A short source can register a mebibyte, so the limits cannot wait for the last library.
+    if (incoming.size() % kLibrariesPerCheck != 0) continue;
+    if (has_failed(check_libraries(incoming), reply)) return;
   }
   if (install(call, incoming, policy, "", reply)) reply.ok();
 }
