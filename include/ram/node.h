@@ -138,6 +138,11 @@ struct NodeStatus {
   // lack of it.
   std::vector<std::string> unreachable_voters;  // names
   bool memory_full = false;
+  // The reservations that this node has granted as the leader (reservation.h), those of them that
+  // their holder did not release in time, and how long they have held back writes in total.
+  uint64_t reservations = 0;
+  uint64_t reservations_expired = 0;
+  uint64_t reserved_ms = 0;
 };
 
 enum class MemberState : uint8_t {

@@ -37,7 +37,7 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
              [this](Instant now, SharedBytes& record) { submit_record(now, record); }),
       admin_(node_, membership_, level_),
       recovery_(node_, membership_, [this](Instant now) { found_anew(now); }),
-      reporter_(node_, membership_, snapshots_, level_, gate, reads_, own_, memory_) {
+      reporter_(node_, membership_, snapshots_, level_, gate, reads_, own_, grants_, memory_) {
   RAM_CHECK(node_.id() && !node_.options().name.empty());
 }
 

@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import threading
+import time
 import unittest
 
 import contention
@@ -89,6 +90,37 @@ class Contention(unittest.TestCase):
                 nodes.wait_until(lambda: all(map(int.__ge__, counts, goal)), "all nodes commit")
                 node.ask("RAM.TRANSFER", node.name)
         self.assertEqual(int(self.cluster[0].ask("GET", "waiting")), sum(counts))
+
+
+class FrozenHolder(unittest.TestCase):
+    def test_writes_go_on_when_the_holder_of_a_reservation_freezes(self):
+        with nodes.Nodes() as started:
+            cluster = started.cluster(3, ("--failover-after", "1500ms", "--request-timeout", "30s"))
+            leader = nodes.leader_of(cluster)
+            holder = next(node for node in cluster if node is not leader)
+            with writing([leader], "INCR", "hits") as counts:
+                def freezes_in_a_reservation():
+                    before = leader.status()
+                    with holder.connect() as client:
+                        client.send("EVAL", BUSY, 1, "hits", 1 << 21)
+                        end = time.monotonic() + 1
+                        while (leader.status()["reservations"] == before["reservations"]
+                               and time.monotonic() < end):
+                            pass
+                        holder.pause()
+                        try:
+                            goal = counts[0] + 3
+                            nodes.wait_until(lambda: counts[0] >= goal, "writes go on")
+                            after = leader.status()
+                        finally:
+                            holder.resume()
+                        self.assertEqual(client.reply(), 1)
+                    return after["reservations_expired"] > before["reservations_expired"]
+
+                nodes.wait_until(freezes_in_a_reservation, "it was frozen in a reservation")
+            self.assertEqual(int(holder.ask("GET", "hits")), counts[0])
+            self.assertGreaterEqual(leader.status()["reserved_ms"], 250)
+            self.assertIn(b"ram_reservations_expired:", leader.ask("INFO"))
 
 
 class TooLong(unittest.TestCase):

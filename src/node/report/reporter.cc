@@ -174,6 +174,9 @@ NoLease Reporter::why_no_lease(Instant now, NodeId member) const {
 }
 
 void Reporter::report_delays(NodeStatus& status) const {
+  status.reservations = grants_.totals().granted;
+  status.reservations_expired = grants_.totals().expired;
+  status.reserved_ms = whole_milliseconds(grants_.totals().length);
   if (!node_.leads()) return;
   const lease::LeaderLease& leader = node_.leases().leader();
   Duration delays{};

@@ -14,6 +14,7 @@
 #include "node/report/cluster_view.h"
 #include "node/report/memory_pressure.h"
 #include "node/report/state_times.h"
+#include "node/writes/reservation_grants.h"
 
 namespace ram::node {
 
@@ -22,7 +23,7 @@ class Reporter {
   // All references outlive this object.
   Reporter(LocalNode& node, const Membership& membership, const SnapshotTransfer& snapshots,
            const ClusterLevel& level, const ReadGate& gate, const WaitingReads& reads,
-           const OwnRecords& own, const MemoryBudget& memory)
+           const OwnRecords& own, const ReservationGrants& grants, const MemoryBudget& memory)
       : node_(node),
         membership_(membership),
         snapshots_(snapshots),
@@ -30,6 +31,7 @@ class Reporter {
         gate_(gate),
         reads_(reads),
         own_(own),
+        grants_(grants),
         memory_(memory) {}
 
   NodeStatus status(Instant now) const;
@@ -68,6 +70,7 @@ class Reporter {
   const ReadGate& gate_;
   const WaitingReads& reads_;
   const OwnRecords& own_;
+  const ReservationGrants& grants_;
   const MemoryBudget& memory_;
 
   StateTimes state_times_;

@@ -37,6 +37,8 @@ std::vector<ReservationGrants::Held> ReservationGrants::end_if_over(
   const bool is_released =
       current_->released_at && logged(current_->grant.holder) >= *current_->released_at;
   if (!is_released && now < current_->until && held_bytes_ < held_bytes_max_) return {};
+  if (!is_released && now >= current_->until) ++totals_.expired;
+  totals_.length += now - current_->since;
   current_.reset();
   held_bytes_ = 0;
   return std::exchange(held_, {});
@@ -50,6 +52,7 @@ std::optional<ReservationGrants::Grant> ReservationGrants::next_grant(Instant no
     current_ = {.grant = {.holder = request.node, .id = request.id, .index = last},
                 .since = now,
                 .until = now + request.length};
+    ++totals_.granted;
   }
   if (!current_ || std::exchange(current_->is_sent, true)) return std::nullopt;
   return current_->grant;

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <optional>
 #include <vector>
@@ -32,6 +33,12 @@ class ReservationGrants {
     NodeId holder;
     Nonce id;
     LogIndex index;  // the leader's last one when the reservation began
+  };
+
+  struct Totals {
+    uint64_t granted = 0;
+    uint64_t expired = 0;
+    Duration length{};  // of those that have ended under this leader
   };
 
   explicit ReservationGrants(size_t held_bytes_max) : held_bytes_max_(held_bytes_max) {}
@@ -58,6 +65,7 @@ class ReservationGrants {
   // When the current reservation began; kNever: there is none.
   Instant since() const { return current_ ? current_->since : kNever; }
   const std::vector<Held>& held() const { return held_; }
+  const Totals& totals() const { return totals_; }
 
  private:
   struct Request {
@@ -83,6 +91,7 @@ class ReservationGrants {
   std::optional<Current> current_;
   std::vector<Held> held_;  // empty without current_
   size_t held_bytes_ = 0;
+  Totals totals_;
 };
 
 }  // namespace ram::node
