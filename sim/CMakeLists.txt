@@ -2,11 +2,13 @@ ram_layer(NAME sim
   SOURCES ambush.cc ambush_snapshots.cc describe_frame.cc faults.cc finale.cc levels.cc loss.cc
           place.cc receivers.cc report.cc run.cc runner.cc script.cc sim_transport.cc stage.cc
           swarm.cc world.cc
-          checkers/agreement.cc checkers/claims.cc checkers/held_records.cc
+          checkers/agreement.cc checkers/claims.cc checkers/collection_history.cc
+          checkers/collection_model.cc checkers/deliveries.cc checkers/held_records.cc
           checkers/linearizable.cc checkers/model.cc
           checkers/revision_order.cc checkers/serializable.cc checkers/votes.cc
           workloads/attempts.cc workloads/calls.cc workloads/deadlines.cc workloads/expiry.cc
           workloads/history.cc workloads/invariants.cc workloads/messages.cc workloads/owners.cc
+          workloads/collection_calls.cc workloads/collections.cc workloads/queues.cc
           workloads/registers.cc workloads/reservations.cc workloads/scans.cc workloads/watches.cc
   DEPENDS node consensus machine store changes channels owners base)
 ram_binary(NAME ram-sim SOURCES main.cc DEPENDS sim)

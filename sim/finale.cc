@@ -204,6 +204,7 @@ void Finale::end_calls() {
     advance(milliseconds(50));
     if (world_.now() > give_up) world_.fail("calls never ended:" + calls_.describe_open());
   }
+  for (const auto& workload : dedicated_) workload->finish();
 }
 
 void Finale::wait_for_calls() {
@@ -400,12 +401,14 @@ void Finale::last_looks() {
       world_.fail("at rest, and the nodes have not the same state" + describe_nodes());
       return;
     }
-    for (const auto& workload : workloads_) {
-      calls_.read(*place, workload->keys(), workload->tracked(), swarm_.patience(),
-                  [&](const StoreOperation& operation) {
-                    if (operation.ending == Ending::kDone) workload->saw_all(operation);
-                  });
-      wait_for_calls();
+    for (const Workloads* const workloads : {&workloads_, &dedicated_}) {
+      for (const auto& workload : *workloads) {
+        calls_.read(*place, workload->keys(), workload->tracked(), swarm_.patience(),
+                    [&](const StoreOperation& operation) {
+                      if (operation.ending == Ending::kDone) workload->saw_all(operation);
+                    });
+        wait_for_calls();
+      }
     }
     std::vector<KeyName> tokens;
     for (const std::string& token : calls_.tokens()) tokens.push_back({"tokens", token});
@@ -426,7 +429,8 @@ void Finale::last_looks() {
 void Finale::check_histories(RunCounters& counters) {
   if (world_.failed()) return;
   for (StoreOperation& operation : history_.operations) {
-    if (!operation.is_write || operation.ending != Ending::kUnknown || operation.tracked) continue;
+    if (!operation.is_write || operation.ending != Ending::kUnknown) continue;
+    if (!operation.token.empty()) continue;
     const KeyValue value = number_in(operation.transaction.edits[0].value);
     const auto found = value ? history_.found_at.find(*value) : history_.found_at.end();
     if (found != history_.found_at.end()) operation.found_at = found->second;
@@ -437,6 +441,7 @@ void Finale::check_histories(RunCounters& counters) {
     for (const std::string& line : violations) text += "\n  " + line;
     world_.fail(text);
   }
+  for (const auto& workload : dedicated_) workload->check_history(final_, counters);
   if (const std::string wrong = check_serializable(history_.lists); !wrong.empty()) {
     world_.fail("not serializable: " + wrong);
   }

@@ -22,7 +22,8 @@ class Finale {
   using Workloads = std::vector<std::unique_ptr<Workload>>;
 
   Finale(World& world, const Swarm& swarm, Random& random, Places& places, SimNetwork& network,
-         Faults& faults, Calls& calls, History& history, const Workloads& workloads)
+         Faults& faults, Calls& calls, History& history, const Workloads& workloads,
+         const Workloads& dedicated)
       : world_(world),
         swarm_(swarm),
         random_(random),
@@ -31,7 +32,8 @@ class Finale {
         faults_(faults),
         calls_(calls),
         history_(history),
-        workloads_(workloads) {}
+        workloads_(workloads),
+        dedicated_(dedicated) {}
 
   // Requires: no client begins another call after heal(). In this order; each does nothing once the
   // run has failed.
@@ -70,6 +72,7 @@ class Finale {
   Calls& calls_;
   History& history_;
   const Workloads& workloads_;
+  const Workloads& dedicated_;  // with clients of their own
   Duration heal_time_{};
   FinalState final_;
 };

@@ -1,5 +1,6 @@
 // How runs are told of: rates, replay lines, names of mistakes.
 #include <sstream>
+#include <utility>
 
 #include "sim/run.h"
 
@@ -17,6 +18,7 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   if (options.nodes != 0) line += " --nodes " + std::to_string(options.nodes);
   const auto length = std::chrono::duration_cast<std::chrono::seconds>(options.length).count();
   if (length != 30) line += " --seconds " + std::to_string(length);
+  if (options.collections) line += " --collections";
   if (!mistake.empty()) line += " --mistake " + mistake;
   return line;
 }
@@ -58,6 +60,11 @@ std::string describe(const RunCounters& c) {
     if (c.guarded[i] != 0) text << " F" << i << " " << c.guarded[i];
   }
   text << "\n";
+  if (c.collection_writes != 0) {
+    text << "writes of collections " << c.collection_writes << " (" << c.collection_writes_unchecked
+         << " unchecked), blocking calls " << c.blocking_calls << " (" << c.blocking_calls_served
+         << " served, " << c.repairs << " pushed back)\n";
+  }
   return text.str();
 }
 
@@ -171,6 +178,18 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
   };
 }
 
+// These are in the clients that --collections adds, and imply it.
+constexpr std::pair<const char*, bool CollectionFaults::*> kCollectionMistakes[] = {
+    {"collection-ungated", &CollectionFaults::skips_read_gate},
+    {"collection-pop-twice", &CollectionFaults::pops_twice},
+    {"collection-undo-partly", &CollectionFaults::undoes_partly},
+    {"group-entry-lost", &CollectionFaults::skips_pending},
+    {"blocking-doubled", &CollectionFaults::serves_what_it_saw},
+    {"blocking-no-repair", &CollectionFaults::skips_repair},
+    {"blocking-stale-nil", &CollectionFaults::times_out_locally},
+    {"blocking-overtakes", &CollectionFaults::ignores_queue},
+};
+
 }  // namespace
 
 bool set_mistake(const std::string& name, node::Mistakes& mistakes) {
@@ -184,6 +203,12 @@ bool set_mistake(const std::string& name, node::Mistakes& mistakes) {
 }
 
 bool set_mistake(const std::string& name, RunOptions& options) {
+  for (const auto& [known, flag] : kCollectionMistakes) {
+    if (name != known) continue;
+    options.collection_faults.*flag = true;
+    options.collections = true;
+    return true;
+  }
   if (name != kOwnerLate) return set_mistake(name, options.mistakes);
   options.owners_late = true;
   return true;
@@ -196,6 +221,7 @@ std::vector<std::string> mistake_names() {
     if (names.empty() || names.back() != mistake.name) names.emplace_back(mistake.name);
   }
   names.emplace_back(kOwnerLate);
+  for (const auto& [name, flag] : kCollectionMistakes) names.emplace_back(name);
   return names;
 }
 

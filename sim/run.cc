@@ -52,13 +52,15 @@ class Run {
         levels_(world_, swarm_, faults_, places_),
         ambush_(world_, swarm_, network_, history_, places_, faults_),
         loss_(world_, swarm_, faults_, ambush_, agreement_, claims_, history_, places_),
-        scene_{world_, swarm_, calls_, history_, {}},
-        finale_(world_, swarm_, random_, places_, network_, faults_, calls_, history_, workloads_) {
+        scene_{world_, swarm_, calls_, history_, {}, options.collection_faults},
+        finale_(world_, swarm_, random_, places_, network_, faults_, calls_, history_, workloads_,
+                dedicated_) {
     for (const auto& place : places_) scene_.places.push_back(place.get());
     if (options.owners_late) {
       for (const auto& place : places_) place->overlook_owners_for(milliseconds(1'500));
     }
     make_workloads();
+    if (options.collections) make_collection_workloads();
   }
 
   // Calls end before what they point to.
@@ -113,6 +115,11 @@ class Run {
     reservations_ = make_reservations(scene_);
   }
 
+  void make_collection_workloads() {
+    dedicated_.push_back(make_collections(scene_));
+    dedicated_.push_back(make_queues(scene_));
+  }
+
   Duration draw(Duration low, Duration high) {
     return Duration(static_cast<int64_t>(
         random_.between(static_cast<uint64_t>(low.count()), static_cast<uint64_t>(high.count()))));
@@ -130,6 +137,12 @@ class Run {
       for (size_t client = 0; client < swarm_.clients; ++client) {
         clients_.push_back(std::make_unique<Client>(
             Client{place.get(), world_.stream("client", place->number() * 1000 + client)}));
+        think(*clients_.back());
+      }
+      for (size_t client = 0; client < 2 * dedicated_.size(); ++client) {
+        clients_.push_back(std::make_unique<Client>(
+            Client{place.get(), world_.stream("dedicated client", place->number() * 1000 + client),
+                   dedicated_[client / 2].get()}));
         think(*clients_.back());
       }
       if (!swarm_.reservations) continue;
@@ -286,6 +299,7 @@ class Run {
   Loss loss_;
   Scene scene_;
   std::vector<std::unique_ptr<Workload>> workloads_;  // registers, counters, and others
+  std::vector<std::unique_ptr<Workload>> dedicated_;  // each has two clients on each node
   std::unique_ptr<Workload> bursts_;
   std::unique_ptr<Workload> reservations_;
   std::vector<std::unique_ptr<Client>> clients_;

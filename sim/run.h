@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "node/node_core.h"
+#include "sim/collection_faults.h"
 
 namespace ram::sim {
 
@@ -15,7 +16,9 @@ struct RunOptions {
   uint64_t seed = 1;
   size_t nodes = 0;  // that found; 0: the seed says
   Duration length = std::chrono::seconds(30);
+  bool collections = false;  // further clients use collections and blocking calls
   node::Mistakes mistakes;
+  CollectionFaults collection_faults;
   bool owners_late = false;  // one more, of the loop around a core: it is slow to see who has gone
   std::ostream* trace = nullptr;  // null: none
   bool trace_frames = false;
@@ -37,6 +40,8 @@ struct RunCounters {
   uint64_t losses = 0, recoveries = 0, writes_lost = 0;
   uint64_t sources_died = 0, receivers_left = 0;
   uint64_t joiners_best = 0, joiners_best_targeted = 0;
+  uint64_t collection_writes = 0, collection_writes_unchecked = 0;
+  uint64_t blocking_calls = 0, blocking_calls_served = 0, repairs = 0;
   uint64_t heal_ms = 0, quiet_ms = 0;
   uint64_t guarded[16] = {};
 

@@ -5,17 +5,18 @@
 long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long splits_long
   hand_off_long upgrade security_0_1)
 mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
-long_steps=(plain analyzer seeds-3 seeds-5 seeds-short rare-bugs asan-seeds deb-source image
-  generated queues beam-projects beam-newest "${platforms[@]}" "${long_cluster_tests[@]}")
+long_steps=(plain analyzer seeds-3 seeds-5 seeds-short seeds-collections rare-bugs asan-seeds
+  deb-source image generated queues beam-projects beam-newest "${platforms[@]}"
+  "${long_cluster_tests[@]}")
 
 long_usage() {
   cat <<USAGE
   plain        every source and header compiled alone, without a unity build
   analyzer     clang-tidy with its static analyzer, over each new file alone
-  seeds-3, seeds-5, seeds-short
-               up to 20,000 seeds with 3 nodes, with 5 nodes, and of short runs
+  seeds-3, seeds-5, seeds-short, seeds-collections
+               up to 20,000 seeds with 3 nodes, with 5 nodes, of short runs, and with collections
   rare-bugs    the injected bugs that take thousands of seeds
-  asan-seeds   up to 2,000 seeds under the address sanitizer
+  asan-seeds   up to 2,500 seeds under the address sanitizer
   deb-source   the Debian packages, built from source and checked by lintian
   image        the container image
   generated    1,000 generated command sequences for each family, against redis-server
@@ -48,6 +49,7 @@ sanitized_seeds() {
   for nodes in 3 5; do
     run_seeds build/asan --from 1 --count 1000 --nodes "$nodes" --seconds 10 --budget 1440
   done
+  run_seeds build/asan --from 20001 --count 500 --seconds 10 --collections --budget 600
 }
 
 # None of these packages starts a daemon.
@@ -63,6 +65,7 @@ long_step() {
     seeds-3) many_seeds --from 1 --nodes 3 --seconds 30 ;;
     seeds-5) many_seeds --from 1 --nodes 5 --seconds 30 ;;
     seeds-short) many_seeds --from 10001 --seconds 10 ;;
+    seeds-collections) many_seeds --from 20001 --seconds 10 --collections ;;
     rare-bugs) build_preset release ram-sim && catch_rare_bugs ;;
     asan-seeds) build_preset asan ram-sim && sanitized_seeds ;;
     deb-source) run_command tests/package/deb_source build/release ;;

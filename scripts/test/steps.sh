@@ -43,6 +43,7 @@ step_seeds() {
     done
     # Short ones, for all that goes on while leases and leaders change.
     run_seeds build/release --from 10001 --count "$short_seeds" --seconds 10
+    run_seeds build/release --from 20001 --count "$seeds" --seconds 10 --collections
     catch_injected_bugs
   fi
   end 'injected bugs caught'
@@ -66,6 +67,11 @@ catch_injected_bugs() {
   for bug in promote-non-voting keep-dead-voters reserved-leader-writes reserved-holder-writes \
     reserved-for-ever reserved-reordered; do
     expect_caught "$bug" 200 --seconds 10
+  done
+  # Collections and blocking calls (sim/collection_faults.h).
+  for bug in collection-ungated collection-pop-twice collection-undo-partly group-entry-lost \
+    blocking-doubled blocking-no-repair blocking-stale-nil blocking-overtakes; do
+    expect_caught "$bug" 100 --seconds 10
   done
   # Pub/sub, watches and recovery (src/node/node_core.h).
   for bug in message-early change-early; do
@@ -94,6 +100,7 @@ step_asan() {
     for nodes in 3 5; do
       run_seeds build/asan --from 1 --count 25 --nodes "$nodes" --seconds 10
     done
+    run_seeds build/asan --from 20001 --count 8 --seconds 10 --collections
   fi
   end
 }

@@ -23,15 +23,30 @@ std::string encode(const Transaction& transaction) {
   }
   for (const Edit& edit : transaction.edits) {
     const Level needed = value::encode(operations, value::Operation{.kind = edit.kind,
+                                                                    .step = edit.step,
+                                                                    .flags = edit.flags,
                                                                     .table = edit.key.table,
                                                                     .key = edit.key.key,
                                                                     .value = edit.value,
                                                                     .delta = edit.delta,
+                                                                    .second = edit.second,
+                                                                    .count = edit.count,
                                                                     .until = {.ms = edit.delta}});
     level = std::max(level, needed);
   }
   return value::encode_transaction(transaction.conditions.size(), conditions,
                                    transaction.edits.size(), operations, level);
+}
+
+std::vector<Answer> answers_of(const value::Reply& reply) {
+  std::vector<Answer> answers;
+  value::AnswerReader reader(reply);
+  for (value::Answer answer; reader.next(answer);) {
+    answers.push_back({answer.value ? std::optional<std::string>(*answer.value) : std::nullopt,
+                       answer.number, answer.outcome});
+  }
+  if (!reader.finished()) answers.clear();
+  return answers;
 }
 
 Version Model::at(const KeyName& key, uint64_t revision) const {

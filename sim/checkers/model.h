@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -30,14 +31,23 @@ struct Edit {
   value::OperationKind kind = value::OperationKind::kGet;
   KeyName key;
   std::string value;
-  int64_t delta = 0;  // of kPutUntil: milliseconds
+  int64_t delta = 0;  // of kPutUntil and kSetEnd: milliseconds
+  // As in value::Operation. The Model does not know the operations that use them.
+  int64_t second = 0;
+  uint32_t flags = 0;
+  uint32_t count = 0;
+  value::Step step = value::Step::kSame;
 };
 
 struct Answer {
   std::optional<std::string> value;
   int64_t number = 0;
+  value::Outcome outcome = value::Outcome::kApplied;
   bool operator==(const Answer&) const = default;
 };
+
+// Fewer than Reply::answers if they cannot be read.
+std::vector<Answer> answers_of(const value::Reply& reply);
 
 struct Transaction {
   std::vector<Condition> conditions;
@@ -47,9 +57,13 @@ struct Transaction {
 // As value/transaction_codec.h has it.
 std::string encode(const Transaction& transaction);
 
+struct Contents;  // collection_model.h
+
 struct Version {
   uint64_t revision = 0;             // 0: the key never existed
   std::optional<std::string> value;  // nothing: erased
+  // Instead of these, for a key in a table of collections.
+  std::shared_ptr<const Contents> contents = {};
   bool operator==(const Version&) const = default;
 };
 

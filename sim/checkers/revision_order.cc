@@ -128,13 +128,17 @@ class Check {
     uint64_t last = 0;
     for (size_t i : writes_) {
       const StoreOperation& write = operations_[i];
-      if (!write.tracked || placed(write) == last) continue;
+      if ((!write.tracked && !write.collections) || placed(write) == last) continue;
       last = placed(write);
+      std::vector<Answer> answers;
+      if (!write.tracked) {  // only its token, the last edit, is for this model
+        model_.apply({.edits = {write.transaction.edits.back()}}, last, answers);
+        continue;
+      }
       if (!model_.holds(write.transaction, last - 1)) {
         violation("applied although a condition does not hold: " + name_of(write) +
                   describe(write));
       }
-      std::vector<Answer> answers;
       if (!model_.apply(write.transaction, last, answers)) {
         violation("applied although an edit fails: " + name_of(write));
       } else if (write.ending == Ending::kDone && answers != write.answers) {

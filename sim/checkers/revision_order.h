@@ -14,6 +14,7 @@
 
 #include <cstdint>
 #include <map>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -21,6 +22,8 @@
 #include "sim/checkers/model.h"
 
 namespace ram::sim {
+
+struct CollectionCall;  // collection_model.h
 
 struct StoreOperation {
   enum class Ending : uint8_t { kDone, kUnknown, kRefused };
@@ -35,6 +38,8 @@ struct StoreOperation {
   // A write. `token` names the key that it sets to 1; empty: it has none.
   Transaction transaction;
   std::string token;
+  // If not null, it has a token but is not tracked: collection_history.h replays it.
+  std::shared_ptr<CollectionCall> collections;
   // What the writer was told, where it has another since a majority was lost, or none.
   uint64_t revision_told = 0;
   value::Outcome outcome = value::Outcome::kApplied;  // done

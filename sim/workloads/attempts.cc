@@ -159,16 +159,7 @@ class Attempts final : public Workload {
     for (const KeyName& list : program->copies) copy(list, attempt, *program);
     for (const KeyName& list : program->appends) append(list, attempt, program->ran);
 
-    Transaction transaction;
-    attempt.for_each_guard([&transaction](const value::Condition& guard) {
-      transaction.conditions.push_back(
-          {guard.kind, {std::string(guard.table), std::string(guard.key)}, guard.revision.value});
-    });
-    for (const value::Operation& edit : attempt.edits()) {
-      transaction.edits.push_back({.kind = edit.kind,
-                                   .key = {std::string(edit.table), std::string(edit.key)},
-                                   .value = std::string(edit.value)});
-    }
+    Transaction transaction = transaction_of(attempt);
     attempt.close();
     transaction.edits.empty() ? make_sure(program) : commit(program, std::move(transaction));
   }

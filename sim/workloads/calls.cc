@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "sim/workloads/collection_calls.h"
 #include "value/answer.h"
 #include "value/operation.h"
 
@@ -30,7 +31,28 @@ Duration random_up_to(Random& random, Duration most) {
 
 }  // namespace
 
+Transaction transaction_of(const machine::Attempt& attempt) {
+  Transaction transaction;
+  attempt.for_each_guard([&transaction](const value::Condition& guard) {
+    transaction.conditions.push_back(
+        {guard.kind, {std::string(guard.table), std::string(guard.key)}, guard.revision.value});
+  });
+  for (const value::Operation& edit : attempt.edits()) {
+    transaction.edits.push_back({.kind = edit.kind,
+                                 .key = {std::string(edit.table), std::string(edit.key)},
+                                 .value = std::string(edit.value),
+                                 .delta = edit.until.ms != 0 ? edit.until.ms : edit.delta,
+                                 .second = edit.second,
+                                 .flags = edit.flags,
+                                 .count = edit.count});
+  }
+  return transaction;
+}
+
 Version look_up(const store::Reading& reading, const KeyName& key, ElapsedMs time) {
+  if (key.table.starts_with(kCollectionTables)) {
+    return {.contents = std::make_shared<Contents>(contents_of(view_of(reading, key)))};
+  }
   const store::Table* table = reading.table(key.table);
   if (table == nullptr) return {};
   const store::Entry* entry = reading.find(*table, reading.store().key(key.key));
@@ -46,8 +68,7 @@ Duration Calls::draw_timeout() {
   return milliseconds(20) + random_up_to(random_, swarm_.request_timeout);
 }
 
-uint64_t Calls::open_call(Place& place, StoreOperation operation, Done done) {
-  const uint64_t number = ++numbers_;
+void Calls::open_call(uint64_t number, Place& place, StoreOperation operation, Done done) {
   operation.begun = world_.tick();
   world_.trace().note(number);
   Call& call = calls_[number];
@@ -55,27 +76,37 @@ uint64_t Calls::open_call(Place& place, StoreOperation operation, Done done) {
   call.operation = std::move(operation);
   call.done = std::move(done);
   call.deadline = kNever;
-  return number;
 }
 
-void Calls::write(Place& place, Write write, std::optional<Duration> timeout, Done done) {
+StoreOperation Calls::prepare(Write write) {
+  ++numbers_;
   StoreOperation operation;
   operation.is_write = true;
   operation.tracked = write.tracked;
   operation.transaction = std::move(write.transaction);
-  if (write.tracked) {
-    operation.token = token_of(numbers_ + 1);
+  operation.collections = std::move(write.collections);
+  if (write.tracked || operation.collections) {
+    operation.token = token_of(numbers_);
     tokens_.push_back(operation.token);
     operation.transaction.edits.push_back({.kind = value::OperationKind::kAdd,
                                            .key = {kTokens, operation.token},
                                            .value = {},
                                            .delta = 1});
+    // The step before it may fail alone.
+    if (operation.collections) operation.transaction.edits.back().step = value::Step::kAll;
   }
+  return operation;
+}
+
+void Calls::write(Place& place, Write write, std::optional<Duration> timeout, Done done) {
+  const node::InReservation in = write.in;
+  StoreOperation operation = prepare(std::move(write));
   std::string bytes = encode(operation.transaction);
   const Duration span = timeout ? *timeout : draw_timeout();
-  const uint64_t number = open_call(place, std::move(operation), std::move(done));
+  const uint64_t number = numbers_;
+  open_call(number, place, std::move(operation), std::move(done));
   ++history_.counters.writes;
-  place.deliver([this, number, span, bytes, in = write.in](node::NodeCore& core, Instant now) {
+  place.deliver([this, number, span, bytes, in](node::NodeCore& core, Instant now) {
     calls_.at(number).deadline = now + span;
     core.submit(
         now, bytes, now + span,
@@ -105,12 +136,7 @@ void Calls::on_written(uint64_t number, const Status& status, const value::Reply
   StoreOperation& operation = call.operation;
   operation.outcome = reply->outcome;
   operation.revision = reply->revision.value;
-  value::AnswerReader answers(*reply);
-  for (value::Answer answer; answers.next(answer);) {
-    operation.answers.push_back(
-        {answer.value ? std::optional<std::string>(*answer.value) : std::nullopt, answer.number});
-  }
-  if (!answers.finished()) world_.fail("answers that cannot be read");
+  operation.answers = answers_of(*reply);
   const size_t expected =
       reply->outcome == value::Outcome::kApplied ? operation.transaction.edits.size() : 0;
   if (operation.answers.size() != expected) world_.fail("a reply with too few or many answers");
@@ -123,7 +149,8 @@ void Calls::read(Place& place, std::vector<KeyName> keys, bool tracked,
   operation.tracked = tracked;
   operation.keys = std::move(keys);
   const Duration span = timeout ? *timeout : draw_timeout();
-  const uint64_t number = open_call(place, std::move(operation), std::move(done));
+  const uint64_t number = ++numbers_;
+  open_call(number, place, std::move(operation), std::move(done));
   ++history_.counters.reads;
   using Trust = node::NodeCore::Trust;
   const std::optional<Trust> asked = !random_.one_in(6)  ? std::nullopt

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "machine/attempt.h"
 #include "node/reads/read_path.h"
 #include "ram/status.h"
 #include "sim/place.h"
@@ -35,9 +36,12 @@ class Calls {
     Transaction transaction;
     bool tracked = false;
     node::InReservation in = {};
+    std::shared_ptr<CollectionCall> collections = {};  // it gets a token, too
   };
   // Adds a token to a tracked transaction. `timeout` nothing: as the seed says.
   void write(Place& place, Write write, std::optional<Duration> timeout, Done done);
+  // For a write that the caller sends, and adds to the history.
+  StoreOperation prepare(Write write);
   // All of `keys`, as of one revision. An operation that is not kDone saw nothing.
   void read(Place& place, std::vector<KeyName> keys, bool tracked, std::optional<Duration> timeout,
             Done done);
@@ -65,7 +69,7 @@ class Calls {
     std::unique_ptr<store::Reading> reading;
   };
 
-  uint64_t open_call(Place& place, StoreOperation operation, Done done);
+  void open_call(uint64_t number, Place& place, StoreOperation operation, Done done);
   Duration draw_timeout();
   void on_written(uint64_t call, const Status& status, const value::Reply* reply);
   // A reader's thread takes its next step, at once or after it lost the processor.
@@ -92,6 +96,9 @@ class Calls {
   int64_t unique_ = 0;
   std::vector<std::string> tokens_;
 };
+
+// The guards and edits of `attempt`.
+Transaction transaction_of(const machine::Attempt& attempt);
 
 // The version of `key` in `reading`.
 // It counts as absent if it ends at `time` or before.

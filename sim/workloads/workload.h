@@ -7,11 +7,14 @@
 #include <utility>
 #include <vector>
 
+#include "sim/collection_faults.h"
 #include "sim/place.h"
 #include "sim/workloads/calls.h"
 #include "sim/workloads/history.h"
 
 namespace ram::sim {
+
+struct RunCounters;
 
 struct Scene {
   World& world;
@@ -19,6 +22,7 @@ struct Scene {
   Calls& calls;
   History& history;
   std::vector<Place*> places;
+  CollectionFaults faults = {};
 };
 
 class Workload {
@@ -40,6 +44,11 @@ class Workload {
   virtual bool tracked() const { return true; }
   // All keys were read, by an operation that is done.
   virtual void saw_all(const StoreOperation& operation) { static_cast<void>(operation); }
+  // These two are only for a workload with clients of its own. After the network has healed and
+  // the clients have stopped, it ends what it has left open. It may run the world for that.
+  virtual void finish() {}
+  // The run is over.
+  virtual void check_history(const FinalState& /*final_state*/, RunCounters& /*counters*/) {}
 
  protected:
   void fail(const std::string& why) { scene_.world.fail(why); }
@@ -65,6 +74,8 @@ std::unique_ptr<Workload> make_scans(const Scene& scene);
 std::unique_ptr<Workload> make_attempts(const Scene& scene);
 std::unique_ptr<Workload> make_reservations(const Scene& scene);
 std::unique_ptr<Workload> make_bursts(const Scene& scene);
+std::unique_ptr<Workload> make_collections(const Scene& scene);
+std::unique_ptr<Workload> make_queues(const Scene& scene);
 
 // The number that a value begins with; nothing: absent, or none.
 KeyValue number_in(const std::optional<std::string>& value);
