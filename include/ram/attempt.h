@@ -14,6 +14,9 @@
 // revision(): they ignore the edits, and may be out of date by the commit. Other readers see no
 // edit until all of them take effect, atomically.
 //
+// A range that was read conflicts with any write to a key in it, also to a new one, so there are no
+// phantoms. It counts only as far as it was iterated.
+//
 // The expiry time of a TTL set here is computed when the attempt commits. Until then, the key's
 // ending() has a `cluster_time` of 0 or less. Passing that Ending to another key gives it the TTL
 // as originally requested. Within this attempt, both keys then get exactly the same expiry time.
@@ -74,6 +77,10 @@ class RAM_EXPORT Attempt : public Moment {
   void put(std::string_view table, std::string_view key, std::string_view value, Until end);
   // Returns whether the key existed.
   bool erase(std::string_view table, std::string_view key);
+  // Erases the first `limit` rows of a range of an ordered table, and returns how many there were.
+  // Error: kInvalid if the table is not ordered, or those are more than kErasedRowsMax; nothing is
+  // erased then.
+  Result<uint64_t> erase_range(std::string_view table, KeyRange keys, uint64_t limit = UINT64_MAX);
 
   // Applies any Batch on top of the edits so far, also one that edits collections, which find()
   // reads. Returns the answers that it will have when the attempt commits. Error: kInvalid if a

@@ -20,11 +20,13 @@
 #include <string_view>
 
 #include "ram/export.h"
+#include "ram/key_range.h"
+#include "ram/range_cursor.h"
+#include "ram/status.h"
 #include "ram/until.h"
+#include "ram/view.h"
 
 namespace ram {
-
-class View;
 
 // The string that a key holds; the views are valid while the Moment lives.
 struct Found {
@@ -42,7 +44,7 @@ class RAM_EXPORT Moment {
   // Sees only strings: a key that holds a collection gives nullopt. In an Attempt, such a key also
   // makes the attempt fail with kInvalid. Cost: a lookup.
   std::optional<Found> get(std::string_view table, std::string_view key) const;
-  // Sees keys of every kind. Include ram/view.h for the result. Cost: a lookup.
+  // Sees keys of every kind. Cost: a lookup.
   View find(std::string_view table, std::string_view key) const;
 
   // These keys are about to be looked up: has their memory fetched, for all of them at once, where
@@ -69,6 +71,24 @@ class RAM_EXPORT Moment {
   uint64_t scan_all(std::string_view table, uint64_t cursor, size_t count,
                     const std::function<void(std::string_view key, const View& view)>& each) const;
 
+  // Whether `table` keeps its keys in order (Node::create_table). If it does not, the calls of this
+  // group fail with kInvalid. Costs are for a table of n keys.
+  bool is_ordered(std::string_view table) const;
+  // The rows whose keys are in `keys`, for a range-based for loop. Cost: O(log n) to start, then a
+  // lookup for each row.
+  RangeCursor range(std::string_view table, KeyRange keys = {}, RangeOptions options = {}) const&;
+  // The cursor would outlive its Moment.
+  void range(std::string_view table, KeyRange keys = {},
+             RangeOptions options = {}) const&& = delete;
+  // The number of those rows. Cost: O(log n); in an Attempt also a lookup for each, up to 10,000.
+  Result<uint64_t> count(std::string_view table, const KeyRange& keys = {}) const;
+  // The row with the lowest key, with the highest, and the nearest one above or below `key`, which
+  // need not exist. Cost: O(log n).
+  Result<std::optional<RangeRow>> first(std::string_view table) const;
+  Result<std::optional<RangeRow>> last(std::string_view table) const;
+  Result<std::optional<RangeRow>> next(std::string_view table, std::string_view key) const;
+  Result<std::optional<RangeRow>> previous(std::string_view table, std::string_view key) const;
+
   // Hands out the name of each table that has keys, and perhaps of some that have none. Cost: grows
   // with their number.
   void tables(const std::function<void(std::string_view name)>& each) const;
@@ -80,6 +100,7 @@ class RAM_EXPORT Moment {
   friend class Attempt;
   friend class Detail;
   friend class Node;
+  friend class RangeCursor;
   struct Inside;
   explicit Moment(const void* node);
   alignas(8) unsigned char inside_[64];  // an Inside: no allocation on the way to a read

@@ -239,6 +239,11 @@ class RAM_EXPORT Node {
   //
   // Blocks. Errors: as a write; kInvalid, the table has keys and is not ordered.
   Result<Table> create_table(std::string_view name, TableOptions table, WriteOptions options = {});
+  // Erases all keys of a table, which is no longer ordered afterwards. Table::clear() keeps it
+  // ordered.
+  //
+  // Blocks. Errors: as a write.
+  Status drop_table(std::string_view name, WriteOptions options = {});
 
   // Applies `batch` as one transaction.
   //
@@ -289,6 +294,8 @@ class RAM_EXPORT Node {
   bool may_read(std::string_view table, std::string_view key, ReadOptions options = {}) const;
   bool may_read(std::string_view table, std::span<const std::string_view> keys,
                 ReadOptions options = {}) const;
+  // The same for any keys of one table, as for a range or a scan; and for all tables.
+  bool may_read_table(std::string_view table, ReadOptions options = {}) const;
   bool may_read_all(ReadOptions options = {}) const;
 
   // When it is OK, this node's memory holds every write that was acknowledged, by whichever node,

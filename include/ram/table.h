@@ -39,6 +39,7 @@
 
 #include "ram/change.h"
 #include "ram/export.h"
+#include "ram/key_range.h"
 #include "ram/options.h"
 #include "ram/snapshot.h"
 #include "ram/status.h"
@@ -89,9 +90,36 @@ class RAM_EXPORT Table {
 
   // A copy of the strings whose keys begin with `prefix`, to iterate over.
   //
-  // Cost: visits every key of the table, whatever the prefix. So it has no callback form, which
-  // would hold up the node. Moment::scan reads a large table without a copy.
+  // Cost: visits every key of the table, whatever the prefix, unless the table is ordered. So it
+  // has no callback form, which would hold up the node. Moment::scan reads a large table without a
+  // copy.
   Snapshot snapshot(std::string_view prefix = {}, ReadOptions options = {}) const;
+
+  // The calls of this group need an ordered table (Node::create_table), or fail with kInvalid.
+  // Costs are for a table of n keys.
+  //
+  // A copy of the rows whose keys are in `keys`, in order, from one snapshot. Cost: O(log n), and a
+  // lookup for each row. The callback form may copy on the node's thread, so give it a limit.
+  // Moment::range reads without a copy.
+  Result<std::vector<RangeEntry>> range(KeyRange keys = {}, RangeOptions range = {},
+                                        ReadOptions options = {}) const;
+  void range(KeyRange keys, RangeOptions range, ReadOptions options,
+             Callback<Result<std::vector<RangeEntry>>> callback) const;
+  // The number of those rows. Cost: O(log n).
+  Result<uint64_t> count(KeyRange keys = {}, ReadOptions options = {}) const;
+  void count(KeyRange keys, ReadOptions options, Callback<Result<uint64_t>> callback) const;
+  // The row with the lowest key, with the highest, and the nearest one above or below `key`, which
+  // need not exist. For a callback, use range() with a limit of 1.
+  Result<std::optional<RangeEntry>> first(ReadOptions options = {}) const;
+  Result<std::optional<RangeEntry>> last(ReadOptions options = {}) const;
+  Result<std::optional<RangeEntry>> next(std::string_view key, ReadOptions options = {}) const;
+  Result<std::optional<RangeEntry>> previous(std::string_view key, ReadOptions options = {}) const;
+  // Erases the first `limit` rows of a range atomically, and returns how many there were. Errors:
+  // as Node::transact(); kInvalid if those are more than kErasedRowsMax.
+  Result<uint64_t> erase_range(const KeyRange& keys, uint64_t limit = UINT64_MAX,
+                               WriteOptions options = {});
+  void erase_range(KeyRange keys, uint64_t limit, WriteOptions options,
+                   Callback<Result<uint64_t>> callback);
 
   // Sets `key`, with the end that the options say and no other; returns the write's revision.
   Result<uint64_t> put(std::string_view key, std::string_view value, WriteOptions options = {});

@@ -83,7 +83,8 @@ bool Model::holds(const Transaction& transaction, uint64_t revision) const {
                                   version.revision == condition.revision;
                          case value::ConditionKind::kUnchanged:
                          case value::ConditionKind::kTableUnchanged:
-                           return true;  // by marks, which are not kept here
+                         case value::ConditionKind::kRangeIs:
+                           return true;  // marks and key orders are not kept here
                        }
                        return false;
                      });

@@ -78,7 +78,10 @@ value::EndRule rule_of(EndRule rule) {
 
 Batch& BatchAccess::condition(Batch& batch, const Condition& part) {
   if (!batch.steps_.empty()) return step_condition(batch, part);
-  if (within_limits(part) && has_room(batch.condition_bytes_)) {
+  // The bounds of a range guard are an attempt's own, and may be longer than a key.
+  const bool fits =
+      part.kind == ConditionKind::kRangeIs ? is_table_name(part.table) : within_limits(part);
+  if (fits && has_room(batch.condition_bytes_)) {
     require(batch, value::encode(batch.condition_bytes_, part));
     ++batch.conditions_;
   } else {
@@ -139,6 +142,7 @@ Batch& BatchAccess::step_condition(Batch& batch, const Condition& part) {
       break;
     case ConditionKind::kUnchanged:
     case ConditionKind::kTableUnchanged:
+    case ConditionKind::kRangeIs:
       batch.misplaced_ = true;
       return batch;
   }

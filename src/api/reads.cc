@@ -112,6 +112,11 @@ template Node::Inside::Passage Node::Inside::passage(
 template Node::Inside::Passage Node::Inside::passage(Reads asked, std::string_view table,
                                                      const std::vector<std::string>& keys) const;
 
+Node::Inside::Passage Node::Inside::passage_of_table(Reads asked, std::string_view table) const {
+  if (const std::optional<Passage> passage = chosen(asked)) return *passage;
+  return by_lease([table](LocalRead& read) { read.touches_table(table); });
+}
+
 Node::Inside::Passage Node::Inside::passage_of_all(Reads asked) const {
   if (const std::optional<Passage> passage = chosen(asked)) return *passage;
   return by_lease([](LocalRead& read) { read.touches_all(); });
@@ -129,8 +134,9 @@ Node::Inside::Passage Node::Inside::passage(const Attempt& attempt) const {
   const store::Reading reading(runtime->slot());
   const Passage passage = by_lease([&](LocalRead& read) {
     attempt.edits_->attempt.for_each_guard([&](const value::Condition& guard) {
-      const bool is_of_table = value::row_of(guard.kind).about == value::About::kWholeTable;
-      is_of_table ? read.touches_all() : read.touches(reading.store().key(guard.key).hash);
+      const bool names_key = value::row_of(guard.kind).operands[0] == value::Operand::kKey;
+      names_key ? read.touches(reading.store().key(guard.key).hash)
+                : read.touches_table(guard.table);
     });
   });
   if (reading.is_current(runtime->slot())) return passage;
@@ -178,6 +184,9 @@ bool Node::may_read(std::string_view table, std::string_view key, ReadOptions op
 bool Node::may_read(std::string_view table, std::span<const std::string_view> keys,
                     ReadOptions options) const {
   return inside_->passage(options.reads, table, keys).open();
+}
+bool Node::may_read_table(std::string_view table, ReadOptions options) const {
+  return inside_->passage_of_table(options.reads, table).open();
 }
 bool Node::may_read_all(ReadOptions options) const {
   return inside_->passage_of_all(options.reads).open();

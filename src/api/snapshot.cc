@@ -29,6 +29,12 @@ Snapshot Table::snapshot(std::string_view prefix, ReadOptions options) const {
     found.append_to(entries.emplace_back(key, std::string()).second);
   };
   const Place place = TableAccess::read(*this, [&](const Moment& moment) {
+    if (moment.is_ordered(name_)) {
+      for (const RangeRow& row : moment.range(name_, KeyRange().with_prefix(prefix))) {
+        copy(row.key, row.value);
+      }
+      return;
+    }
     constexpr size_t kKeysPerScan = 1'024;
     uint64_t cursor = 0;
     do {

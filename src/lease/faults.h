@@ -50,6 +50,7 @@ struct Faults {
   bool pendingfirst = false;  // a reader looks at what is pending, then at its lease (R8.1)
   bool splitread = false;     // each key is read from a state of its own (R8.4)
   bool noclear = false;       // an entry of unknown keys is pending for none
+  bool notable = false;       // a write is pending for its key, and not for ranges of its table
 };
 
 }  // namespace ram::lease

@@ -53,6 +53,14 @@ Revision found_in(const store::Reading& reading, const Condition& condition, Abo
   return entry == nullptr ? Revision() : entry->revision();
 }
 
+bool holds_in(const store::Reading& reading, const Condition& guard) {
+  const value::ConditionRow& row = value::row_of(guard.kind);
+  if (row.about != About::kRangeRows) return row.holds(found_in(reading, guard, row.about), guard);
+  const std::optional<KeyOrder> order = KeyOrder::of(reading, guard.table);
+  return order &&
+         order->holds(guard, [&](std::string_view key) { return find(reading, guard.table, key); });
+}
+
 bool sets_end(const value::OperationRow& row) {
   return std::ranges::find(row.operands, value::Operand::kUntil) != row.operands.end();
 }
@@ -225,6 +233,7 @@ Outcome Attempt::room(size_t answered) const {
 
 bool Attempt::holds(const Condition& condition) {
   const value::ConditionRow& row = value::row_of(condition.kind);
+  if (row.about == About::kRangeRows) return false;  // that is the guard of another attempt
   if (!row.holds(found(condition, row.about), condition)) return false;
   if (row.about == About::kHistory) histories_.push_back(condition);
   return true;
@@ -258,6 +267,8 @@ Outcome Attempt::operate(const Operation& operation, value::AnswerWriter& answer
     return Outcome::kApplied;
   }
   if (row.run == nullptr) {
+    // An attempt neither creates nor drops tables.
+    if (value::is_of_family(operation.kind)) return Outcome::kWrongKind;
     uint64_t& cleared_at = row.names == value::Names::kEverything
                                ? all_cleared_at_
                                : table_of(operation.table).cleared_at;
@@ -400,8 +411,17 @@ void Attempt::for_each_guard(FunctionRef<void(const Condition&)> each) const {
       give({.kind = ConditionKind::kTableUnchanged, .table = name, .revision = table.changed});
       continue;
     }
+    for (const RangeGuard& range : table.ranges) {
+      give({.kind = ConditionKind::kRangeIs,
+            .table = name,
+            .key = range.lower,
+            .revision = range.newest,
+            .upper = range.upper,
+            .count = range.count});
+    }
     for (const auto& [key, item] : table.items) {
-      if (!item.looked) continue;
+      // Most often the rows of the last range are edited. They need no second guard.
+      if (!item.looked || (!table.ranges.empty() && table.ranges.back().covers(key))) continue;
       const ConditionKind kind = item.base ? ConditionKind::kRevisionIs : ConditionKind::kAbsent;
       give({.kind = kind, .table = name, .key = key, .revision = item.base});
     }
@@ -421,10 +441,7 @@ void Attempt::for_each_overdue(
 
 bool Attempt::holds(const store::Reading& later) const {
   bool all = true;
-  for_each_guard([&](const Condition& guard) {
-    const value::ConditionRow& row = value::row_of(guard.kind);
-    all = all && row.holds(found_in(later, guard, row.about), guard);
-  });
+  for_each_guard([&](const Condition& guard) { all = all && holds_in(later, guard); });
   return all;
 }
 

@@ -2,7 +2,8 @@
 // takes effect only if everything that it looked at is still so when the log gets there.
 //
 // What was looked at becomes conditions, the *guards*: a key by the revision that last changed it,
-// or by its absence; the size of a table, or a walk through it, by the table's mark. An absent key
+// or by its absence; the size of a table, or a walk through it, by the table's mark; a range of an
+// ordered table by its number of rows and their highest revision. An absent key
 // may have come and gone since: what was seen is then true again, at the one point where all of the
 // transaction takes effect. Edits that look at nothing have no guard, and never conflict.
 //
@@ -27,6 +28,7 @@
 #include "base/function_ref.h"
 #include "base/headroom_buffer.h"
 #include "base/ids.h"
+#include "machine/key_order.h"
 #include "store/reading.h"
 #include "value/answer.h"
 #include "value/cell.h"
@@ -45,6 +47,7 @@ Revision last_change(const store::Reading& reading, std::string_view table);
 // Mistakes that tests make on purpose, to see that they are caught.
 struct AttemptFaults {
   bool drops_a_guard = false;    // one thing that was looked at may have changed
+  bool allows_phantoms = false;  // of a range, only the rows that were there are guarded
   bool ttl_drifts = false;       // a TTL that is written back counts from the commit
   bool trusts_old_time = false;  // in the simulator: it counts from a time before the call began
   // Of those that change nothing, in the simulator:
@@ -82,6 +85,14 @@ class Attempt {
   // As Reading::scan(). Keys that are only here come last.
   uint64_t scan(std::string_view table, uint64_t cursor, size_t count,
                 FunctionRef<void(std::string_view key, const value::Cell& cell)> each);
+
+  // For ordered tables. False or nothing: `table` is not ordered.
+  bool is_ordered(std::string_view table);
+  std::optional<uint64_t> count(std::string_view table, const KeyBounds& bounds);
+  // Visits rows until `each` returns false, and guards the range that far. `each` must not call
+  // this attempt. The key lives as long as the attempt and its Reading.
+  bool range(std::string_view table, const KeyBounds& bounds, Direction direction,
+             FunctionRef<bool(std::string_view key, const value::Cell& cell)> each);
 
   // Works out `transaction`, which comes next, on top of those before it: its conditions see them,
   // too. Sets the outcome and the answers of `reply`. Requires: it is whole.
@@ -140,8 +151,20 @@ class Attempt {
     uint64_t at = 0;  // the last operation here: a later clear makes it void
     Asked asked = Asked::kBefore;
   };
+  // As the condition kRangeIs has it: of the Reading, without the attempt's edits.
+  struct RangeGuard {
+    std::string lower;
+    std::string upper;  // empty: there is no bound
+    uint64_t count = 0;
+    Revision newest = {};
+
+    bool covers(std::string_view key) const {
+      return key >= lower && (upper.empty() || key < upper);
+    }
+  };
   struct Table {
     std::map<std::string, Item, std::less<>> items;
+    std::vector<RangeGuard> ranges;
     uint64_t cleared_at = 0;  // 0: it was not
     bool is_system = false;   // what clears all leaves it
     bool looked = false;      // at all of it
@@ -166,6 +189,8 @@ class Attempt {
   Table& table_of(std::string_view name);
   Table& look_at(std::string_view name);
   Item& item_of(Table& table, std::string_view name, std::string_view key);
+  std::optional<KeyOrder> order_of(std::string_view name);
+  void guard_range(std::string_view name, const KeyOrder& order, KeyBounds bounds);
   // What a clear before has left of it: nothing.
   void refresh(const Table& table, Item& item);
   bool is_void(const Table& table, const Item& item) const { return item.at < last_clear(table); }
@@ -201,6 +226,7 @@ class Attempt {
   std::map<std::string, Table, std::less<>> tables_;
   uint64_t all_cleared_at_ = 0;
   uint64_t operations_ = 0;
+  uint64_t guarded_rows_ = 0;  // of all range guards
   std::vector<value::Operation> edits_;
   size_t portion_at_ = 0;                          // where in them the last one begins
   std::vector<value::Condition> histories_;        // that held: no look says as much

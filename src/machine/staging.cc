@@ -6,10 +6,12 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/table_name.h"
+#include "machine/key_order.h"
 #include "machine/steps.h"
 #include "tree/draft.h"
 #include "value/key_events.h"
 #include "value/operation_table.h"
+#include "value/ordered_tables.h"
 #include "value/owned_rows.h"
 
 namespace ram::machine {
@@ -52,6 +54,7 @@ void Staging::reset(const value::Now& now) {
   portion_at_ = 0;
   all_cleared_at_ = 0;
   changes_ = false;
+  declares_ = false;
   step_at_ = 0;
 }
 
@@ -91,7 +94,16 @@ bool Staging::holds(const value::Condition& condition) {
   const value::ConditionRow& row = value::row_of(condition.kind);
   value::Condition meant = condition;
   meant.revision = meant_by(condition.revision);
+  if (row.about == value::About::kRangeRows) return range_holds(meant);
   return row.holds(found(condition, row.about), meant);
+}
+
+bool Staging::range_holds(const value::Condition& guard) {
+  const std::optional<KeyOrder> order = KeyOrder::of(tables_.key_order(guard.table));
+  const Tables::Table* const table = tables_.find(guard.table);
+  return order && order->holds(guard, [&](std::string_view key) {
+    return tables_.find(*table, tables_.key(key));
+  });
 }
 
 Revision Staging::found(const value::Condition& condition, value::About about) {
@@ -127,12 +139,28 @@ value::Outcome Staging::operate(value::Operation& operation, value::AnswerWriter
     }
   } else if (row.names == value::Names::kEverything) {
     all_cleared_at_ = operation_;
-  } else {
-    const uint32_t use = use_of(operation.table);
-    if (step_at_ != 0) saved_clears_.push_back({use, uses_[use].cleared_at});
-    uses_[use].cleared_at = operation_;
+  } else if (const auto outcome = operate_on_table(operation);
+             outcome != value::Outcome::kApplied) {
+    return outcome;
   }
   answers.nothing();
+  return value::Outcome::kApplied;
+}
+
+value::Outcome Staging::operate_on_table(const value::Operation& operation) {
+  const uint32_t number = use_of(operation.table);
+  TableUse& use = uses_[number];
+  const bool declares = operation.kind != value::OperationKind::kClear;
+  if (declares && is_system_table(use.name)) return value::Outcome::kWrongKind;
+  const bool creates = operation.kind == value::kCreateOrdered;
+  // Keys that this transaction has put are no obstacle: apply() writes them after the declaration.
+  if (creates && use.table != nullptr && !use.table->is_ordered && cleared_at(number) == 0) {
+    return value::Outcome::kExists;
+  }
+  if (step_at_ != 0) saved_clears_.push_back({number, use.cleared_at, use.declared});
+  if (!creates) use.cleared_at = operation_;
+  if (declares) use.declared = creates ? Declared::kOrdered : Declared::kUnordered;
+  declares_ |= declares;
   return value::Outcome::kApplied;
 }
 
@@ -180,6 +208,7 @@ void Staging::undo_step(size_t answered) {
   // The last first: a table may have been cleared twice.
   for (auto saved = saved_clears_.rbegin(); saved != saved_clears_.rend(); ++saved) {
     uses_[saved->use].cleared_at = saved->cleared_at;
+    uses_[saved->use].declared = saved->declared;
   }
   all_cleared_at_ = all_cleared_before_;
   deeds_.resize(deeds_before_);
@@ -213,11 +242,30 @@ value::Outcome Staging::survey() {
     if (use.cleared_at != 0 && use.table != nullptr && tables_.size(*use.table) > 0) {
       changes_ = true;
     }
+    if (use.name == value::kKeyOrdersTable) {
+      changes_ = false;
+      return value::Outcome::kWrongKind;
+    }
   }
   if (all_cleared_at_ != 0 && tables_.clients_have_some()) changes_ = true;
-  if (tables_.count() + new_tables <= kTablesMax) return value::Outcome::kApplied;
+  const bool orders_fit = !declares_ || survey_orders(new_tables);
+  if (orders_fit && tables_.count() + new_tables <= kTablesMax) return value::Outcome::kApplied;
   changes_ = false;
   return value::Outcome::kTooManyTables;
+}
+
+// False: more than kTablesMax tables would be ordered. Empty ones count towards no other limit.
+bool Staging::survey_orders(size_t& new_tables) {
+  size_t created = 0;
+  for (const TableUse& use : uses_) {
+    const bool is_ordered = use.declared == Declared::kOrdered;
+    if (use.declared == Declared::kNothing) continue;
+    if (is_ordered == (tables_.key_order(use.name) != nullptr)) continue;
+    changes_ = true;
+    if (is_ordered) ++created;
+  }
+  if (created > 0 && tables_.ordered_count() == 0) ++new_tables;
+  return tables_.ordered_count() + created <= kTablesMax;
 }
 
 void Staging::clear(Tables::Table& table, Revision revision, ChangeSink* sink) {
@@ -252,6 +300,9 @@ void Staging::apply(Revision revision, ChangeSink* sink) {
   for (TableUse& use : uses_) {
     if (use.wanted) use.table = &tables_.make(use.name);
     if (use.cleared_at != 0 && use.table != nullptr) clear(*use.table, revision, sink);
+    if (use.declared != Declared::kNothing) {
+      tables_.set_ordered(use.name, use.declared == Declared::kOrdered, revision);
+    }
   }
   for (const Item& item : items_) {
     if (!item.cell.is_touched() || is_void(item)) continue;
@@ -269,6 +320,7 @@ void Staging::apply(Revision revision, ChangeSink* sink) {
       sink->on_changed(revision, uses_[item.use].name, item.key.bytes, item.cell);
     }
   }
+  tables_.commit_orders(revision);
   if (!tables_.empty_stay()) drop_emptied();
 }
 

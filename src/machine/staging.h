@@ -73,12 +73,15 @@ class Staging {
   uint64_t expired() const { return expired_; }
 
  private:
+  // What the transaction has last said of a table's order.
+  enum class Declared : uint8_t { kNothing, kOrdered, kUnordered };
   // A table that the transaction names.
   struct TableUse {
     std::string_view name;
     Tables::Table* table;     // null: there is none
     uint32_t cleared_at = 0;  // the operation that last cleared it, from 1; 0: none
     bool wanted = false;      // there is none, and a put remains
+    Declared declared = Declared::kNothing;
   };
   // A key that it names in an operation.
   struct Item {
@@ -118,11 +121,13 @@ class Staging {
   struct SavedClear {
     uint32_t use;
     uint32_t cleared_at;
+    Declared declared;
   };
 
   void reset(const value::Now& now);
   bool holds(const value::Condition& condition);
   Revision found(const value::Condition& condition, value::About about);
+  bool range_holds(const value::Condition& guard);
   Revision meant_by(Revision told) const;
   template <class Worker>
   friend value::Outcome run_steps(value::TransactionReader& transaction,
@@ -130,11 +135,13 @@ class Staging {
   value::Outcome operate(value::Operation& operation, value::AnswerWriter& answers);
   value::Outcome operate_on(const value::OperationRow& row, value::Cell& cell,
                             const value::Operation& operation, value::AnswerWriter& answers);
+  value::Outcome operate_on_table(const value::Operation& operation);
   value::Outcome room(size_t answered) const;
   void begin_step(uint32_t alone);
   void undo_step(size_t answered);
   void save(Item& item, bool is_new);
   value::Outcome survey();  // sets changes_
+  bool survey_orders(size_t& new_tables);
   void clear_all(Revision revision, ChangeSink* sink);
   void clear(Tables::Table& table, Revision revision, ChangeSink* sink);
   void put(Tables::Table& table, const Item& item, Revision revision);
@@ -161,6 +168,7 @@ class Staging {
   uint32_t portion_at_ = 0;  // of the one that began the portion at hand; 0: none did
   uint32_t all_cleared_at_ = 0;
   bool changes_ = false;
+  bool declares_ = false;  // it has created or dropped a table, perhaps in a step that was undone
   bool notes_deeds_ = false;
   std::vector<value::KeyEffect> deeds_;
   std::string_view called_;  // the next one

@@ -9,6 +9,7 @@
 #include "base/table_name.h"
 #include "machine/digest.h"
 #include "tree/draft.h"
+#include "value/ordered_tables.h"
 
 namespace ram::machine {
 namespace {
@@ -43,7 +44,8 @@ uint64_t mark_digest(size_t mark, Revision revision) {
 
 }  // namespace
 
-Tables::Tables(store::Store& store) : store_(store), by_name_(0, NameHash{&store}) {
+Tables::Tables(store::Store& store)
+    : store_(store), by_name_(0, NameHash{&store}), drafts_(store.tree_allocator()) {
   RAM_CHECK(store.table_count() == 0);
 }
 
@@ -64,6 +66,8 @@ Tables::Table& Tables::make(std::string_view name) {
   const bool is_new = by_name_.emplace(table.name, &table).second;
   RAM_CHECK(is_new);
   names_sum_ += name_hash;
+  table.is_ordered = key_order(name) != nullptr;
+  if (name == value::kKeyOrdersTable) orders_ = &table;
   return table;
 }
 
@@ -87,12 +91,14 @@ template <class Value>
 void Tables::put(Table& table, store::Key key, const store::Entry* old, std::string_view value,
                  Revision revision, uint8_t type, const std::optional<End>& end) {
   mark(table.name_hash, revision);
+  if (table.is_ordered && old == nullptr) add_to_order(table, key.bytes);
   write(table, key, old, value, revision, type, end);
 }
 
 void Tables::put(Table& table, store::Key key, const store::Entry* old, tree::Draft& draft,
                  Revision revision, uint8_t type, const std::optional<End>& end) {
   mark(table.name_hash, revision);
+  if (table.is_ordered && old == nullptr) add_to_order(table, key.bytes);
   write(table, key, old, draft, revision, type, end);
 }
 
@@ -115,6 +121,7 @@ void Tables::erase(Table& table, store::Key key, const store::Entry& old, Revisi
   --entries_;
   mark(table.name_hash, revision);
   mark(mark_hash(table.name_hash, key.bytes), revision);
+  if (table.is_ordered) erase_from_order(table, key.bytes);
   const bool erased = store_.erase(*table.stored, key, revision);
   RAM_CHECK(erased);
 }
@@ -128,6 +135,7 @@ void Tables::clear(Table& table, Revision revision) {
   // Nobody can name the keys that go.
   if (store_.marks().all() != revision) mark_all(revision);
   store_.clear(*table.stored, revision);
+  if (table.is_ordered) clear_order(table, revision);
 }
 
 // ---- marks ----
@@ -172,6 +180,7 @@ void Tables::drop(Table& table) {
   names_sum_ -= table.name_hash;
   by_name_.erase(table.name);
   last_ = nullptr;
+  if (&table == orders_) orders_ = nullptr;
   store_.drop_table(*table.stored);
   const size_t place = table.place;
   std::swap(tables_[place], tables_.back());
@@ -214,6 +223,7 @@ void Tables::check_invariants() const {
     RAM_CHECK(size(*table) != 0 || table->bytes == 0);
     RAM_CHECK(size(*table) != 0 || empty_stay_);
     RAM_CHECK(tables_[table->place] == table);
+    RAM_CHECK(has_its_order(*table));
   }
   RAM_CHECK(entries == entries_);
   RAM_CHECK(bytes == bytes_);

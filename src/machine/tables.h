@@ -6,6 +6,7 @@
 // that have one.
 //
 // It keeps the store's marks, too (store/change_stamps.h): of each table, and of the keys that go.
+// And it keeps the key order of each ordered table (value/ordered_tables.h).
 //
 // Nothing else may write to the store. Loop thread only.
 #pragma once
@@ -22,6 +23,7 @@
 
 #include "base/ids.h"
 #include "store/store.h"
+#include "tree/draft.h"
 
 namespace ram::machine {
 
@@ -34,6 +36,8 @@ class Tables {
     uint64_t sum;        // of them
     uint64_t bytes;      // of its keys and values
     size_t place;        // in all()
+    bool is_ordered = false;
+    tree::Draft* order = nullptr;  // the edits of its key order, until commit_orders()
   };
 
   // `store` has no tables yet.
@@ -67,6 +71,22 @@ class Tables {
                const std::optional<End>& end);
   void erase(Table& table, store::Key key, const store::Entry& old, Revision revision);
   void clear(Table& table, Revision revision);
+
+  // Ordered tables. One that has no keys is not among all(), and is still ordered.
+  //
+  // The entry with the order of its keys, for KeyOrder. Null: the table is not ordered.
+  const store::Entry* key_order(std::string_view name) const;
+  size_t ordered_count() const { return orders_ == nullptr ? 0 : size(*orders_); }
+  // Requires: the table has no keys, unless this changes nothing. For the first ordered table there
+  // are fewer than kTablesMax.
+  void set_ordered(std::string_view name, bool is_ordered, Revision revision);
+  // Writes the key orders that put() and erase() have changed. It follows a transaction's last put
+  // or erase, and no clear(), set_ordered() or drop() comes between the first of those and this.
+  void commit_orders(Revision revision) {
+    if (!reordered_.empty()) commit_order_drafts(revision);
+  }
+  // After the last restore(). False: the key orders do not fit the tables.
+  [[nodiscard]] bool restore_orders();
 
   // The cluster is above level 0: empty tables go, now and after each transaction.
   void let_empty_go() {
@@ -123,10 +143,20 @@ class Tables {
              uint8_t type, const std::optional<End>& end);
   void mark(uint64_t hash, Revision revision);
 
+  tree::Draft& order_draft(Table& table);
+  void add_to_order(Table& table, std::string_view key);
+  void erase_from_order(Table& table, std::string_view key);
+  void clear_order(const Table& table, Revision revision);
+  void commit_order_drafts(Revision revision);
+  bool has_its_order(const Table& table) const;
+
   store::Store& store_;
   std::vector<std::unique_ptr<Table>> tables_;
   boost::unordered_flat_map<std::string_view, Table*, NameHash> by_name_;
-  Table* last_ = nullptr;  // found: most calls ask for the same again
+  Table* last_ = nullptr;    // found: most calls ask for the same again
+  Table* orders_ = nullptr;  // value::kKeyOrdersTable; null: no table is ordered
+  tree::Drafts drafts_;
+  std::vector<Table*> reordered_;  // those that have a draft
   bool empty_stay_ = true;
   uint64_t entries_ = 0;
   uint64_t bytes_ = 0;

@@ -4,7 +4,7 @@ ram_layer(NAME value
           stream.cc stream_editor.cc stream_groups.cc stream_rows.cc stream_view.cc stream_walk.cc
           editor.cc generic.cc inline_collection.cc operation_families.cc views.cc work.cc
           hash.cc
-          hyperloglog.cc value_condition.cc
+          hyperloglog.cc ordered_tables.cc value_condition.cc
           bits.cc paged_string.cc patch.cc
   DEPENDS tree base
   PRIVATE_THIRD_PARTY xxhash)

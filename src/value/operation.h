@@ -28,13 +28,24 @@ enum class ConditionKind : uint8_t {
   kRevisionIs = 3,
   kUnchanged = 4,
   kTableUnchanged = 5,
+  kRangeIs = 6,
 };
+
+// A bound of a range may be a key and a zero byte: the first string above that key.
+inline constexpr size_t kBoundBytesMax = kKeyBytesMax + 1;
+// Every node looks up the rows of a range guard. An attempt that reads more rows than this guards
+// the whole table instead.
+inline constexpr uint64_t kGuardedRowsMax = 10'000;
 
 struct Condition {
   ConditionKind kind = ConditionKind::kAbsent;
   std::string_view table;
   std::string_view key;
   Revision revision;  // that last changed it
+  // kRangeIs: `count` keys are at or above `key` and below `upper`, and `revision` is the highest
+  // of theirs. An empty `upper` is no bound.
+  std::string_view upper = {};
+  uint64_t count = 0;
 };
 
 enum class OperationKind : uint8_t {

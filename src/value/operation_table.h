@@ -35,6 +35,7 @@ enum class Operand : uint8_t {
   kWhy,
   kOwner,
   kArguments,  // Operation::flags, delta, second, count and value
+  kRange,      // Condition::key, upper and count
 };
 using Operands = std::array<Operand, 3>;
 
@@ -111,6 +112,7 @@ enum class About : uint8_t {
   kEntry,    // that last changed the key; none if there is no such key
   kHistory,  // the same; if there is none, that of what may have been there (store/change_stamps.h)
   kWholeTable,  // that last changed anything in the table
+  kRangeRows,   // of a range of an ordered table; machine::KeyOrder checks such a condition
 };
 
 struct ConditionRow {
@@ -119,7 +121,7 @@ struct ConditionRow {
   Operands operands{};
   Level since{};
   About about = About::kEntry;
-  // `found`: what it is about.
+  // `found`: what it is about. Null for kRangeRows.
   bool (*holds)(Revision found, const Condition& condition) = nullptr;
 };
 
@@ -200,6 +202,7 @@ inline constexpr ConditionRow kConditions[] = {
      [](Revision found, const Condition& its) { return found == its.revision; }},
     {If::kTableUnchanged, "table unchanged", {kRevision}, k1, kWholeTable,
      [](Revision found, const Condition& its) { return found == its.revision; }},
+    {If::kRangeIs, "range is", {kRange, kRevision}, k2, kRangeRows},
 };
 // clang-format on
 

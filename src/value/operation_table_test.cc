@@ -40,6 +40,9 @@ std::string text_of(const Operands& operands) {
       case Operand::kArguments:
         text += " arguments";
         break;
+      case Operand::kRange:
+        text += " range";
+        break;
       case Operand::kNone:
         break;
     }
@@ -105,7 +108,7 @@ TEST(OperationTable, WhatIsNoRowIsNotKnown) {
       EXPECT_EQ(row_of(kind).kind, kind);
       EXPECT_EQ(row_of(kind).since, kLevelTwo) << number;
     }
-    EXPECT_EQ(is_known(static_cast<ConditionKind>(number)), number >= 1 && number <= 5) << number;
+    EXPECT_EQ(is_known(static_cast<ConditionKind>(number)), number >= 1 && number <= 6) << number;
   }
 }
 

@@ -111,6 +111,26 @@ Status bad(const char* what) {
   return in;
 }
 
+[[gnu::noinline]] Reader read_range(Reader in, Condition& condition) {
+  condition.key = in.bytes();
+  condition.upper = in.bytes();
+  condition.count = in.varint();
+  if (condition.key.size() > kBoundBytesMax || condition.upper.size() > kBoundBytesMax ||
+      condition.count > kGuardedRowsMax) {
+    in.fail();
+  }
+  return in;
+}
+
+[[gnu::noinline]] void put_range(std::string& section, const Condition& condition) {
+  RAM_CHECK(std::max(condition.key.size(), condition.upper.size()) <= kBoundBytesMax);
+  RAM_CHECK(condition.count <= kGuardedRowsMax);
+  Writer writer(section);
+  writer.bytes(condition.key);
+  writer.bytes(condition.upper);
+  writer.varint(condition.count);
+}
+
 [[gnu::noinline]] void put_arguments(std::string& section, const Operation& operation) {
   Writer writer(section);
   writer.varint(operation.flags);
@@ -159,6 +179,7 @@ Status bad(const char* what) {
       break;
     case Operand::kKey:
     case Operand::kValue:
+    case Operand::kRange:
     case Operand::kNone:
       break;
   }
@@ -172,6 +193,7 @@ Level encode(std::string& section, const Condition& condition) {
   Writer writer(section);
   for (const Operand operand : row.operands) {
     if (operand == Operand::kKey) put_key(writer, condition.key);
+    if (operand == Operand::kRange) put_range(section, condition);
     if (operand == Operand::kRevision) writer.varint(condition.revision.value);
   }
   return std::max(row.since, level_of_table(condition.table));
@@ -229,6 +251,7 @@ Level encode(std::string& section, const Condition& condition) {
       case Operand::kArguments:
         put_arguments(section, operation);
         break;
+      case Operand::kRange:
       case Operand::kNone:
         return level;
     }
@@ -291,6 +314,7 @@ bool TransactionReader::read(Condition& condition) {
   }
   for (const Operand operand : row_of(condition.kind).operands) {
     if (operand == Operand::kKey) condition.key = read_key(in);
+    if (operand == Operand::kRange) in = read_range(in, condition);
     if (operand == Operand::kRevision) condition.revision = Revision(in.varint());
   }
   reader_ = in;

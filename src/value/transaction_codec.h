@@ -9,8 +9,9 @@
 //   operation   = head:u8  [table:bytes]  [kind:varint]  operand*
 //                 the kind follows if it is above 31, and the head then has 31 (kLongHead)
 //   operand     = key:bytes | value:bytes | delta:zigzag | revision:varint | until
-//                 | rule:u8 | why:u8 | owner:varint | arguments, those of its row
+//                 | rule:u8 | why:u8 | owner:varint | arguments | range, those of its row
 //                 (operation_table.h)
+//   range       = lower:bytes upper:bytes count:varint
 //   arguments   = flags:varint delta:zigzag second:zigzag count:varint strings:bytes
 //   until       = form:u8 ms:zigzag [wall_ms:zigzag]
 //   head        = kind in bits 0-4; bit 5 (kSameTable): no table follows, it is that of the first

@@ -164,6 +164,9 @@ class Upgrade(clients.Checks, unittest.TestCase):
 
     def check_collections_are_refused(self, node):
         self.assertIn("needs ram", refusal(node, "HSET", "hash", "field", 1))
+        self.assertIn("needs ram", refusal(node, "RAM.CREATE", "ordered", "ORDERED"))
+        self.assertIn("needs ram", refusal(node, "RAM.DROP", "0"))
+        self.assertIn("not ordered", refusal(node, "RAM.RANGE", "-", "+"))
         self.assertIn("needs ram", refusal(node, "XADD", "stream", "*", "field", 1))
         self.assertIn("needs ram", refusal(node, "EVAL", "redis.call('HSET', 'hash', 'f', 1)", 0))
         with node.connect() as client:
@@ -223,9 +226,15 @@ class Upgrade(clients.Checks, unittest.TestCase):
             self.assertEqual(cluster[0].ask("HSET", key, "field", value), 1)
         for words in (("FUNCTION", "LOAD", LIBRARY), *NEWER_STRING_WRITES):
             self.assertEqual(refusal(cluster[0], *words), "")
+        self.assertEqual(cluster[0].ask("RAM.CREATE", "ordered", "ORDERED"), b"OK")
+        for key in "ba":
+            cluster[0].ask("RAM.IN", "ordered", "SET", key, 1)
         # This node receives what the old version stored in a snapshot of level 2.
         self.replace(order[0], cluster, load)
         self.assertEqual({key: order[0].ask("HGET", key, "field") for key in hashes}, hashes)
+        with order[0].connect() as client:
+            replies = client.call_all([("SELECT", "ordered"), ("RAM.RANGE", "-", "+", "KEYSONLY")])
+            self.assertEqual(replies[-1], [b"a", b"b"])
         self.assertEqual(order[0].ask("FCALL", "one", 0), 1)
         self.assertEqual(order[0].ask("PFCOUNT", "visitors"), 1)
         load.stop()

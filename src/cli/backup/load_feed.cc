@@ -45,6 +45,7 @@ std::string why_not(std::string_view table, resp::Words words, SourceCommand::Fa
     const std::string_view why = resp::why_missing(name);
     return name + (why.empty() ? " (unknown)" : " " + std::string(why));
   }
+  if (name == "RAM.DROP") return name + " (it would delete keys that the cluster had before)";
   if (!command->has(resp::kWrite) && !is_user(words)) return name + " (not a write)";
   return resp::arity_fits(*command, words) ? "" : name + " (wrong number of arguments)";
 }

@@ -219,6 +219,7 @@ Result<std::vector<std::string>> RedisCopy::tables() {
     if (fields.size() < 4) return unexpected("RAM.TABLES");
     if (fields[1].text == kPlaces) continue;
     tables.push_back(fields[1].text);
+    if (fields.size() >= 6 && fields[4].text == "ordered") ordered_.insert(fields[1].text);
     all_ += static_cast<uint64_t>(fields[3].integer);
   }
   std::ranges::sort(tables);
@@ -260,6 +261,11 @@ Status RedisCopy::copy_table(const std::string& table, std::string cursor,
     return selected.status();
   }
   table_ = table;
+  if (ordered_.contains(table)) {
+    const std::array<std::string_view, 3> create = {"RAM.CREATE", table, "ORDERED"};
+    const std::string place = table_in_place(table) + ":" + cursor;
+    if (Status created = target_.write(table, create, place, ""); !created.ok()) return created;
+  }
   do {
     place_ = table_in_place(table) + ":" + cursor;
     // No sooner: who goes on from the place before would count them again.

@@ -12,6 +12,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -85,7 +86,8 @@ class RedisCopy final : private resp::rdb::CommandSink {
   RespClient& redis_;
   LoadTarget& target_;
   RedisValues values_;
-  Status written_;  // the first failure of the target
+  Status written_;                 // the first failure of the target
+  std::set<std::string> ordered_;  // the ordered tables of a source that is ram
   std::string table_ = "0";
   bool has_end_times_ = true;  // the server has PEXPIRETIME (Redis 7)
   std::string place_;          // "TABLE:CURSOR" of the current keys

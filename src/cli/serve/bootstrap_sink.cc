@@ -80,7 +80,10 @@ std::string why_not_bootstrapped(std::string_view table, resp::Words words) {
   const resp::Command& command = *resp::find_command(words);
   const std::string name = to_upper(command.name);
   if (resp::changes_libraries(command)) return "";
-  if (!command.is_data_command()) return name + " (not while bootstrapping)";
+  // RAM.CREATE is a write that MULTI refuses, and yet it can be a step of a batch.
+  if (!command.is_data_command() && !command.is<resp::WriteHandler>()) {
+    return name + " (not while bootstrapping)";
+  }
   bool fits = true;
   resp::for_each_key(command, words,
                      [&fits](std::string_view key) { fits = fits && key.size() <= kKeyBytesMax; });

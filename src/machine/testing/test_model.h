@@ -131,6 +131,7 @@ class Model {
         return exists && table->second.at(part.key).revision == part.revision;
       case value::ConditionKind::kUnchanged:
       case value::ConditionKind::kTableUnchanged:
+      case value::ConditionKind::kRangeIs:
         break;  // attempt_test.cc has them
     }
     return false;

@@ -24,7 +24,7 @@ void OverdueKeys::check(std::string_view table, std::string_view key) {
 void OverdueKeys::check_transaction(std::string_view transaction) {
   value::TransactionReader reader(transaction);
   for (value::Condition condition; reader.next(condition);) {
-    if (value::row_of(condition.kind).about != value::About::kWholeTable) {
+    if (value::row_of(condition.kind).operands[0] == value::Operand::kKey) {
       check(condition.table, condition.key);
     }
   }

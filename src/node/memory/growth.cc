@@ -10,6 +10,7 @@
 #include "value/function_tables.h"
 #include "value/generic.h"
 #include "value/once_table.h"
+#include "value/ordered_tables.h"
 #include "value/patch.h"
 #include "value/transaction_codec.h"
 
@@ -36,7 +37,7 @@ class SizeOverlay {
  public:
   explicit SizeOverlay(const store::Store& store) : store_(store) {}
 
-  // Conditions on change stamps count as true.
+  // Conditions on change stamps and ranges count as true.
   bool holds(const value::Condition& condition) {
     const value::ConditionRow& row = value::row_of(condition.kind);
     if (row.about != value::About::kEntry) return true;
@@ -51,6 +52,7 @@ class SizeOverlay {
   using Size = std::optional<int64_t>;  // of a value; nothing if the key is absent
   struct TableUse {
     const store::Table* stored = nullptr;  // null if it does not exist, or was cleared
+    bool is_ordered = false;               // its keys are stored twice
     std::map<std::string_view, Size> written;
     // Changes so far.
     int64_t keys = 0;
@@ -60,8 +62,15 @@ class SizeOverlay {
 
   TableUse& use_of(std::string_view table) {
     const auto [use, is_new] = tables_.try_emplace(table);
-    if (is_new) use->second.stored = store_.find_table(table);
+    if (is_new) {
+      use->second.stored = store_.find_table(table);
+      use->second.is_ordered = is_ordered(table);
+    }
     return use->second;
+  }
+  bool is_ordered(std::string_view table) const {
+    const store::Table* const orders = store_.find_table(value::kKeyOrdersTable);
+    return orders != nullptr && store_.find(*orders, store_.key(table)) != nullptr;
   }
   const store::Entry* stored(const TableUse& use, std::string_view key) const {
     return use.stored == nullptr ? nullptr : store_.find(*use.stored, store_.key(key));
@@ -82,7 +91,7 @@ class SizeOverlay {
   static void resize(TableUse& use, std::string_view key, Size before, Size after) {
     const int64_t keys = (after ? 1 : 0) - (before ? 1 : 0);
     use.keys += keys;
-    use.name_bytes += keys * (std::ssize(key) + kKeyOverheadBytes);
+    use.name_bytes += keys * (std::ssize(key) * (use.is_ordered ? 2 : 1) + kKeyOverheadBytes);
     use.value_bytes += after.value_or(0) - before.value_or(0);
     use.written[key] = after;
   }
@@ -97,7 +106,9 @@ class SizeOverlay {
 };
 
 bool SizeOverlay::apply(const value::Operation& operation) {
-  if (operation.kind == OperationKind::kClear) clear(operation.table);
+  if (operation.kind == OperationKind::kClear || operation.kind == value::kDropTable) {
+    clear(operation.table);
+  }
   if (operation.kind == OperationKind::kClearAll) clear_all();
   return !value::names_key(operation.kind) || apply_to_key(operation);
 }
@@ -149,6 +160,7 @@ bool SizeOverlay::apply_to_key(const value::Operation& operation) {
 void SizeOverlay::clear(std::string_view table) {
   const store::Table* const stored = store_.find_table(table);
   tables_[table] = {.stored = nullptr,
+                    .is_ordered = is_ordered(table),
                     .written = {},
                     .keys = stored == nullptr ? 0 : -static_cast<int64_t>(store_.size(*stored)),
                     .name_bytes = 0,

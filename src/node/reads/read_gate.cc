@@ -1,6 +1,7 @@
 #include "node/reads/read_gate.h"
 
 #include "lease/follower_lease.h"
+#include "store/hash.h"
 
 namespace ram::node {
 
@@ -8,6 +9,11 @@ ReadGate::ReadGate()
     : lease_end_(lease::kNoLease.time_since_epoch().count()),
       table_(std::make_unique<std::array<std::atomic<uint64_t>, kCells>>()),
       cells_(*table_) {}
+
+// The seed is constant: names that share a cell only wait for each other's writes.
+size_t ReadGate::cell_of_table(std::string_view name) {
+  return store::hash_of(name, 0) % kTableCells;
+}
 
 size_t ReadGate::stripe() {
   static std::atomic<size_t> threads{0};
@@ -35,6 +41,7 @@ void ReadGate::lower_to(LogIndex last) {
     }
   };
   for (std::atomic<uint64_t>& cell : cells_) lower(cell);
+  for (std::atomic<uint64_t>& cell : table_cells_) lower(cell);
   lower(all_);
   lower(newest_);
 }

@@ -15,7 +15,7 @@
 //
 // Keys are noted by hash, in cells that are never cleared: a cell names the last entry that touches
 // any of its keys, so keys that share a cell only wait longer, and what was noted stays right
-// whatever becomes visible meanwhile.
+// whatever becomes visible meanwhile. Tables have cells of their own, for reads that name no keys.
 //
 // The loop writes, any thread reads.
 #pragma once
@@ -26,6 +26,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <string_view>
 
 #include "base/clock.h"
 #include "base/ids.h"
@@ -51,6 +52,12 @@ class ReadGate {
                              all_.load(std::memory_order_acquire)));
   }
   void prefetch(uint64_t key_hash) const { __builtin_prefetch(&cells_[cell_of(key_hash)]); }
+  // The last entry that touches any key of the table.
+  LogIndex pending_of_table(std::string_view name) const {
+    // acquire: applied() is read after them.
+    return LogIndex(std::max(table_cells_[cell_of_table(name)].load(std::memory_order_acquire),
+                             all_.load(std::memory_order_acquire)));
+  }
   // The last entry that touches anything.
   LogIndex pending_of_all() const { return LogIndex(newest_.load(std::memory_order_acquire)); }
   LogIndex applied() const {
@@ -77,6 +84,9 @@ class ReadGate {
     cells_[cell_of(key_hash)].store(index.value, std::memory_order_release);
     newest_.store(index.value, std::memory_order_release);
   }
+  void touch_table(std::string_view name, LogIndex index) {
+    table_cells_[cell_of_table(name)].store(index.value, std::memory_order_release);
+  }
   void touch_all(LogIndex index) {
     all_.store(index.value, std::memory_order_release);
     newest_.store(index.value, std::memory_order_release);
@@ -100,10 +110,12 @@ class ReadGate {
 
  private:
   static constexpr size_t kCells = 16'384;
+  static constexpr size_t kTableCells = 256;
   static constexpr size_t kLine = 128;  // no false sharing, adjacent-line prefetch included
 
   // Bits that the hash index does not choose its buckets by.
   static size_t cell_of(uint64_t key_hash) { return (key_hash >> 40) % kCells; }
+  static size_t cell_of_table(std::string_view name);
 
   static constexpr size_t kStripes = 32;
   struct alignas(kLine) Stripe {
@@ -118,6 +130,7 @@ class ReadGate {
   ClusterId cluster_;
   std::unique_ptr<std::array<std::atomic<uint64_t>, kCells>> table_;
   std::array<std::atomic<uint64_t>, kCells>& cells_;
+  alignas(kLine) std::array<std::atomic<uint64_t>, kTableCells> table_cells_{};
   mutable std::array<Stripe, kStripes> counts_;
 };
 

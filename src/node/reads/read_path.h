@@ -4,7 +4,7 @@
 //
 //   LocalRead read(gate);                      // takes the lease
 //   if (!read.holds(clock.now())) ...          // no lease: ask the leader (NodeCore::fence)
-//   read.touches(store.key(key).hash);         // for each key, or touches_all()
+//   read.touches(store.key(key).hash);         // for each key, or touches_table(), touches_all()
 //   if (!read.ready()) ...                     // a key waits: NodeCore::wait_applied(wait_for())
 //   store::Reading reading(slot);              // everything from here
 //
@@ -15,6 +15,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <string_view>
 
 #include "base/clock.h"
 #include "base/ids.h"
@@ -29,6 +30,9 @@ class LocalRead {
   // `now` was read from the clock since; not a cached time.
   bool holds(Instant now) const { return now < lease_end_; }
   void touches(uint64_t key_hash) { wait_for_ = std::max(wait_for_, gate_.pending(key_hash)); }
+  void touches_table(std::string_view name) {
+    wait_for_ = std::max(wait_for_, gate_.pending_of_table(name));
+  }
   void touches_all() { wait_for_ = std::max(wait_for_, gate_.pending_of_all()); }
   // The entry that must be visible first.
   LogIndex wait_for() const { return wait_for_; }

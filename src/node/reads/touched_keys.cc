@@ -1,6 +1,10 @@
 #include "node/reads/touched_keys.h"
 
+#include <optional>
+#include <string_view>
+
 #include "machine/record.h"
+#include "store/same_bytes.h"
 #include "value/operation.h"
 #include "value/operation_table.h"
 
@@ -17,10 +21,14 @@ void TouchedKeys::note(const consensus::EntryLog& log, LogIndex from, const stor
 bool TouchedKeys::note(LogIndex index, const consensus::LogEntry& entry,
                        const store::Store& store) {
   if (entry.kind != consensus::EntryKind::kRecord) return true;
+  std::optional<std::string_view> last_table;
   const bool good =
       machine::for_each_change(entry.payload.view(), [&](const value::Operation& operation) {
         if (value::names_key(operation.kind)) {
           gate_.touch(store.key(operation.key).hash, index);
+          if (last_table && store::same_bytes(operation.table, *last_table)) return;
+          last_table = operation.table;
+          if (!faults_.notable) gate_.touch_table(operation.table, index);
         } else if (!faults_.noclear) {
           gate_.touch_all(index);
         }

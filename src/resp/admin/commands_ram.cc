@@ -3,6 +3,7 @@
 //
 // Field names are a contract with programs: add, never rename.
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -18,6 +19,7 @@
 #include "resp/session/connection.h"
 #include "resp/session/every_front.h"
 #include "resp/session/front.h"
+#include "value/ordered_tables.h"
 
 namespace ram::resp {
 namespace {
@@ -59,12 +61,27 @@ void write_digest(const Digest& now, Reply& reply) {
   reply.field("digest", now.digest);
 }
 
-void write_tables(const std::vector<TableInfo>& all, Reply& reply) {
+// Ordered tables are listed even if they have no keys.
+void write_tables(const std::vector<TableInfo>& with_keys, const Moment& now, Reply& reply) {
+  struct Listed {
+    uint64_t size = 0;
+    bool is_ordered = false;
+  };
+  std::map<std::string_view, Listed> all;
+  for (const TableInfo& table : with_keys) all[table.name].size = table.size;
+  constexpr size_t kNamesPerScan = 1'024;
+  const auto note = [&all](std::string_view name, const View&) { all[name].is_ordered = true; };
+  uint64_t cursor = 0;
+  do {
+    cursor = now.scan_all(value::kKeyOrdersTable, cursor, kNamesPerScan, note);
+  } while (cursor != 0);
+
   reply.array(all.size());
-  for (const TableInfo& table : all) {
-    reply.map(2);
-    reply.field("name", table.name);
+  for (const auto& [name, table] : all) {
+    reply.map(table.is_ordered ? 3 : 2);
+    reply.field("name", name);
     reply.field("size", table.size);
+    if (table.is_ordered) reply.field("ordered", uint64_t{1});
   }
 }
 
@@ -88,7 +105,10 @@ void digest(ControlCall& call, Reply&) {
 }
 
 void tables(ControlCall& call, Reply&) {
-  call.node().tables(answer_with(call.later(), write_tables));
+  call.node().tables(answer_with(
+      call.later(), [node = &call.node()](const std::vector<TableInfo>& with_keys, Reply& reply) {
+        write_tables(with_keys, node->moment(), reply);
+      }));
 }
 
 void getrev(ReadCall& call, Reply& reply) {
@@ -225,8 +245,10 @@ const Command kRows[] = {
     row("ram.status", "", 1, kAlways | kFast, {}, "O(1)", "The state and metrics of this node.",
         "map: the metrics that have a RAM.STATUS name (docs/reference/metrics.md)", status),
     row("ram.tables", "", 1, kAlways | kAllTables, {}, "O(n), n: tables",
-        "All tables and their numbers of keys, as this node has them now.",
-        "array of maps: name size", tables),
+        "All tables that have keys or are ordered, and their numbers of keys, as this node has "
+        "them "
+        "now.",
+        "array of maps: name size. An ordered table also has `ordered`, which is 1", tables),
 };
 
 }  // namespace ram_family

@@ -9,6 +9,7 @@
 #include "ram/attempt.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/key_type.h"
+#include "resp/data/row_source.h"
 #include "resp/data/scan_args.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
@@ -49,13 +50,27 @@ void type(ReadCall& call, Reply& reply) {
   reply.simple(type_name(call.find(call.words[1])));
 }
 
+// The range of the keys that can match `pattern`. Nothing: all keys have to be examined.
+std::optional<KeyRange> range_of_pattern(const ReadCall& call, std::string_view pattern) {
+  const std::string_view prefix = pattern.substr(0, pattern.find_first_of("*?[\\"));
+  if (prefix.empty() || !call.moment->is_ordered(call.table)) return std::nullopt;
+  return KeyRange().with_prefix(prefix);
+}
+
 void keys(ReadCall& call, Reply& reply) {
   const auto if_matching = [pattern = call.words[1]](Reply& out, std::string_view key) {
     if (!glob_match(pattern, key)) return false;
     out.bulk(key);
     return true;
   };
-  stream(call, reply, each_key_in_table(call), if_matching, array_of_count, "use SCAN");
+  const std::optional<KeyRange> range = range_of_pattern(call, call.words[1]);
+  if (!range) {
+    return stream(call, reply, each_key_in_table(call), if_matching, array_of_count, "use SCAN");
+  }
+  stream(
+      call, reply, each_row(call, *range, {.keys_only = true}),
+      [&](Reply& out, const RangeRow& row) { return if_matching(out, row.key); }, array_of_count,
+      "use RAM.RANGE with LIMIT");
 }
 
 // A snapshot has no count of its own. If the table has changed since, the keys are counted.
@@ -93,14 +108,25 @@ void scan(ReadCall& call, Reply& reply) {
   std::string encoded;
   Reply found(encoded, reply.version());
   size_t count = 0;
-  const uint64_t next =
-      call.moment->scan_all(call.table, *cursor, std::min(options.count, call.keys_per_turn),
-                            [&](std::string_view key, const View& view) {
-                              if (type && !is_word(*type, type_name(view))) return;
-                              if (options.match && !glob_match(*options.match, key)) return;
-                              found.bulk(key);
-                              ++count;
-                            });
+  const auto add = [&](std::string_view key, const View& view) {
+    if (type && !is_word(*type, type_name(view))) return;
+    if (options.match && !glob_match(*options.match, key)) return;
+    found.bulk(key);
+    ++count;
+  };
+  // A cursor cannot name a key, so a range helps only if one call returns all of it.
+  constexpr uint64_t kRowsInOneCallMax = 1'000;
+  const std::optional<KeyRange> range =
+      *cursor == 0 ? range_of_pattern(call, options.match.value_or("")) : std::nullopt;
+  uint64_t next = 0;
+  if (range && *call.moment->count(call.table, *range) <= kRowsInOneCallMax) {
+    for (const RangeRow& row : call.moment->range(call.table, *range, {.keys_only = !type})) {
+      add(row.key, row.value);
+    }
+  } else {
+    const size_t most = std::min(options.count, call.keys_per_turn);
+    next = call.moment->scan_all(call.table, *cursor, most, add);
+  }
   reply.array(2);
   reply.bulk(std::to_string(next));
   reply.array(count);
@@ -142,7 +168,9 @@ const Command kRows[] = {
         "OK", flush<false>)
         .also_in("dangerous"),
     row("keys", "pattern", 2, kReadonly | kSolo, {}, "O(n), n: keys of the table",
-        "All keys that match a pattern, from one snapshot. Use SCAN for large tables.",
+        "All keys that match a pattern, from one snapshot. Use SCAN for large tables. In an "
+        "ordered "
+        "table, a pattern that begins with plain characters costs only the keys with that prefix.",
         "array of bulks", keys)
         .also_in("dangerous"),
     row("randomkey", "", 1, kReadonly | kSolo, {}, "O(1)", "A random key of the table.",
@@ -151,7 +179,8 @@ const Command kRows[] = {
         "O(count)",
         "Returns some keys of the table and the next cursor. Start with cursor 0, and stop when "
         "the cursor is 0 again. A key that exists during the whole scan is returned at least once. "
-        "COUNT is a hint, and is capped at a few thousand.",
+        "COUNT is a hint, and is capped at a few thousand. In an ordered table, the first call "
+        "returns all matches if the pattern begins with a prefix that at most 1,000 keys have.",
         "array: the cursor as a bulk, an array of bulks", scan),
     row("touch", "key [key ...]", -2, kReadonly | kFast, all_keys(use::kMetadata), "O(n), n: keys",
         "The same as EXISTS. Ram does not record when a key was last read.", "integer", exists,

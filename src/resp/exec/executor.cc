@@ -270,7 +270,7 @@ AttemptRun::End Executor::run_commands(Budget budget, Instant slice_end, bool& n
   UpdateCall call{.attempt = *attempt_,
                   .clock = context_.clock,
                   .names_events = context_.names_events,
-                  .looked = context_.reports_misses ? &looked_ : nullptr,
+                  .looked = context_.reports_misses || context_.tracks_rows ? &looked_ : nullptr,
                   .user = context_.user,
                   .is_on_loop = true};
   const size_t bytes_before = run_->bytes();

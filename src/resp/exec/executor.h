@@ -76,6 +76,7 @@ class Executor {
     const Owner* owner;  // null unless a command has kOwns
     bool names_events;   // as in WriteCall
     bool reports_misses;
+    bool tracks_rows;  // the client caches, and a command reads a range
     AttemptLimits limits;
     Instant deadline;
   };

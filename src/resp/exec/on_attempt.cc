@@ -60,10 +60,13 @@ bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimit
                      .progress = &progress,
                      .reply_bytes_max = limits.reply_bytes_max,
                      .keys_per_turn = limits.keys_per_turn,
-                     .turn_bytes_max = limits.turn_bytes_max};
+                     .turn_bytes_max = limits.turn_bytes_max,
+                     .tracks_rows = call.looked != nullptr};
     run_read(command, reading, reply);
     if (reading.is_paused) return false;
-    if (call.looked != nullptr) note_looks(command, reading, *call.looked);
+    if (call.looked == nullptr) return true;
+    note_looks(command, reading, *call.looked);
+    for (Looked& row : std::exchange(progress.rows, {})) call.looked->push_back(std::move(row));
     return true;
   }
   Batch batch;

@@ -24,9 +24,8 @@ namespace {
 
 // Others have their turn then.
 constexpr size_t kToldAtOnce = 1'024;
-// A client with more pending invalidations, or more keys read at once, must drop its whole cache.
+// A client with more pending invalidations must drop its whole cache.
 constexpr size_t kLateMax = 1'024;
-constexpr size_t kKnownMax = 10'000;
 
 std::shared_ptr<Invalidation> everything() {
   auto all = std::make_shared<Invalidation>();
@@ -128,7 +127,7 @@ void Tracking::note(Subscriber& subscriber, const Command& command, Words words,
 }
 
 void Tracking::follow(Subscriber& subscriber, std::span<const Looked> known) {
-  if (known.size() > kKnownMax) return tell(subscriber, everything());
+  if (known.size() > kTrackedLooksMax) return tell(subscriber, everything());
   for (const Looked& each : known) keys_->note(each.table, each.key, subscriber.state().id);
   // After that, so that no change is between the two.
   const Moment now = node_.moment();

@@ -21,12 +21,13 @@ DumpText::DumpText(const Head& head) : version_(head.has_more_than_strings ? 2 :
   if (head.omits_users) append(TwoWords{"ECHO", kDumpWithoutUsers});
 }
 
-void DumpText::table(std::string_view name, bool is_ordered) {
+void DumpText::declare_ordered(std::string_view table) {
+  RAM_CHECK(version_ > 1);
+  append(std::array<std::string_view, 3>{"RAM.CREATE", table, "ORDERED"});
+}
+
+void DumpText::table(std::string_view name) {
   table_ = name;
-  if (is_ordered) {
-    RAM_CHECK(version_ > 1);
-    append(std::array<std::string_view, 3>{"RAM.CREATE", name, "ORDERED"});
-  }
   if (is_redis_table(name)) append(TwoWords{"SELECT", name});
 }
 

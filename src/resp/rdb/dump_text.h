@@ -28,8 +28,10 @@ class DumpText final : private rdb::CommandSink {
   DumpText(const DumpText&) = delete;
   DumpText& operator=(const DumpText&) = delete;
 
+  // Before the first table().
+  void declare_ordered(std::string_view table);
   // The keys that follow are in this table.
-  void table(std::string_view name, bool is_ordered = false);
+  void table(std::string_view name);
   void string(std::string_view key, std::string_view value, Deadline deadline);
   // The result takes the elements, until end_collection().
   rdb::ElementSink& begin_collection(std::string_view key);

@@ -71,13 +71,17 @@ access::Verdict AccessRequest::check_one(const access::Rights& rights, const Com
   request.all_keys = command.has(kReadsAllKeys) || needs.reads_all_keys;
   keys_.clear();
   if (rights.depend_on_keys()) {
-    for_each_named_key(command, words, [&](string_view key, KeyUse widest) {
+    const auto add = [&](string_view key, KeyUse widest, bool is_prefix) {
       const KeyUse how = needs.key_use.value_or(widest);
       keys_.push_back({.key = key,
                        .reads = (how & use::kAccess) != 0,
                        .writes = (how & (use::kUpdate | use::kInsert | use::kDelete)) != 0,
-                       .is_prefix = needs.keys_are_prefixes});
+                       .is_prefix = is_prefix});
+    };
+    for_each_named_key(command, words, [&](string_view key, KeyUse widest) {
+      add(key, widest, needs.keys_are_prefixes);
     });
+    if (needs.key_prefix) add(*needs.key_prefix, use::kModify, /*is_prefix=*/true);
   }
   request.keys = keys_;
   request.channels = needs.channels;

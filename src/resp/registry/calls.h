@@ -73,6 +73,9 @@ struct Looked {
   std::optional<uint64_t> revision;  // of its last change; empty if the key was absent
 };
 
+// A client that caches is told to forget everything after a read of more keys than this.
+inline constexpr size_t kTrackedLooksMax = 10'000;
+
 // The state of a read that takes several turns (stream.h).
 struct Progress {
   uint64_t position = 0;
@@ -82,6 +85,7 @@ struct Progress {
   std::vector<std::string> pieces;
   size_t bytes = 0;             // of the pieces
   std::shared_ptr<void> state;  // whatever else the handler keeps between its turns
+  std::vector<Looked> rows;     // see ReadCall::note_row()
 };
 
 // What a Read needs of each of its keys. In a MULTI that writes, the log entry captures just that,
@@ -125,6 +129,7 @@ struct ReadCall {
   size_t reply_bytes_max = SIZE_MAX;
   size_t keys_per_turn = SIZE_MAX;
   size_t turn_bytes_max = SIZE_MAX;
+  bool tracks_rows = false;  // for note_row(); requires `progress`
   // Set by stream(): nothing was written, and the handler must be called again in a later turn,
   // with a `progress` and a `moment` that stay the same from then on.
   bool is_paused = false;
@@ -148,6 +153,13 @@ struct ReadCall {
     return Found{.value = found.string(), .revision = found.revision(), .ends = found.has_ttl()};
   }
   void count_lookup(bool is_hit) const { ++(is_hit ? lookups.hits : lookups.misses); }
+
+  // For a key whose value is in the reply although the request does not name it. A client that
+  // caches is then told when it changes.
+  void note_row(std::string_view key, uint64_t revision) const {
+    if (!tracks_rows || progress->rows.size() > kTrackedLooksMax) return;
+    progress->rows.push_back({std::string(table), std::string(key), revision});
+  }
 
   // These count nothing, and accept every kind.
   View find(std::string_view key) const {

@@ -53,7 +53,7 @@ enum Flag : uint32_t {
   // Where and when it runs.
   kSolo = 1U << 9U,         // does not overlap with other commands of its connection
   kContainer = 1U << 10U,   // has subcommands
-  kUnqueued = 1U << 11U,    // runs at once after MULTI, instead of being queued
+  kUnqueued = 1U << 11U,    // is not queued after MULTI: it runs at once, or a write is refused
   kAsksOthers = 1U << 12U,  // a Control command that needs other nodes, as reads and writes do
   kListening = 1U << 13U,   // allowed for a RESP2 client that has subscriptions
   kInScripts = 1U << 14U,   // a Control command that scripts may call; see ControlCall
@@ -97,7 +97,9 @@ enum class Group : uint8_t {
 struct AccessNeeds {
   std::optional<KeyUse> key_use;  // replaces a use that has use::kVariable
   bool keys_are_prefixes = false;
-  bool reads_all_keys = false;                        // it reads keys that its words do not name
+  bool reads_all_keys = false;  // it reads keys that its words do not name
+  std::optional<std::string_view>
+      key_prefix;  // it uses any key with this prefix, as `key_use` says
   std::optional<std::string_view> destination_table;  // a second table that it writes to
   Words channels;
   bool channels_are_patterns = false;

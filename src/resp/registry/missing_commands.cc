@@ -24,8 +24,7 @@ constexpr MissingCommands kMissing[] = {
               "PFDEBUG PFSELFTEST "
               "GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO "
               "GEORADIUS_RO GEOSEARCH GEOSEARCHSTORE"},
-    {.why = "(not supported by ram yet)",
-     .names = "DEBUG LOLWUT MONITOR RAM.CREATE RAM.RANGE"},
+    {.why = "(not supported by ram yet)", .names = "DEBUG LOLWUT MONITOR"},
     {.why = "(not supported by ram: nodes can leave and leadership can move while clients write)",
      .names = "CLIENT|PAUSE CLIENT|UNPAUSE"},
     {.why = "(not supported by ram: users are replicated with the data)",

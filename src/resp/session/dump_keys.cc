@@ -12,6 +12,7 @@
 #include "ram/detail.h"
 #include "resp/protocol/dump_format.h"
 #include "value/function_tables.h"
+#include "value/ordered_tables.h"
 #include "value/owned_rows.h"
 
 namespace ram::resp {
@@ -23,10 +24,12 @@ constexpr size_t kDumpVisitsMax = 8;
 constexpr size_t kDumpStepsPerVisit = 64;
 constexpr size_t kDumpKeysPerStep = 16;
 
-// The lists of ephemeral keys; "0" and the others that Redis has too; the rest; functions; users.
+// The lists of ephemeral keys and of ordered tables; "0" and the others that Redis has too; the
+// rest; functions; users.
 auto place_in_dump(const std::string& table) {
-  return std::tuple(!value::is_owned_table(table), table == access::kUsersTable,
-                    is_system_table(table), !is_redis_table(table), std::string_view(table));
+  return std::tuple(!value::is_owned_table(table), table != value::kKeyOrdersTable,
+                    table == access::kUsersTable, is_system_table(table), !is_redis_table(table),
+                    std::string_view(table));
 }
 
 }  // namespace
@@ -35,12 +38,13 @@ struct DumpKeys::Shared {
   void choose_tables(value::FrozenKeys& frozen, bool with_users) {
     std::vector<std::string> tables = frozen.tables();
     const auto has = [&](std::string_view name) { return std::ranges::count(tables, name) > 0; };
-    fetched.has_more_than_strings = frozen.has_collections() || has(value::kLibrariesTable);
+    fetched.has_more_than_strings =
+        frozen.has_collections() || has(value::kLibrariesTable) || has(value::kKeyOrdersTable);
     fetched.has_users = has(access::kUsersTable);
     std::erase_if(tables, [&](std::string_view name) {
       if (name == access::kUsersTable) return !with_users;
       return is_system_table(name) && name != value::kLibrariesTable &&
-             !value::is_owned_table(name);
+             name != value::kKeyOrdersTable && !value::is_owned_table(name);
     });
     std::ranges::sort(tables, {}, place_in_dump);
     frozen.choose(tables);

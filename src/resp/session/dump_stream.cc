@@ -12,6 +12,7 @@
 #include "resp/rdb/view_export.h"
 #include "resp/session/dump_keys.h"
 #include "value/function_tables.h"
+#include "value/ordered_tables.h"
 #include "value/owned_rows.h"
 #include "value/views.h"
 
@@ -74,6 +75,8 @@ class DumpStream::Running {
     if (value::is_owned_table(row.table)) {
       Revision& newest = ephemeral_[row.key];
       newest = std::max(newest, row.revision);
+    } else if (row.table == value::kKeyOrdersTable) {
+      text.declare_ordered(row.key);
     } else if (row.table == value::kLibrariesTable) {
       text.function_library(row.bytes());
     } else if (row.table == access::kUsersTable) {

@@ -1,5 +1,6 @@
 #include "resp/session/execution.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "resp/exec/script_runner.h"
@@ -10,6 +11,15 @@
 #include "resp/session/front.h"
 
 namespace ram::resp {
+namespace {
+
+bool reads_a_range(const Transaction& transaction) {
+  return std::ranges::any_of(transaction.commands, [](const Deferred& one) {
+    return one.command().has(kReadonly) && one.command().needs(one.words()).key_prefix;
+  });
+}
+
+}  // namespace
 
 Execution::Execution(Front& front, Connection& connection,
                      const std::shared_ptr<Transaction>& transaction, Options options)
@@ -17,6 +27,7 @@ Execution::Execution(Front& front, Connection& connection,
       connection_(connection),
       options_(std::move(options)),
       deadline_(front.clock().now() + front.options().patience()),
+      tracks_rows_(options_.is_tracked && reads_a_range(*transaction)),
       executor_(*this, context(), transaction) {
   // Spares a first try that would fail on the stamps of absent keys.
   if (!transaction->watches.empty()) renew_watches(*transaction);
@@ -45,6 +56,7 @@ Executor::Context Execution::context() const {
           .owner = options_.owner.get(),
           .names_events = events.any(),
           .reports_misses = events.have_misses(),
+          .tracks_rows = tracks_rows_,
           .limits = {.reply_bytes_max = limits.reply_bytes_max,
                      .keys_per_turn = limits.keys_per_turn,
                      .turn_bytes_max = limits.turn_bytes_max},
@@ -117,7 +129,9 @@ void Execution::yield() {
 
 void Execution::note_reads(const Lookups& lookups, std::span<const Looked> looked) {
   front_.stats().lookups += lookups;
-  if (!looked.empty()) front_.note_misses(looked);
+  if (looked.empty()) return;
+  front_.note_misses(looked);
+  if (tracks_rows_) front_.tracking().follow(connection_, looked);
 }
 
 bool Execution::renew_watches(Transaction& transaction) {

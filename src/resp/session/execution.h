@@ -54,6 +54,7 @@ class Execution final : private ExecutorPort {
   Connection& connection_;
   const Options options_;
   const Instant deadline_;
+  const bool tracks_rows_;  // as in Executor::Context
   // The open request, if any.
   std::optional<uint32_t> call_;
   uint64_t fence_ = 0;

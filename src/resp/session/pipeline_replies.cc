@@ -127,7 +127,8 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
                 .progress = own_moment ? &state.progress : nullptr,
                 .reply_bytes_max = front_.options().reply_bytes_max,
                 .keys_per_turn = front_.options().keys_per_turn,
-                .turn_bytes_max = front_.options().turn_bytes_max};
+                .turn_bytes_max = front_.options().turn_bytes_max,
+                .tracks_rows = read.is_tracked};
   const size_t before = output_.tail().size();
   const bool answered = reply([&](Reply& to) {
     run_read(*read.command, call, to);
@@ -144,9 +145,11 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
     note_looks(*read.command, call, looked);
     front_.note_misses(looked);
   }
-  // Nothing was written if the client wants no replies.
-  if (own_moment && !state.progress.pieces.empty() && output_.tail().size() > before) {
-    output_.append_pieces(state.progress);
+  if (own_moment) {
+    Progress& progress = state.progress;
+    // Nothing was written if the client wants no replies.
+    if (!progress.pieces.empty() && output_.tail().size() > before) output_.append_pieces(progress);
+    if (!progress.rows.empty()) front_.tracking().follow(connection_, progress.rows);
   }
   slow_.reset();
   return true;

@@ -19,7 +19,7 @@ namespace {
 
 bool may_read_now(const Node& node, const Client& client, const Command& command, Words words) {
   const ReadOptions options{.reads = client.reads, .timeout = std::nullopt};
-  if (!command.keys.any()) return node.may_read_all(options);
+  if (!command.keys.any()) return node.may_read_table(client.table, options);
   if (command.keys.first == command.keys.last && !command.keys.are_scattered) {
     return node.may_read(client.table, words[static_cast<size_t>(command.keys.first)], options);
   }
@@ -143,7 +143,10 @@ bool Pipeline::dispatch() {
   if (!command->has(kLoading) && !front_.server().serves()) {
     return reject("LOADING waiting for " + std::string(kBootstrappingFromDump));
   }
-  if (client_.in_multi() && !command->has(kUnqueued)) return defer(*command, words);
+  if (client_.in_multi()) {
+    if (!command->has(kUnqueued)) return defer(*command, words);
+    if (command->has(kWrite)) return reject("ERR Command not allowed inside a transaction");
+  }
 
   struct Run {
     Pipeline& self;

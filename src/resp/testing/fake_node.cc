@@ -150,6 +150,9 @@ bool Node::may_read(std::string_view, std::span<const std::string_view>,
                     ReadOptions options) const {
   return may_read_all(options) || (options.reads == Reads::kLocal && inside_->fake.key_lease);
 }
+bool Node::may_read_table(std::string_view, ReadOptions options) const {
+  return may_read_all(options);
+}
 bool Node::may_read_all(ReadOptions options) const {
   return may_read({}, std::string_view(), options);
 }

@@ -1,0 +1,133 @@
+// Ranges of ordered tables in a Moment, or in the Attempt that it is.
+#include <algorithm>
+#include <array>
+#include <span>
+#include <utility>
+
+#include "api/moment_inside.h"
+#include "machine/key_order.h"
+#include "ram/attempt.h"
+#include "ram/moment.h"
+#include "ram/range_cursor.h"
+#include "value/views.h"
+
+namespace ram {
+namespace {
+
+// Their lookups wait for memory together.
+constexpr size_t kRowsAtOnce = 64;
+
+Status table_is_not_ordered() {
+  return Status::invalid(
+      "the table is not ordered; declare it with Node::create_table() before its first write");
+}
+
+machine::KeyBounds bounds_of(const KeyRange& keys) {
+  return {.lower = keys.lower(), .upper = keys.upper()};
+}
+
+Result<std::optional<RangeRow>> first_row_of(const Moment& moment, std::string_view table,
+                                             KeyRange keys, Direction direction) {
+  RangeCursor rows = moment.range(table, std::move(keys), {.direction = direction, .limit = 1});
+  if (!rows.status().ok()) return rows.status();
+  return rows.begin() == rows.end() ? std::nullopt : std::optional(*rows.begin());
+}
+
+}  // namespace
+
+RangeCursor::RangeCursor(const Moment& moment, std::string_view table, KeyRange keys,
+                         RangeOptions options)
+    : moment_(&moment), table_(table), rest_(std::move(keys)), options_(options) {
+  if (options.limit == 0 && !moment.is_ordered(table)) status_ = table_is_not_ordered();
+  read_more();
+}
+
+void RangeCursor::read_more() {
+  rows_.clear();
+  next_ = 0;
+  if (options_.limit == 0) return;
+  const Moment::Inside& inside = Moment::Inside::of(*moment_);
+  // An attempt must not read ahead: it guards what it reads, and may still edit the later rows.
+  const uint64_t wanted = inside.attempt != nullptr ? 1 : std::min(options_.limit, kRowsAtOnce);
+  rows_.reserve(wanted);
+  if (inside.attempt != nullptr) {
+    const auto add = [&](std::string_view key, const value::Cell& cell) {
+      rows_.push_back({key, options_.keys_only ? View() : value::Views::of(cell)});
+      value::Views::keep_copies_in(rows_.back().value, inside.copies);
+      return false;
+    };
+    if (!inside.attempt->range(table_, bounds_of(rest_), options_.direction, add)) {
+      status_ = table_is_not_ordered();
+    }
+  } else if (const auto order = machine::KeyOrder::of(*inside.reading, table_)) {
+    std::array<std::string_view, kRowsAtOnce> storage;
+    size_t count = 0;
+    order->for_each(bounds_of(rest_), options_.direction, [&](std::string_view key) {
+      storage[count++] = key;
+      return count < wanted;
+    });
+    const std::span<const std::string_view> keys(storage.data(), count);
+    if (!options_.keys_only) moment_->prefetch(table_, keys);
+    for (const std::string_view key : keys) {
+      rows_.push_back({key, options_.keys_only ? View() : moment_->find(table_, key)});
+    }
+  } else {
+    status_ = table_is_not_ordered();
+  }
+  options_.limit = rows_.size() < wanted ? 0 : options_.limit - wanted;
+  if (options_.limit > 0) rest_.beyond(rows_.back().key, options_.direction);
+}
+
+bool Moment::is_ordered(std::string_view table) const {
+  const Inside& inside = Inside::of(*this);
+  if (inside.attempt != nullptr) return inside.attempt->is_ordered(table);
+  return machine::KeyOrder::of(*inside.reading, table).has_value();
+}
+
+RangeCursor Moment::range(std::string_view table, KeyRange keys, RangeOptions options) const& {
+  return {*this, table, std::move(keys), options};
+}
+
+Result<uint64_t> Moment::count(std::string_view table, const KeyRange& keys) const {
+  const Inside& inside = Inside::of(*this);
+  if (inside.attempt != nullptr) {
+    if (const auto count = inside.attempt->count(table, bounds_of(keys))) return *count;
+  } else if (const auto order = machine::KeyOrder::of(*inside.reading, table)) {
+    return order->count(bounds_of(keys));
+  }
+  return table_is_not_ordered();
+}
+
+Result<std::optional<RangeRow>> Moment::first(std::string_view table) const {
+  return first_row_of(*this, table, KeyRange(), Direction::kForward);
+}
+Result<std::optional<RangeRow>> Moment::last(std::string_view table) const {
+  return first_row_of(*this, table, KeyRange(), Direction::kBackward);
+}
+Result<std::optional<RangeRow>> Moment::next(std::string_view table, std::string_view key) const {
+  return first_row_of(*this, table, KeyRange().after(key), Direction::kForward);
+}
+Result<std::optional<RangeRow>> Moment::previous(std::string_view table,
+                                                 std::string_view key) const {
+  return first_row_of(*this, table, KeyRange().before(key), Direction::kBackward);
+}
+
+Result<uint64_t> Attempt::erase_range(std::string_view table, KeyRange keys, uint64_t limit) {
+  RangeCursor rows = range(table, std::move(keys),
+                           {.limit = std::min(limit, kErasedRowsMax + 1), .keys_only = true});
+  if (!rows.status().ok()) return rows.status();
+  Batch erases;
+  for (const RangeRow& row : rows) erases.erase(table, row.key);
+  const uint64_t count = erases.edits();
+  if (count > kErasedRowsMax) {
+    return Status::invalid("the range has more than " + std::to_string(kErasedRowsMax) +
+                           " rows, the most that one call erases; nothing was erased; pass a "
+                           "limit, and repeat the call until it returns 0");
+  }
+  if (count == 0) return count;
+  const Result<BatchResult> done = apply(std::move(erases));
+  if (!done.ok()) return done.status();
+  return count;
+}
+
+}  // namespace ram

@@ -1,0 +1,172 @@
+// Ordered tables through the public interface: on a Table, in a Moment and in a transaction.
+
+#include <gtest/gtest.h>
+
+#include <future>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "ram/ram.h"
+#include "tests/api/test_cluster.h"
+
+namespace ram {
+namespace {
+
+class OrderedTable : public ::testing::Test {
+ protected:
+  using Keys = std::vector<std::string>;
+
+  template <class Rows>
+  static Keys keys_of(Rows&& rows) {
+    Keys keys;
+    for (const auto& row : rows) keys.emplace_back(row.key);
+    return keys;
+  }
+  // Calls `start` with a callback, and waits for its result.
+  template <class T, class Start>
+  static T called_back(Start start) {
+    std::promise<Result<T>> result;
+    start([&result](Result<T> value) { result.set_value(std::move(value)); });
+    return *result.get_future().get();
+  }
+  void fill(const Keys& keys) {
+    Batch batch;
+    for (const std::string& key : keys) batch.put(table_, key, "of " + key);
+    ASSERT_TRUE(node_.commit(std::move(batch)).ok());
+  }
+  static Keys numbers(int count) {
+    Keys keys;
+    for (int i = 0; i < count; ++i) keys.push_back(std::to_string(100'000 + i));
+    return keys;
+  }
+
+  testing::TestCluster cluster_{1};
+  Node& node_ = cluster_[0];
+  Table table_ = *node_.create_table("t", {.ordered = true});
+};
+
+TEST_F(OrderedTable, IsWalkedInBothDirections) {
+  EXPECT_FALSE(table_.first()->has_value());
+  fill({"b", "", "\xff", "a"});
+  EXPECT_EQ((*table_.first())->key, "");
+  EXPECT_EQ((*table_.last())->value, "of \xff");
+  EXPECT_EQ((*table_.next(""))->key, "a");
+  EXPECT_EQ((*table_.previous("az"))->revision, (*table_.fetch("a"))->revision);
+  EXPECT_FALSE(table_.next("\xff")->has_value());
+  EXPECT_FALSE(table_.previous("")->has_value());
+
+  const Moment moment = node_.moment();
+  ASSERT_TRUE(table_.clear().ok());
+  EXPECT_EQ((*moment.first(table_))->key, "");
+  EXPECT_EQ((*moment.last(table_))->key, "\xff");
+  EXPECT_EQ((*moment.next(table_, "a"))->value.string(), "of b");
+  EXPECT_EQ((*moment.previous(table_, "b"))->key, "a");
+}
+
+TEST_F(OrderedTable, BoundsAndPrefixesNarrowARange) {
+  fill({"a", "a\xff", "a\xff\xff", "b", "c", "\xff", "\xff\xff"});
+  const auto keys_in = [this](const KeyRange& range) {
+    Keys keys = keys_of(*table_.range(range));
+    EXPECT_EQ(*table_.count(range), keys.size());
+    return keys;
+  };
+  EXPECT_EQ(keys_in(KeyRange().after("a\xff").up_to("b")), (Keys{"a\xff\xff", "b"}));
+  EXPECT_EQ(keys_in(KeyRange().from("b").before("c")), Keys{"b"});
+  EXPECT_EQ(keys_in(KeyRange().with_prefix("a\xff")), (Keys{"a\xff", "a\xff\xff"}));
+  EXPECT_EQ(keys_in(KeyRange().with_prefix("\xff").after("\xff")), Keys{"\xff\xff"});
+  EXPECT_EQ(keys_in(KeyRange().from("c").before("b")), Keys{});
+  EXPECT_EQ(keys_in(KeyRange().before("")), Keys{});
+  EXPECT_EQ(table_.snapshot("a").size(), 3U);
+}
+
+TEST_F(OrderedTable, ACursorReadsManyRowsWithALimit) {
+  const Keys keys = numbers(200);
+  fill(keys);
+  const Moment moment = node_.moment();
+  EXPECT_EQ(keys_of(moment.range(table_)), keys);
+  for (const int limit : {0, 64, 129}) {
+    const RangeOptions options{.direction = Direction::kBackward,
+                               .limit = static_cast<uint64_t>(limit)};
+    EXPECT_EQ(keys_of(moment.range(table_, {}, options)),
+              Keys(keys.rbegin(), keys.rbegin() + limit));
+  }
+}
+
+TEST_F(OrderedTable, CallsHaveCallbackFormsAndShowCollections) {
+  fill({"a", "c"});
+  ASSERT_TRUE(table_.set("b").add("member").ok());
+  const auto rows =
+      called_back<std::vector<RangeEntry>>([&](auto done) { table_.range({}, {}, {}, done); });
+  ASSERT_EQ(keys_of(rows), (Keys{"a", "b", "c"}));
+  EXPECT_EQ(rows[1].value, std::nullopt);
+  EXPECT_EQ(called_back<uint64_t>([&](auto done) { table_.erase_range({}, 2, {}, done); }), 2U);
+  EXPECT_EQ(called_back<uint64_t>([&](auto done) { table_.count({}, {}, done); }), 1U);
+}
+
+TEST_F(OrderedTable, OtherTablesHaveNoRanges) {
+  fill({"a"});
+  ASSERT_TRUE(node_.drop_table(table_).ok());
+  EXPECT_EQ(*table_.size(), 0U);
+  fill({"b"});
+  EXPECT_EQ(table_.range().status().code(), Code::kInvalid);
+  EXPECT_EQ(table_.range({}, {.limit = 0}).status().code(), Code::kInvalid);
+  EXPECT_EQ(table_.count().status().code(), Code::kInvalid);
+  EXPECT_EQ(table_.first().status().code(), Code::kInvalid);
+  EXPECT_EQ(table_.erase_range({}).status().code(), Code::kInvalid);
+  EXPECT_EQ(node_.create_table(table_, {.ordered = true}).status().code(), Code::kInvalid);
+  EXPECT_EQ(*table_.size(), 1U);
+}
+
+TEST_F(OrderedTable, OneCallErasesAtMostTenThousandRows) {
+  fill(numbers(kErasedRowsMax + 1));
+  const WriteOptions patient{.timeout = testing::kPatience};
+  EXPECT_EQ(table_.erase_range({}, UINT64_MAX, patient).status().code(), Code::kInvalid);
+  EXPECT_EQ(*table_.erase_range({}, kErasedRowsMax, patient), kErasedRowsMax);
+  EXPECT_EQ(keys_of(*table_.range()), Keys{"110000"});
+}
+
+TEST_F(OrderedTable, ALoopInATransactionSeesItsEditsOfLaterKeys) {
+  fill({"a", "b", "d"});
+  Keys seen;
+  const auto program = [&](Attempt& attempt) {
+    seen.clear();
+    for (const RangeRow& row : attempt.range(table_)) {
+      seen.emplace_back(row.key);
+      if (row.key != "a") continue;
+      attempt.erase(table_, "b");
+      attempt.put(table_, "c", "new");
+    }
+  };
+  ASSERT_TRUE(node_.transact(program).ok());
+  EXPECT_EQ(seen, (Keys{"a", "c", "d"}));
+  EXPECT_EQ(keys_of(*table_.range()), seen);
+}
+
+TEST_F(OrderedTable, ATransactionRunsAgainOnlyForAWriteInWhatItRead) {
+  fill({"b", "d"});
+  const auto runs_if_somebody_puts = [this](const std::string& key) {
+    int runs = 0;
+    const auto program = [&](Attempt& attempt) {
+      const std::string first((*attempt.next(table_, "a"))->key);
+      if (++runs == 1) std::thread([&] { fill({key}); }).join();
+      attempt.put("other", "first", first);
+    };
+    EXPECT_TRUE(node_.transact(program).ok());
+    return runs;
+  };
+  EXPECT_EQ(runs_if_somebody_puts("a"), 1);
+  EXPECT_EQ(runs_if_somebody_puts("c"), 1);
+  EXPECT_EQ(runs_if_somebody_puts("aa"), 2);
+  EXPECT_EQ(*node_.table("other").get("first"), "aa");
+}
+
+TEST_F(OrderedTable, BoundsMayBeLongerThanAnyKey) {
+  const std::string longest(65'535, 'k');
+  fill({longest});
+  EXPECT_EQ(*table_.erase_range(KeyRange().from(longest + "long bound")), 0U);
+  EXPECT_EQ(*table_.erase_range(KeyRange().up_to(longest + "long bound")), 1U);
+}
+
+}  // namespace
+}  // namespace ram
