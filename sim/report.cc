@@ -93,6 +93,7 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"message-early", &mistakes.tells_early, true},
       {"message-gap", &mistakes.tells_no_gaps, true},
       {"change-early", &mistakes.changes_early, true},
+      {"paged-no-undo", &mistakes.forgets_old_bytes, true},  // needs --collections
       {"change-gap", &mistakes.changes_no_gaps, true},
       {"owner-unaware", &mistakes.owners_never_know, true},
       {"owner-early", &mistakes.ends_owners_early, true},

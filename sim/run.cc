@@ -118,6 +118,7 @@ class Run {
   void make_collection_workloads() {
     dedicated_.push_back(make_collections(scene_));
     dedicated_.push_back(make_queues(scene_));
+    dedicated_.push_back(make_patches(scene_));
   }
 
   Duration draw(Duration low, Duration high) {

@@ -73,6 +73,7 @@ catch_injected_bugs() {
     blocking-doubled blocking-no-repair blocking-stale-nil blocking-overtakes; do
     expect_caught "$bug" 100 --seconds 10
   done
+  expect_caught paged-no-undo 20 --seconds 10 --collections
   # Pub/sub, watches and recovery (src/node/node_core.h).
   for bug in message-early change-early; do
     expect_caught "$bug" 100 --seconds 10

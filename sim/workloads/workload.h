@@ -73,6 +73,7 @@ std::unique_ptr<Workload> make_locks(const Scene& scene);
 std::unique_ptr<Workload> make_scans(const Scene& scene);
 std::unique_ptr<Workload> make_attempts(const Scene& scene);
 std::unique_ptr<Workload> make_reservations(const Scene& scene);
+std::unique_ptr<Workload> make_patches(const Scene& scene);
 std::unique_ptr<Workload> make_bursts(const Scene& scene);
 std::unique_ptr<Workload> make_collections(const Scene& scene);
 std::unique_ptr<Workload> make_queues(const Scene& scene);

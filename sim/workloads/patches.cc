@@ -1,0 +1,161 @@
+// Clients that add to counters inside one paged string, and at times delete it.
+//
+// Each transaction adds 1 to one counter in the string, to the total at its end, and to a plain
+// key. The check: those three agree in every reply, in the store of every node, and in every value
+// that a watch delivers.
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "changes/watches.h"
+#include "sim/workloads/workload.h"
+#include "value/paged_string.h"
+#include "value/patch.h"
+#include "value/views.h"
+
+namespace ram::sim {
+namespace {
+namespace patches {
+
+constexpr const char* kTable = "patches";
+constexpr const char* kCount = "count";
+constexpr const char* kString = "string";
+// Each lies across the end of a page. The last one is the total.
+constexpr uint64_t kCounters = 5;
+static_assert(kCounters * value::kPageBytes > value::kContiguousBytesMax);
+
+value::BitField counter(uint64_t number, value::BitField::Action action) {
+  return {
+      .action = action, .width = 32, .at = 8 * value::kPageBytes * (number + 1) - 29, .operand = 1};
+}
+
+class Patches final : public Workload {
+ public:
+  using Workload::Workload;
+
+  std::vector<KeyName> keys() const override { return {{kTable, kCount}}; }
+  bool tracked() const override { return false; }
+
+  void finish() override {
+    for (Place* const place : scene_.places) {
+      if (!place->lives()) continue;
+      check_store(*place);
+      follow(*place);
+    }
+  }
+
+  // It does not wait for the write, so that several are in one record.
+  void act(Place& place, Random& random, Next next) override {
+    if (random.one_in(8)) {
+      write(place, random);
+    } else if (random.one_in(32)) {
+      place.run([this, &place] {
+        check_store(place);
+        follow(place);
+      });
+    }
+    next();
+  }
+
+ private:
+  struct Follower {
+    Watch watch;
+    uint64_t life = 0;
+    bool is_open = false;
+    int64_t count = 0;  // as last delivered, which is before the string of the same transaction
+  };
+
+  void write(Place& place, Random& random) {
+    using value::OperationKind;
+    value::ArgumentWriter fields;
+    value::add_field(fields, counter(kCounters - 1, value::BitField::Action::kAdd));
+    value::add_field(fields, counter(random.below(kCounters - 1), value::BitField::Action::kAdd));
+    const value::Operation patch = fields.in({});
+    Transaction transaction;
+    const bool erases = random.one_in(40);
+    if (erases) {
+      transaction.edits = {{.kind = OperationKind::kErase, .key = {kTable, kCount}},
+                           {.kind = OperationKind::kErase, .key = {kTable, kString}}};
+    } else {
+      transaction.edits = {{.kind = OperationKind::kAdd, .key = {kTable, kCount}, .delta = 1},
+                           {.kind = value::kEditBits,
+                            .key = {kTable, kString},
+                            .value = std::string(patch.value),
+                            .count = patch.count}};
+    }
+    scene_.calls.write(place, {.transaction = std::move(transaction)}, {},
+                       [this, erases](const StoreOperation& operation) {
+                         if (operation.ending == StoreOperation::Ending::kDone && !erases)
+                           check_reply(operation.answers);
+                       });
+  }
+
+  void check_reply(const std::vector<Answer>& answers) {
+    value::Answer total;
+    if (answers.size() != 2 || !value::AnswerReader::of_list(answers[1]).next(total) ||
+        total.number != answers[0].number) {
+      fail("a patch failed, or answered a wrong total");
+    }
+  }
+
+  void check(const View& string, int64_t count, const std::string& where) {
+    int64_t sum = 0;
+    int64_t total = 0;
+    for (uint64_t number = 0; number < kCounters; ++number) {
+      const value::BitField field = counter(number, value::BitField::Action::kGet);
+      std::string bytes = field.bytes_in(string);
+      (number + 1 < kCounters ? sum : total) += field.apply(bytes).value_or(0);
+    }
+    if (sum == count && total == count) return;
+    fail(where + " has a paged string with the sum " + std::to_string(sum) + " and the total " +
+         std::to_string(total) + " after " + std::to_string(count) + " patches");
+  }
+
+  void check_store(Place& place) {
+    const store::Reading reading(place.slot());
+    const store::Table* const table = reading.table(kTable);
+    if (table == nullptr) return;
+    const store::Entry* const string = reading.find(*table, reading.store().key(kString));
+    const Version count = look_up(reading, {kTable, kCount}, ElapsedMs{});
+    check(string == nullptr ? View() : value::Views::of(Kind::kString, string->tree()),
+          number_in(count.value).value_or(0), "the store of " + place.name());
+  }
+
+  void follow(Place& place) {
+    Follower& follower = followers_[place.number()];
+    if (!follower.is_open || follower.life != place.life()) {
+      Result<Watch> watch = place.watches().watch(
+          {.table = kTable, .key = {}}, {},
+          [this, &follower](const Result<Change>& change) { hear(follower, change); });
+      if (!watch.ok()) return;
+      follower = {.watch = *std::move(watch), .life = place.life(), .is_open = true};
+    }
+    while (place.watches().tell()) {
+    }
+  }
+
+  void hear(Follower& follower, const Result<Change>& change) {
+    follower.is_open = change.ok();
+    if (!change.ok()) return;
+    const std::string_view bytes = change->value.value_or("");
+    if (change->key == kCount) {
+      follower.count = number_in(std::string(bytes.empty() ? "0" : bytes)).value_or(0);
+    } else if (change->key == kString) {
+      check(value::Views::of(Kind::kString, bytes), follower.count, "a watch");
+    }
+  }
+
+  std::map<size_t, Follower> followers_;  // by place
+};
+
+}  // namespace patches
+}  // namespace
+
+std::unique_ptr<Workload> make_patches(const Scene& scene) {
+  return std::make_unique<patches::Patches>(scene);
+}
+
+}  // namespace ram::sim
