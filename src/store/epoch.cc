@@ -56,14 +56,6 @@ void EpochDomain::give_back(Slot& slot) {
   slot.taken.store(false, std::memory_order_release);  // the next owner sees depth and epoch at 0
 }
 
-EpochDomain::Slot& EpochDomain::enter_apart() {
-  Slot* const of_thread = std::exchange(slot_, nullptr);
-  Slot& slot = enter();
-  set_apart(slot);
-  slot_ = of_thread;
-  return slot;
-}
-
 void EpochDomain::announce_fenced(Slot& slot, uint64_t epoch) {
   // seq_cst, with the fence: before our later loads in the single order in which the fence of
   // advance() stands too. Whichever of the two comes first, the other side sees it.

@@ -79,8 +79,6 @@ class EpochDomain {
     slot.is_apart = true;
     slot_ = nullptr;
   }
-  // As enter(), in a slot of its own. Any thread may exit() it.
-  Slot& enter_apart();
 
   // Begins an epoch and asks for its barrier. What was unlinked before may be freed, by whoever
   // unlinked it, once passed() has come that far.
@@ -116,18 +114,5 @@ class EpochDomain {
 };
 
 inline constinit EpochDomain epochs;
-
-// While it lives, nothing is freed that a store retires after it was made. May be destroyed in
-// another thread. Writers look at every one that ever lived at the same time, so share them.
-class EpochHold {
- public:
-  EpochHold() : slot_(epochs.enter_apart()) {}
-  EpochHold(const EpochHold&) = delete;
-  EpochHold& operator=(const EpochHold&) = delete;
-  ~EpochHold() { epochs.exit(slot_); }
-
- private:
-  EpochDomain::Slot& slot_;
-};
 
 }  // namespace ram::store

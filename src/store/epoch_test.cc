@@ -2,7 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <optional>
 #include <thread>
 
 #include "store/testing/test_support.h"
@@ -58,15 +57,6 @@ TEST(Epochs, LongReadingsThatOverlapHoldOnlyTheirOwnEpochs) {
   EXPECT_EQ(epochs.passed(), between);
   epochs.exit(second);
   EXPECT_GE(epochs.passed(), after);
-}
-
-TEST(Epochs, AHoldOutlivesItsThreadAndEndsInAnother) {
-  std::optional<EpochHold> hold;
-  std::thread([&] { hold.emplace(); }).join();
-  const uint64_t epoch = epochs.advance();
-  EXPECT_LT(epochs.passed(), epoch);
-  hold.reset();
-  EXPECT_GE(epochs.passed(), epoch);
 }
 
 TEST(Epochs, AThreadThatEndsLeavesItsSlotToTheNext) {

@@ -181,11 +181,12 @@ TEST(StoreTrees, ALargeCutStopsBeingLiveAtOnceAndTicksSweepTheIndex) {
   EXPECT_EQ(s.store().limbo_bytes(), 0);
 }
 
-TEST(StoreTrees, ACaptureOfADiscardedDraftLivesAsLongAsItsEpochHold) {
+TEST(StoreTrees, ACaptureOfADiscardedDraftLivesAsLongAsAnEarlierReading) {
   TreeSubject s;
   s.fill("z", 0, 500);
   {
-    const EpochHold hold;
+    const Reading before(s.slot);
+    before.keep_long();
     tree::Draft& draft = s.open("z");
     draft.set_score("new", -1);
     const tree::Version captured = draft.capture();
