@@ -9,7 +9,6 @@
 #include "value/arguments.h"
 #include "value/editor.h"
 #include "value/operation_table.h"
-#include "value/sorted_set_ranges.h"
 
 namespace ram::value {
 namespace {
@@ -65,33 +64,14 @@ Outcome erase(Editor& set, const Operation& operation, AnswerWriter& answers) {
   return Outcome::kApplied;
 }
 
-Outcome erase_ranks(Editor& set, RankRange ranks, AnswerWriter& answers) {
+Outcome erase_range(Editor& set, const Operation& operation, AnswerWriter& answers) {
+  const RankRange ranks = erased_range(set.view(), operation);
   // A short cut looks up each of its members in the index. A longer one leaves that for later.
   const uint64_t lookups = ranks.count <= tree::Draft::kEagerCutMax ? ranks.count : 0;
   if (!set.work().examine(lookups)) return Outcome::kTooLarge;
   if (ranks.count > 0) set.erase_range(ranks.first, ranks.count);
   answers.number(static_cast<int64_t>(ranks.count));
   return Outcome::kApplied;
-}
-
-Outcome erase_by_rank(Editor& set, const Operation& operation, AnswerWriter& answers) {
-  return erase_ranks(set, ranks_between(set.view(), operation.delta, operation.second), answers);
-}
-
-Outcome erase_by_score(Editor& set, const Operation& operation, AnswerWriter& answers) {
-  ArgumentReader in(operation);
-  const ScoreRange range{.min = in.next_score(),
-                         .max = in.next_score(),
-                         .excludes_min = has(operation, kScoreExcludesMin),
-                         .excludes_max = has(operation, kScoreExcludesMax)};
-  return erase_ranks(set, ranks_by_score(set.view(), range), answers);
-}
-
-Outcome erase_by_member(Editor& set, const Operation& operation, AnswerWriter& answers) {
-  ArgumentReader in(operation);
-  const std::string_view min = in.next();
-  const std::string_view max = in.next();
-  return erase_ranks(set, ranks_by_member(set.view(), min, max), answers);
 }
 
 Outcome pop_members(Editor& set, const Operation& operation, AnswerWriter& answers) {
@@ -173,15 +153,15 @@ constexpr OperationRow kRows[] = {
     family_operation(kSortedSetErase, "sorted set erase", Effect::kChanges, edit<kKind, erase>,
                      "z zrem", "number: members erased", {.words = 1, .parts = kParts}),
     family_operation(kSortedSetEraseByRank, "sorted set erase by rank", Effect::kChanges,
-                     edit<kKind, erase_by_rank>, "z zremrangebyrank", "number: members erased"),
+                     edit<kKind, erase_range>, "z zremrangebyrank", "number: members erased"),
     family_operation(kSortedSetEraseByScore, "sorted set erase by score", Effect::kChanges,
-                     edit<kKind, erase_by_score>, "z zremrangebyscore", "number: members erased",
+                     edit<kKind, erase_range>, "z zremrangebyscore", "number: members erased",
                      {.words = 2,
                       .is_repeated = false,
                       .flags = kScoreExcludesMin | kScoreExcludesMax,
                       .is_valid = has_bounds<is_score>}),
     family_operation(kSortedSetEraseByMember, "sorted set erase by member", Effect::kChanges,
-                     edit<kKind, erase_by_member>, "z zremrangebylex", "number: members erased",
+                     edit<kKind, erase_range>, "z zremrangebylex", "number: members erased",
                      {.words = 2, .is_repeated = false, .is_valid = has_bounds<is_member_bound>}),
     family_operation(kSortedSetPop, "sorted set pop", Effect::kChanges, pop, "z zpopmin",
                      "list: members and scores, or nothing",
@@ -190,6 +170,20 @@ constexpr OperationRow kRows[] = {
 
 }  // namespace sorted_set_family
 }  // namespace
+
+RankRange erased_range(const View& set, const Operation& operation) {
+  if (operation.kind == kSortedSetEraseByRank) {
+    return ranks_between(set, operation.delta, operation.second);
+  }
+  ArgumentReader in(operation);
+  const std::string_view min = in.next();
+  const std::string_view max = in.next();
+  if (operation.kind == kSortedSetEraseByMember) return ranks_by_member(set, min, max);
+  return ranks_by_score(set, {.min = score_in(min),
+                              .max = score_in(max),
+                              .excludes_min = (operation.flags & kScoreExcludesMin) != 0,
+                              .excludes_max = (operation.flags & kScoreExcludesMax) != 0});
+}
 
 std::span<const OperationRow> sorted_set_operations() {
   return sorted_set_family::kRows;

@@ -1,10 +1,12 @@
 // The operations on sorted sets. Their rows are in sorted_set.cc. No score is NaN.
 //
-// Immutable.
+// Pure functions.
 #pragma once
 
 #include "ram/score_range.h"
+#include "ram/view.h"
 #include "value/operation.h"
+#include "value/sorted_set_ranges.h"
 
 namespace ram::value {
 
@@ -35,6 +37,13 @@ constexpr uint32_t flags_of(const ScoreRange& range) {
 }
 // Arguments: the lower and the upper member bound.
 inline constexpr OperationKind kSortedSetEraseByMember{69};
+
+constexpr bool erases_range(OperationKind kind) {
+  return kind == kSortedSetEraseByRank || kind == kSortedSetEraseByScore ||
+         kind == kSortedSetEraseByMember;
+}
+// What `operation` would erase from `set`. Requires: it erases_range(), and is well-formed.
+RankRange erased_range(const View& set, const Operation& operation);
 
 // Removes up to `delta` members from one end. Answer: a list with each member and its score.
 inline constexpr OperationKind kSortedSetPop{70};

@@ -16,6 +16,8 @@ namespace {
 
 // Of estimated work. The rest of kRecordWorkBytesMax is for estimates that are too low.
 constexpr size_t kRecordWorkBytesWanted = kRecordWorkBytesMax / 16;
+// A node may apply all records in flight in one pass. This much takes it some tens of milliseconds.
+constexpr size_t kWorkInFlightMax = kRecordWorkBytesMax;
 
 }  // namespace
 
@@ -46,7 +48,8 @@ bool OwnRecords::has_room(size_t records_max) const {
   const size_t bytes_max = std::min(
       limits_.bytes_in_flight, std::min(records_max, kRecordsInFlightMax) * kRecordBytesWanted);
   return records_.size() < std::min(limits_.records_in_flight, records_max) &&
-         record_bytes_ < bytes_max && unanswered_.size() < limits_.transactions_in_flight;
+         record_bytes_ < bytes_max && work_ < kWorkInFlightMax &&
+         unanswered_.size() < limits_.transactions_in_flight;
 }
 
 void OwnRecords::pack(Instant now, size_t records_max, const Send& send, const MemoryGate* gate) {
@@ -107,6 +110,7 @@ void OwnRecords::send_next(Instant now, Footprint first, size_t transactions_max
   }
   records_.push_back({applied_ + unanswered_.size(), writer.finish(), now, all, work});
   record_bytes_ += records_.back().bytes.size();
+  work_ += work;
   send(records_.back().bytes);
 }
 
@@ -161,6 +165,7 @@ OwnRecords::Done OwnRecords::take_applied() {
   ++applied_;
   while (!records_.empty() && records_.front().last <= applied_) {
     record_bytes_ -= records_.front().bytes.size();
+    work_ -= records_.front().work;
     footprint_.add(records_.front().footprint, -1);
     records_.pop_front();
   }
@@ -237,16 +242,19 @@ void OwnRecords::fail_all(const Status& status) {
 
 void OwnRecords::check_invariants() const {
   size_t bytes = 0;
+  size_t work = 0;
   int64_t bound = 0;
   Sequence last = applied_;
   for (const Record& record : records_) {
     RAM_CHECK(record.last > last);
     last = record.last;
     bytes += record.bytes.size();
+    work += record.work;
     bound += record.footprint.bound;
   }
   RAM_CHECK(bound == footprint_.bound);
   RAM_CHECK(bytes == record_bytes_);
+  RAM_CHECK(work == work_);
   RAM_CHECK(last == applied_ + unanswered_.size());
 }
 

@@ -142,6 +142,7 @@ class OwnRecords {
   std::deque<Unanswered> unanswered_;  // numbers applied_ + 1 and up
   std::deque<Record> records_;
   size_t record_bytes_ = 0;
+  size_t work_ = 0;      // of records_, as estimated
   Footprint footprint_;  // of records_
   bool doubted_ = false;
   bool is_paused_ = false;

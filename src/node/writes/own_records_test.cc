@@ -3,7 +3,11 @@
 #include <gtest/gtest.h>
 
 #include "machine/record.h"
+#include "machine/testing/testing.h"
+#include "node/writes/work_estimate.h"
 #include "value/answer.h"
+#include "value/arguments.h"
+#include "value/sorted_set.h"
 
 namespace ram::node {
 namespace {
@@ -66,6 +70,46 @@ TEST(OwnRecords, NumbersWithoutGapsAndTellsWhatItHasRepliesFor) {
   origin.pack();
   EXPECT_EQ(origin.header(1).first, Sequence(3));
   EXPECT_EQ(origin.header(1).floor, Sequence(1));
+}
+
+std::string transaction_of(const value::Operation& operation) {
+  std::string section;
+  const Level level = value::encode(section, operation);
+  return value::encode_transaction(0, {}, 1, section, level);
+}
+
+// How many of 1,000 pipelined `edits` of a large sorted set are sent before any is applied.
+size_t sent_at_once(value::Operation edit) {
+  value::ArgumentWriter members;
+  for (int i = 0; i < 2'000; ++i) members.add_score(i).add(std::to_string(i));
+  store::Store store(/*hash_seed=*/1);
+  machine::Machine machine(store, machine::testing::Node::parameters());
+  const std::string fill =
+      transaction_of(members.in({.kind = value::kSortedSetAdd, .table = "t", .key = "z"}));
+  RAM_CHECK(machine.apply(LogIndex(1), machine::testing::record_of(NodeId(7), 1, 0, {fill}),
+                          nullptr, NodeId(7)));
+
+  edit.table = "t";
+  edit.key = "z";
+  const size_t work = estimate_work(store, transaction_of(edit));
+  Origin origin;
+  const auto ignore = [](const Status&, const value::Reply*) {};
+  for (int i = 0; i < 1'000; ++i) {
+    origin.own.add(transaction_of(edit), at(5s), ignore, false, {}, false, work);
+  }
+  origin.pack();
+  const size_t at_once = origin.own.in_flight();
+  for (uint64_t sequence = 1; sequence <= 1'000; ++sequence) {
+    origin.reply(sequence);
+    origin.pack();
+  }
+  return at_once;
+}
+
+TEST(OwnRecords, BoundsTheWorkInFlight) {
+  EXPECT_LT(sent_at_once({.kind = value::kSortedSetPop, .delta = 1'000}), 100u);
+  EXPECT_LT(sent_at_once({.kind = value::kSortedSetEraseByRank, .second = 999}), 100u);
+  EXPECT_EQ(sent_at_once({.kind = value::kSortedSetEraseByRank, .second = 9}), 1'000u);
 }
 
 TEST(OwnRecords, ClosesARecordAtItsSize) {

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "tree/draft.h"
 #include "value/cell.h"
+#include "value/kind.h"
 #include "value/list.h"
 #include "value/paged_string.h"
 #include "value/patch.h"
@@ -11,9 +13,13 @@
 #include "value/sorted_set.h"
 #include "value/stream.h"
 #include "value/transaction_codec.h"
+#include "value/views.h"
 
 namespace ram::node {
 namespace {
+
+// Erasing a member on its own takes as long as examining so many bytes.
+constexpr size_t kErasedMemberBytes = 32 * value::Work::kElementBytes;
 
 // The most elements that the operation examines or answers; 0 if they are too few to matter.
 uint64_t elements_at_most(const value::Operation& operation) {
@@ -40,14 +46,24 @@ size_t work_of_patch(const store::Store& store, const value::Operation& operatio
 size_t work_of_operation(const store::Store& store, const value::Operation& operation) {
   if (value::is_patch(operation.kind)) return work_of_patch(store, operation);
   const uint64_t most = elements_at_most(operation);
-  if (most == 0) return 0;
+  const bool erases_range = value::erases_range(operation.kind);
+  if (most == 0 && !erases_range) return 0;
   const store::Table* const table = store.find_table(operation.table);
   const store::Entry* const entry =
       table == nullptr ? nullptr : store.find(*table, store.key(operation.key));
   if (entry == nullptr || !entry->is_tree()) return 0;
   const tree::Version tree = entry->tree();
-  const uint64_t elements = std::min(tree.count(), most);
-  return elements * std::max<uint64_t>(value::Work::kElementBytes, tree.bytes() / tree.count());
+  const Kind kind = value::kind_of(entry->type());
+  uint64_t elements = std::min(tree.count(), most);
+  const uint64_t examined =
+      elements * std::max<uint64_t>(value::Work::kElementBytes, tree.bytes() / tree.count());
+  if (kind == Kind::kSortedSet) {
+    if (erases_range) elements = value::erased_range(value::Views::of(kind, tree), operation).count;
+    elements = std::min(elements, tree::Draft::kEagerCutMax);
+  }
+  const bool erases_each = kind == Kind::kSet || kind == Kind::kSortedSet;
+  return std::min<uint64_t>(examined, kTransactionBytesMax) +
+         (erases_each ? elements * kErasedMemberBytes : 0);
 }
 
 }  // namespace

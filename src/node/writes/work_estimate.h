@@ -1,6 +1,6 @@
 // The origin's estimate of how much of a record's work limit (kRecordWorkBytesMax) a transaction
-// will use. Records are closed by it, so that a pipeline of searches or large pops neither fails
-// with kOverloaded nor stalls the nodes that apply it.
+// will use. It closes records and bounds those in flight, so that a pipeline of searches or large
+// removals neither fails with kOverloaded nor stalls the nodes that apply it.
 //
 // Loop thread only.
 #pragma once
