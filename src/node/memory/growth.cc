@@ -4,6 +4,8 @@
 #include <iterator>
 #include <map>
 #include <optional>
+#include <set>
+#include <utility>
 
 #include "base/table_name.h"
 #include "value/editor.h"
@@ -103,6 +105,8 @@ class SizeOverlay {
   std::map<std::string_view, TableUse> tables_;
   bool has_cleared_all_ = false;
   Size lifted_;  // of the value in the hand
+  // By table and key. An edit of a collection may or may not have created or emptied them.
+  std::set<std::pair<std::string_view, std::string_view>> edited_;
 };
 
 bool SizeOverlay::apply(const value::Operation& operation) {
@@ -122,11 +126,14 @@ bool SizeOverlay::apply_to_key(const value::Operation& operation) {
     resize(use, key, before, std::nullopt);
   }
   if (operation.kind == value::kPlace && lifted_) resize(use, key, before, lifted_);
+  if (value::is_of_family(operation.kind) && value::may_change(operation.kind)) {
+    edited_.emplace(operation.table, key);
+  }
   switch (operation.kind) {
     case OperationKind::kIfAbsent:
-      return !before;
+      return !before || edited_.contains({operation.table, key});
     case OperationKind::kIfPresent:
-      return before.has_value();
+      return before || edited_.contains({operation.table, key});
     case OperationKind::kIfRevision:
       return before && revision_of(use, key) == operation.revision;
     case OperationKind::kPut:
