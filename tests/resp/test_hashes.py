@@ -59,6 +59,13 @@ class Hashes(unittest.TestCase):
         self.assertLessEqual({b"%d" % field for field in range(3000 - calls)}, seen)
         self.assertNotIn(b"v", seen)
 
+    def test_a_scan_returns_large_values_a_few_at_a_time(self):
+        for field in range(4):
+            self.client.call("HSET", "h", field, "x" * (1 << 20))
+        cursor, words = self.client.call("HSCAN", "h", 0)
+        self.assertEqual(len(words), 2)
+        self.assertNotEqual(cursor, b"0")
+
     def test_long_replies_come_from_one_snapshot(self):
         fill(self.client, "h", 10_000, 0)
         done = threading.Event()
@@ -214,6 +221,16 @@ class FullMemory(unittest.TestCase):
         self.assertEqual(self.client.call("RENAME", "h", "g"), b"OK")
         self.assertEqual(self.client.call("HDEL", "g", *range(10)), 10)
         self.assertEqual(self.client.call("HSET", "g", "again", value), 1)
+
+    def test_a_condition_on_a_key_that_an_edit_creates_or_empties_hides_no_growth(self):
+        self.client.call("RPUSH", "source", *range(200))
+        self.client.call("RPUSH", "single", 1)
+        large = "x" * (5 << 20)
+        for edit, put in ((("RPOPLPUSH", "source", "new"), ("SET", "new", large, "XX")),
+                          (("LPOP", "single"), ("SET", "single", large, "NX"))):
+            for command in (("MULTI",), edit, put):
+                self.client.call(*command)
+            self.assertRaisesRegex(resp.NotApplied, "OOM", self.client.call, "EXEC")
 
     def test_a_renamed_value_does_not_count_as_freed(self):
         script = "redis.call('RENAME', 'a', ARGV[1]) redis.call('SET', 'a', ARGV[2])"

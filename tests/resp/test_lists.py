@@ -3,7 +3,7 @@
 import contextlib
 import unittest
 
-from support import nodes
+from support import Raw, nodes
 
 LONG = 270_000  # more than one transaction may search
 
@@ -27,8 +27,25 @@ class Lists(unittest.TestCase):
         replies = [LONG + 1, LONG + 2, b"new", 1, 1]
         self.assertEqual(self.client.call_all(commands), replies)
         self.assertEqual(self.client.call_all([("MULTI",), *commands, ("EXEC",)])[-1], replies)
+        optimistic = [("MULTI",), ("INCRBYFLOAT", "float", 1), *commands, ("EXEC",)]
+        self.assertEqual(self.client.call_all(optimistic)[-1], [b"1", *replies])
+        self.assertEqual(self.client.call("RAM.ONCE", "search", "LREM", "long", 1, "absent"), 0)
         script = "return redis.call(unpack(ARGV))"
         self.assertEqual([self.client.call("EVAL", script, 0, *one) for one in commands], replies)
+
+    def test_a_transaction_beyond_the_limits_applies_nothing(self):
+        too_many = ("LPOP", "long", LONG - 1)
+        with Raw(self.nodes[0].client_port) as raw:
+            for last in (too_many, ("RAM.ONCE", "pop", *too_many), ("RAM.IN", 0, *too_many),
+                         ("SORT", "long", "BY", "nosort", *("GET", "#") * 4, "STORE", "copy")):
+                with self.subTest(last[0]):
+                    for command in (("MULTI",), ("SET", "done", 1), last):
+                        raw.ask(*command)
+                    self.assertRegex(raw.ask("EXEC"), rb"^-ERR .* elements")
+            script = "redis.call('SET', 'done', 1) redis.pcall(unpack(ARGV))"
+            self.assertRegex(raw.ask("EVAL", script, 0, *too_many), rb"^-ERR .*nothing was applied")
+        self.assertEqual(self.client.call("EXISTS", "done"), 0)
+        self.assertEqual(self.client.call("LLEN", "long"), LONG)
 
     def test_many_searches_in_a_pipeline_all_succeed(self):
         self.client.call("RPUSH", "medium", *range(100_000))

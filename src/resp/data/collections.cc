@@ -87,11 +87,13 @@ void reply_to_scan(ReadCall& call, Reply& reply, Kind kind, WriteDetail detail) 
     count += detail != nullptr ? 2 : 1;
   };
   // In small steps, because COUNT large elements would exceed the size of a turn.
-  constexpr size_t kStep = 16;
+  constexpr uint64_t kStepMax = 16;
+  const uint64_t element_bytes = view.exists() ? view.bytes() / view.size() + 1 : 1;
+  const size_t step_max = std::clamp<uint64_t>(call.turn_bytes_max / element_bytes, 1, kStepMax);
   uint64_t next = *cursor;
   size_t left = std::min(options.count, call.keys_per_turn);
   do {
-    const size_t step = std::min(left, kStep);
+    const size_t step = std::min(left, step_max);
     next = view.scan(next, step, write);
     left -= step;
   } while (next != 0 && left > 0 && encoded.size() < call.turn_bytes_max);
@@ -143,10 +145,12 @@ bool Replacement::add(const Element& element) {
 
 bool Replacement::store(std::string_view event, Reply& error, const std::optional<Ending>& ttl) {
   if (is_too_large()) {
-    error.error("ERR the result is too large for one transaction, which can store " +
-                std::to_string(elements_max(kind_)) + " elements of a " +
-                std::string(kind_name(kind_)) + " and " + std::to_string(kTransactionBytesMax) +
-                " bytes; nothing was applied. Read the source with a scan, and write it in parts");
+    call_.over_limit =
+        "ERR the result is too large for one transaction, which can store " +
+        std::to_string(elements_max(kind_)) + " elements of a " + std::string(kind_name(kind_)) +
+        " and " + std::to_string(kTransactionBytesMax) +
+        " bytes; nothing was applied. Read the source with a scan, and write it in parts";
+    error.error(call_.over_limit);
     return false;
   }
   Batch batch;
@@ -167,8 +171,10 @@ bool Replacement::store(std::string_view event, Reply& error, const std::optiona
     batch.expire(table_, key_, *ttl);
   }
   const Result<BatchResult> done = call_.attempt.apply(std::move(batch));
-  if (!done.ok()) error.error(done.status());
-  return done.ok();
+  if (done.ok()) return true;
+  call_.over_limit = error_line(done.status());
+  error.error(call_.over_limit);
+  return false;
 }
 
 }  // namespace ram::resp

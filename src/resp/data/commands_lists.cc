@@ -111,12 +111,14 @@ void ltrim(WriteCall& call, Reply& error) {
 // Every node repeats a search that is in the log. A long one runs here alone, on a worker thread.
 // The other half of the limit is for elements that arrive before the search is applied.
 bool is_long_search(const WriteCall& call, std::string_view wanted) {
-  if (call.node == nullptr) return false;
-  const Moment now = call.node->moment();
-  const View list = now.find(call.table, call.words[1]);
-  if (list.kind() != Kind::kList) return false;
-  const uint64_t work = list.size() * std::max(value::Work::kElementBytes, wanted.size());
-  return work > kTransactionBytesMax / 2;
+  const auto is_long_in = [&](const Moment& now) {
+    const View list = now.find(call.table, call.words[1]);
+    if (list.kind() != Kind::kList) return false;
+    const uint64_t work = list.size() * std::max(value::Work::kElementBytes, wanted.size());
+    return work > kTransactionBytesMax / 2;
+  };
+  if (call.attempt_on_loop != nullptr) return is_long_in(*call.attempt_on_loop);
+  return call.node != nullptr && is_long_in(call.node->moment());
 }
 
 void lrem(WriteCall& call, Reply& error) {

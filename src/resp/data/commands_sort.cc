@@ -177,9 +177,10 @@ std::optional<std::vector<Item>> select(const UpdateCall& call, const Options& o
 void store(UpdateCall& call, const Options& options, const std::vector<Item>& items, Reply& reply) {
   Replacement list(call, call.table, call.words[options.store_at], Kind::kList);
   for (const Item& item : items) {
-    for (const string_view pattern : options.gets) {
-      list.add({.value = look_up(call, pattern, item.element).value_or("")});
-    }
+    const auto add = [&](string_view pattern) {
+      return list.add({.value = look_up(call, pattern, item.element).value_or("")});
+    };
+    if (!std::ranges::all_of(options.gets, add)) break;
   }
   if (list.store("l sortstore", reply)) reply.integer(uint64_t{items.size() * options.gets.size()});
 }

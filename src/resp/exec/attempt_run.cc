@@ -47,7 +47,15 @@ AttemptRun::End AttemptRun::run(UpdateCall& call, MayRun may_run, RunOther run_o
       return End::kPaused;
     }
     bytes_ += replies_.each[next_].size();
-    if (bytes_ > limits_.reply_bytes_max) return End::kTooLarge;
+    if (!call.over_limit.empty()) {
+      refusal_ = call.over_limit;
+      return End::kTooLarge;
+    }
+    if (bytes_ > limits_.reply_bytes_max) {
+      refusal_ = "ERR the replies would be larger than " + std::to_string(limits_.reply_bytes_max) +
+                 " bytes; nothing was applied";
+      return End::kTooLarge;
+    }
   }
   return End::kDone;
 }
@@ -61,11 +69,6 @@ bool AttemptRun::run_data_command(const Command& command, UpdateCall& call) {
   if (!progress_.pieces.empty()) replies_.pieces.emplace_back(next_, std::move(progress_.pieces));
   progress_ = {};
   return true;
-}
-
-std::string replies_too_large(size_t bytes_max) {
-  return "ERR the replies would be larger than " + std::to_string(bytes_max) +
-         " bytes; nothing was applied";
 }
 
 }  // namespace ram::resp

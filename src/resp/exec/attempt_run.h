@@ -37,7 +37,7 @@ class AttemptRun {
     kDone,
     kStopped,   // by may_run()
     kPaused,    // a long read has finished a slice
-    kTooLarge,  // the replies exceed their limit
+    kTooLarge,  // for one transaction; see refusal()
   };
   // Asked before each command and before each further slice of it.
   using MayRun = FunctionRef<bool(const Deferred& command)>;
@@ -53,6 +53,8 @@ class AttemptRun {
 
   // The size of the finished replies.
   size_t bytes() const { return bytes_; }
+  // After End::kTooLarge, the error for the whole transaction.
+  const std::string& refusal() const { return refusal_; }
 
  private:
   bool run_data_command(const Command& command, UpdateCall& call);
@@ -65,9 +67,7 @@ class AttemptRun {
   size_t next_ = 0;
   Progress progress_;  // of that command
   size_t bytes_ = 0;
+  std::string refusal_;
 };
-
-// The error for End::kTooLarge.
-std::string replies_too_large(size_t bytes_max);
 
 }  // namespace ram::resp

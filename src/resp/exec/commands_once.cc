@@ -127,10 +127,14 @@ void once(UpdateCall& call, Reply& reply) {
                  .table = call.table,
                  .words = words,
                  .clock = call.clock,
-                 .names_events = call.names_events};
+                 .names_events = call.names_events,
+                 .is_on_loop = call.is_on_loop};
   const bool is_scripted = runs_script(*command);
   const std::string answer = is_scripted ? (*call.run_script)(*command, words)
                                          : reply_on_attempt(*command, run, Version::k2);
+  call.over_limit = run.over_limit;
+  call.needs_worker = run.needs_worker;
+  if (call.needs_worker) return;
   // An error has changed nothing, and may be another one the next time; but a script may have done
   // something before it.
   const bool did_nothing = answer.starts_with(is_scripted ? "-NOSCRIPT" : "-") ||

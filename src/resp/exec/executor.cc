@@ -239,7 +239,7 @@ bool Executor::run_attempt(Budget budget) {
     case AttemptRun::End::kDone:
       break;
     case AttemptRun::End::kTooLarge:
-      refuse(replies_too_large(context_.limits.reply_bytes_max));
+      refuse(run_->refusal());
       return true;
     case AttemptRun::End::kStopped:
     case AttemptRun::End::kPaused:

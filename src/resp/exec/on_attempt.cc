@@ -21,6 +21,13 @@ const Command& command_meant(const Command& command, Words words) {
   return inner == nullptr ? command : *inner;
 }
 
+bool edits_collection(const Command& command) {
+  using enum Group;
+  const Group group = command.group;
+  return group == kHash || group == kList || group == kSet || group == kSortedSet ||
+         group == kStream;
+}
+
 }  // namespace
 
 bool answers_revision(const Command& command, Words words) {
@@ -48,6 +55,7 @@ bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimit
       reply.output().resize(start);
       reply.error(kWrongType);
       call.needs_worker = false;
+      call.over_limit.clear();
     }
     return !call.needs_worker;
   }
@@ -75,12 +83,18 @@ bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimit
                     .batch = batch.step(),
                     .clock = call.clock,
                     .names_events = call.names_events,
-                    .owner = call.owner};
+                    .owner = call.owner,
+                    .attempt_on_loop = call.is_on_loop ? &call.attempt : nullptr};
   run_write(command, writing, reply);
+  call.needs_worker = writing.needs_attempt;
+  if (call.needs_worker) return false;
   if (writing.answer == nullptr) return true;
   Result<BatchResult> result = call.attempt.apply(std::move(batch));
   if (!result.ok()) {
     reply.error(result.status());
+    if (edits_collection(command_meant(command, call.words))) {
+      call.over_limit = error_line(result.status());
+    }
     return true;
   }
   written.answer = writing.answer;
@@ -112,7 +126,7 @@ std::string reply_on_attempt(const Command& command, UpdateCall& call, Version v
   }
   Progress progress;
   Written written;
-  while (!run_on_attempt(command, call, {}, progress, written, reply)) {
+  while (!run_on_attempt(command, call, {}, progress, written, reply) && !call.needs_worker) {
   }
   RAM_CHECK(written.answer == nullptr);
   for (const std::string& piece : progress.pieces) encoded += piece;

@@ -49,7 +49,7 @@ bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimit
 void note_looks(const Command& command, const ReadCall& call, std::vector<Looked>& looked);
 
 // The whole reply, for a script or RAM.ONCE. A command whose reply would have to wait for the
-// revision is refused.
+// revision is refused. The reply is empty if the command has set call.needs_worker.
 std::string reply_on_attempt(const Command& command, UpdateCall& call, Version version);
 
 }  // namespace ram::resp

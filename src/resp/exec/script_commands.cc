@@ -126,8 +126,10 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   job.replies.lookups += call.lookups;
   if (end != End::kDone) return end;
   if (job.writes && tries_->pool == ScriptPool::kReading) return End::kWrites;
-  if (ran == AttemptRun::End::kTooLarge)
-    return refuse(job, replies_too_large(limits.reply_bytes_max));
+  if (ran == AttemptRun::End::kTooLarge) {
+    // Jobs with a slice share the attempt and its limits. This one may fit when it is alone.
+    return has_slice(job) ? End::kSlow : refuse(job, commands.refusal());
+  }
   job.replies.join_pieces();
   return End::kDone;
 }
@@ -277,6 +279,7 @@ ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
     return End::kSlow;
   }
   if (host_.is_too_much()) {
+    if (has_slice(job)) return End::kSlow;  // it may fit when it is alone
     return refuse(job,
                   "ERR the script exceeds the size limit of a transaction; nothing was applied");
   }

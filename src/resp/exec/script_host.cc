@@ -127,6 +127,7 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
                   .user = job_->user_name};
   reply += reply_on_attempt(*command, call, to.version());
   job_->replies.lookups += call.lookups;
+  is_too_much_ = !call.over_limit.empty();
 }
 
 bool ScriptHost::has_named_keys_of(const Command& command, Words words) const {

@@ -8,6 +8,9 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "ram/attempt.h"
+#include "ram/list.h"
+#include "resp/exec/on_attempt.h"
 #include "resp/registry/command_table.h"
 #include "resp/testing/fake_cluster.h"
 #include "resp/testing/test_support.h"
@@ -70,6 +73,39 @@ TEST_F(Transactions, WritesAndReadsOfKeysAreOneCommit) {
   EXPECT_THAT(client.replies(),
               HasSubstr("*5\r\n:6\r\n$1\r\n6\r\n:-1\r\n:2\r\n*2\r\n$1\r\n6\r\n$-1"));
   EXPECT_EQ(fake_node().commits, commits + 2);
+}
+
+// Otherwise a handler that asks twice for each of many keys would take quadratic time.
+TEST_F(Transactions, FindTheLastCapturedKeyAgainWithoutASearch) {
+  const std::vector<std::string_view> keys = {"a", "b", "a"};
+  const std::vector<Answer> answers(keys.size());
+  Captured captured{.what = Capture::kValue, .keys = keys, .answers = answers};
+  for (const size_t at : {0U, 0U, 1U, 1U, 2U, 2U})
+    EXPECT_EQ(&captured.find(keys[at]), &answers[at]);
+}
+
+TEST_F(Transactions, LeaveTheLoopForLongWorkOnACollection) {
+  const std::string long_element(10'000, 'x');
+  const std::vector<std::vector<std::string_view>> requests = {
+      {"LREM", "l", "0", long_element},
+      {"RAM.IN", "0", "LINSERT", "l", "BEFORE", long_element, "new"},
+      {"RAM.ONCE", "token", "LREM", "l", "0", long_element},
+      {"RAM.ONCE", "token", "COPY", "l", "copy"}};
+  for (const std::vector<std::string_view>& words : requests) {
+    for (const bool is_on_loop : {true, false}) {
+      Attempt attempt = front_->node().attempt();
+      const std::vector<std::string_view> elements(3'000, "1");
+      ASSERT_TRUE(attempt.apply(Batch().list("0", "l").push(ListEnd::kBack, elements)).ok());
+      UpdateCall call{.attempt = attempt,
+                      .table = "0",
+                      .words = words,
+                      .clock = front_->clock(),
+                      .is_on_loop = is_on_loop};
+      const std::string reply = reply_on_attempt(*find_command(words), call, Version::k2);
+      EXPECT_EQ(call.needs_worker, is_on_loop) << words[0];
+      EXPECT_EQ(reply.substr(0, 1), is_on_loop ? "" : ":") << words[0];
+    }
+  }
 }
 
 // Also finds a row whose Capture does not fit its handler.

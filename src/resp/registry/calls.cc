@@ -59,9 +59,8 @@ void take_numkeys(const Command& command, NumkeysErrors errors, Args& args) {
 
 const Answer& Captured::find(std::string_view key) {
   for (size_t tried = 0; tried < keys.size(); ++tried) {
-    const size_t at = next;
+    if (keys[next] == key) return answers[next];
     next = next + 1 == keys.size() ? 0 : next + 1;
-    if (keys[at] == key) return answers[at];
   }
   RAM_CHECK(false);  // the handler reads a key that its key specs do not name
 }

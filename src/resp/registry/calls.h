@@ -104,7 +104,7 @@ struct Captured {
   Capture what;
   Words keys;
   std::span<const Answer> answers;
-  size_t next = 0;  // where the search starts: handlers mostly ask in order
+  size_t next = 0;  // where the search starts: handlers ask in order, or again
 
   // Requires: `key` is one of `keys`.
   const Answer& find(std::string_view key);
@@ -187,13 +187,14 @@ struct WriteCall {
   bool names_events = false;     // keyspace notifications are on (data/edits.h)
   const Owner* owner = nullptr;  // the connection, for commands with kOwns; null if there is none
   const Node* node = nullptr;    // only to estimate the cost; null if it runs on an Attempt
+  const Moment* attempt_on_loop = nullptr;  // likewise, if it runs on one while other clients wait
 
   // Set by the handler.
   AnswerWriter answer = nullptr;
   // The handler has called batch.step(). `answer` gets the result of what came before that.
   bool has_steps = false;
-  // The write would take too long in the log. The handler has done nothing else, and is called
-  // again on an Attempt. Requires: `node` is not null.
+  // The write would take too long in the log or on the loop. The handler has done nothing else,
+  // and is called again on a worker's Attempt. Requires: `node` or `attempt_on_loop` is not null.
   bool needs_attempt = false;
 };
 // Either fills `call.batch` and sets `call.answer`, or writes an error and does neither.
@@ -237,6 +238,9 @@ struct UpdateCall {
   std::string_view user = {};             // the name of the user who sent it
   bool is_on_loop = false;                // other clients wait while the handler runs
   bool needs_worker = false;              // set by moves_to_worker()
+  // Not empty: an edit of a collection has exceeded a limit of the transaction. None of it may be
+  // committed, and this is its error.
+  std::string over_limit = {};
 
   // Call it before work on many elements. If it returns true, return without a reply or an edit:
   // the transaction starts again on a worker thread.
