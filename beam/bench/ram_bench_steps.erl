@@ -49,8 +49,10 @@ key_cases() ->
 
 table_cases() ->
     Keys = [(1 bsl 31000) - 1, atoms(5000), maps:from_keys(lists:seq(1, 10000), [])],
-    [{"insert, select, delete: " ++ Title, fun() -> insert_select_delete(Objects) end}
-     || {Title, Objects} <- [{"10,000 objects", [{N, N} || N <- lists:seq(1, 10000)]},
+    [{"insert, select, delete in " ++ Kind ++ Title,
+      fun() -> insert_select_delete(Type, Objects) end}
+     || {Kind, Type} <- [{"a set: ", set}, {"an ordered_set: ", ordered_set}],
+        {Title, Objects} <- [{"10,000 objects", [{N, N} || N <- lists:seq(1, 10000)]},
                              {"200 objects of 8 KB", [{N, "a", lists:duplicate(8000, $x)}
                                                       || N <- lists:seq(1, 200)]},
                              {"a list of 500,000", [{key, lists:seq(1, 500000)}]},
@@ -78,12 +80,13 @@ put_get_take(Key, Value, Reads) ->
     lists:foreach(fun(_) -> {ok, _} = ram:fetch(Key, ?PATIENT) end, lists:seq(1, Reads)),
     {ok, _} = ram:take(Key, ?PATIENT).
 
-insert_select_delete(Objects) ->
-    true = ram_ets:insert(ram_ets:new(table, []), Objects),
+insert_select_delete(Type, Objects) ->
+    true = ram_ets:insert(ram_ets:new(table, [Type]), Objects),
     _ = ram_ets:tab2list(table),
     _ = ram_ets:select(table, [{'$1', [], [{{{element, 2, '$1'}, '$$'}}]}]),
     _ = ram_ets:next(table, ram_ets:first(table)),
-    true = ram_ets:match_delete(table, '_').
+    true = ram_ets:match_delete(table, '_'),
+    true = ram_ets:delete(table).
 
 count_all() ->
     lists:foreach(fun(N) -> ram:incr({count, N}, 1) end, lists:seq(1, 20000)).

@@ -14,6 +14,13 @@ Term encode_key(ErlNifEnv* env, const Term* arguments) {
   return make_binary(env, encoder.key());
 }
 
+Term encode_ordered_key(ErlNifEnv* env, const Term* arguments) {
+  KeyEncoder encoder(env);
+  if (!encoder.encode_ordered(arguments[0])) return atoms.bad_key;
+  charge_codec(env, encoder.key().size());
+  return make_binary(env, encoder.key());
+}
+
 Term encode_term(ErlNifEnv* env, const Term* arguments) {
   ErlNifBinary binary;
   if (enif_term_to_binary(env, arguments[0], &binary) == 0) throw std::bad_alloc();

@@ -16,6 +16,7 @@ namespace {
 
 constexpr uint8_t kEscape = 0;
 constexpr uint8_t kKeyVersion = 1;
+constexpr uint8_t kOrderedKeyVersion = 2;
 constexpr uint8_t kEscapedBinary = 255;
 
 constexpr int kDepthMax = 100;
@@ -63,6 +64,14 @@ bool KeyEncoder::encode(Term term) {
     if (!add_term(term, Place::kValue, 0)) return false;
     if (!trailer_.empty()) out_.append(trailer_);
   }
+  key_ = out_.view();
+  return key_.size() <= kKeyBytesMax;
+}
+
+bool KeyEncoder::encode_ordered(Term term) {
+  add_byte(kEscape);
+  add_byte(kOrderedKeyVersion);
+  if (!add_term(term, Place::kValue, 0)) return false;
   key_ = out_.view();
   return key_.size() <= kKeyBytesMax;
 }

@@ -23,6 +23,8 @@ class KeyEncoder {
 
   // Returns false if the term has a local fun, is nested too deeply, or is too long.
   [[nodiscard]] bool encode(Term term);
+  // The same for a key of an ordered_set, where 1 and 1.0 are one key, and binaries sort last.
+  [[nodiscard]] bool encode_ordered(Term term);
   // Valid while the encoder and the term live.
   std::string_view key() const { return key_; }
 

@@ -17,7 +17,8 @@ int load(ErlNifEnv* env, void** /*data*/, Term /*info*/) {
            .bad_key = make_atom(env, "bad_key"),
            .if_epoch = make_atom(env, "if_epoch"),
            .in_reservation = make_atom(env, "in_reservation"),
-           .default_table = make_atom(env, "default_table")};
+           .default_table = make_atom(env, "default_table"),
+           .forward = make_atom(env, "forward")};
   return nif::open_watch_type(env) && nif::open_reservation_type(env) ? 0 : 1;
 }
 
@@ -34,6 +35,8 @@ constexpr unsigned kDirtyIo = ERL_NIF_DIRTY_JOB_IO_BOUND;
 ErlNifFunc functions[] = {
     {"encode_key", 1, enter<nif::encode_key>, 0},
     {"encode_key_dirty", 1, enter<nif::encode_key>, kDirtyCpu},
+    {"encode_ordered_key", 1, enter<nif::encode_ordered_key>, 0},
+    {"encode_ordered_key_dirty", 1, enter<nif::encode_ordered_key>, kDirtyCpu},
     {"encode_term_dirty", 1, enter<nif::encode_term>, kDirtyCpu},
     {"decode_term", 1, enter<nif::decode_term>, 0},
     {"send_dirty", 2, enter<nif::send_term>, kDirtyCpu},
@@ -41,6 +44,7 @@ ErlNifFunc functions[] = {
     {"fetch", 3, enter_without_callbacks<nif::fetch>, 0},
     {"read", 3, enter<nif::read>, 0},
     {"scan", 2, enter<nif::scan>, kDirtyCpu},
+    {"range", 4, enter<nif::range>, 0},
     {"await_key", 4, enter<nif::await_key>, 0},
     {"fence", 2, enter<nif::fence>, 0},
     {"table_size", 3, enter<nif::table_size>, 0},

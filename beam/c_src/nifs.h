@@ -7,6 +7,7 @@ namespace ram::beam::nif {
 
 // codec.cc
 Term encode_key(ErlNifEnv* env, const Term* arguments);
+Term encode_ordered_key(ErlNifEnv* env, const Term* arguments);
 Term encode_term(ErlNifEnv* env, const Term* arguments);
 Term decode_term(ErlNifEnv* env, const Term* arguments);
 Term send_term(ErlNifEnv* env, const Term* arguments);
@@ -16,6 +17,7 @@ Term epoch(ErlNifEnv* env, const Term* arguments);
 Term fetch(ErlNifEnv* env, const Term* arguments);
 Term read(ErlNifEnv* env, const Term* arguments);
 Term scan(ErlNifEnv* env, const Term* arguments);
+Term range(ErlNifEnv* env, const Term* arguments);
 Term await_key(ErlNifEnv* env, const Term* arguments);
 Term fence(ErlNifEnv* env, const Term* arguments);
 Term table_size(ErlNifEnv* env, const Term* arguments);

@@ -20,6 +20,8 @@ constexpr char kObjectMark = static_cast<char>(130);
 constexpr size_t kScanRows = 512;
 constexpr size_t kScanBytes = size_t{1} << 20;
 constexpr size_t kScanStep = 16;
+// More rows of a range than this are read on a dirty scheduler.
+constexpr size_t kInlineRowsMax = 32;
 
 // Only the canonical decimal text of a 64-bit integer is one, as for Redis' INCR.
 std::optional<int64_t> parse_integer(std::string_view text) {
@@ -114,6 +116,44 @@ Term scan(ErlNifEnv* env, const Term* arguments) {
     more = cursor != 0 && rows.size() < kScanRows && bytes < kScanBytes;
   }
   return make_tuple(env, make_list(env, rows), enif_make_uint64(env, cursor),
+                    enif_make_uint64(env, moment.last_change(table)));
+}
+
+Term range(ErlNifEnv* env, const Term* arguments) {
+  const std::string_view table = get_bytes(env, arguments[0]);
+  const std::span<const Term> wanted = get_tuple(env, arguments[1]);
+  if (wanted.size() != 4) throw BadArgument();
+  const RangeOptions options{
+      .direction = wanted[1] == atoms.forward ? Direction::kForward : Direction::kBackward,
+      .limit = std::min<uint64_t>(get_unsigned(env, arguments[2]), kScanRows)};
+  const bool is_inline = on_normal_scheduler();
+  const auto restart = [&] { return restart_dirty<range>(env, "range", 4, arguments); };
+  if (is_inline && options.limit > kInlineRowsMax) return restart();
+  const PinnedNode node;
+  if (!node) return atoms.stopped;
+  if (arguments[3] == atoms.lease && !node->may_read_table(table)) return atoms.wait;
+  const Moment moment = node->moment();
+  RangeCursor cursor = moment.range(
+      table, KeyRange().from(get_bytes(env, wanted[2])).before(get_bytes(env, wanted[3])), options);
+  if (!cursor.status().ok()) {
+    return make_failure(env, Status::invalid("the table is no longer ordered: it was dropped"));
+  }
+  std::vector<Term> rows;
+  uint64_t seen = 0;
+  size_t bytes = 0;
+  Term last = atoms.none;
+  for (const RangeRow& row : cursor) {
+    const bool is_string = row.value.kind() == Kind::kString;
+    bytes += row.key.size() + (is_string ? row.value.bytes() : 0);
+    if (is_inline && bytes > kInlineCopyBytesMax) return restart();
+    const Term key = make_binary(env, row.key);
+    if (is_string) rows.push_back(make_tuple(env, key, make_binary(env, row.value.string())));
+    if (++seen < options.limit && bytes < kScanBytes) continue;
+    last = key;
+    break;
+  }
+  charge(env, 1 + seen / 4 + bytes / kCopyBytesPerPercent);
+  return make_tuple(env, make_list(env, rows), last,
                     enif_make_uint64(env, moment.last_change(table)));
 }
 

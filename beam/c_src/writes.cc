@@ -11,6 +11,8 @@
 #include "beam/c_src/instance.h"
 #include "beam/c_src/nifs.h"
 #include "beam/c_src/reservations.h"
+#include "ram/detail.h"
+#include "value/ordered_tables.h"
 
 namespace ram::beam::nif {
 namespace {
@@ -70,6 +72,10 @@ bool add_operation(ErlNifEnv* env, std::span<const Term> operation, Batch& batch
     batch.add(table, bytes(2), get_signed(env, operation[3]));
   } else if (is("clear", 2)) {
     batch.clear(table);
+  } else if (is("create_ordered", 2)) {
+    Detail::add(batch, {.kind = value::kCreateOrdered, .table = table});
+  } else if (is("drop", 2)) {
+    Detail::add(batch, {.kind = value::kDropTable, .table = table});
   } else if (is("if_absent", 3)) {
     batch.if_absent(table, bytes(2));
   } else if (is("if_unchanged", 4)) {
@@ -119,6 +125,11 @@ Term make_outcome(ErlNifEnv* env, const BatchResult& result) {
   if (result.outcome == Outcome::kWrongKind) {
     return make_failure(
         env, Status::invalid("the key holds a collection, which only a Redis client can read"));
+  }
+  if (result.outcome == Outcome::kExists) {
+    return make_failure(
+        env, Status::invalid("a table of that name has keys and is not ordered; create it as a "
+                             "set and delete that, or use another name"));
   }
   if (result.outcome != Outcome::kApplied) return make_atom(env, "bad_number");
   const Answer no_edit;

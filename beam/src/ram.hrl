@@ -3,6 +3,8 @@
     table = <<"0">> :: binary(),
     %% Keys and values are binaries, and are stored as they are.
     raw = false :: boolean(),
+    %% Keys have the encoding of an `ordered_set'.
+    ordered = false :: boolean(),
     timeout = 5000 :: non_neg_integer(),
     ttl = none :: none | pos_integer(),
     %% `lease' is a linearizable read; `now' takes what this node has applied.

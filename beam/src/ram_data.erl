@@ -3,7 +3,7 @@
 %% one, and to the node otherwise.
 -module(ram_data).
 
--export([fetch/1, fetch/2, read/2, commit/2, modify/3, scan/2, size/1]).
+-export([fetch/1, fetch/2, read/2, commit/2, modify/3, scan/2, range/3, size/1]).
 -export_type([cursor/0]).
 
 -compile({no_auto_import, [size/1]}).
@@ -21,7 +21,7 @@ fetch(Key) ->
 
 %% @doc Looks up a term. The value may still be encoded.
 -spec fetch(term(), ram_options:t()) -> {ok, term()} | {stored, binary()} | error.
-fetch(Key, #options{raw = true} = Options) ->
+fetch(Key, #options{raw = Raw, ordered = Ordered} = Options) when Raw; Ordered ->
     fetch_slowly(Key, Options);
 fetch(Key, #options{table = Table, reads = Mode} = Options) ->
     fetch(Table, Key, Mode, Options).
@@ -90,6 +90,19 @@ scan({Position, Skipped}, #options{table = Table} = Options) ->
         end,
     {[Row || {Key, _} = Row <- Rows, not is_map_key(Key, Skipped)],
      case Next of 0 -> done; _ -> {Next, Skipped} end}.
+
+%% @doc Returns about `Limit' rows from the start of a range, perhaps none, and the rest of it.
+-spec range(ram_range:t(), pos_integer(), ram_options:t()) ->
+    {[{binary(), binary()}], ram_range:t() | done}.
+range(Range, Limit, #options{table = Table} = Options) ->
+    {Rows, Last} =
+        case ram_transaction:is_running() of
+            true ->
+                ram_transaction:range(Table, Range, Limit);
+            false ->
+                erlang:delete_element(3, ram_node:range(Table, Range, Limit, deadline(Options)))
+        end,
+    {Rows, case Last of none -> done; _ -> ram_range:beyond(Last, Range) end}.
 
 -spec size(ram_options:t()) -> non_neg_integer().
 size(#options{table = Table} = Options) ->

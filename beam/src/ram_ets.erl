@@ -1,6 +1,7 @@
 %% @doc Replicated tables with the interface of `ets'.
 %%
-%% Each function behaves like its namesake in `ets' on a named, public `set'. The differences:
+%% Each function behaves like its namesake in `ets' on a named, public `set' or `ordered_set'. The
+%% differences:
 %% <ul>
 %% <li>A table has no owner. It exists on all nodes until {@link delete/1}.</li>
 %% <li>Each call on one key, and each insert of a list, is atomic and linearizable. A traversal goes
@@ -9,7 +10,7 @@
 %% <li>Keys and objects have the limits of {@link ram:key()} and {@link ram:value()}, and calls can
 %% raise a {@link ram:error()}.</li>
 %% </ul>
-%% The object `{Key, Value}' is what `ram:put(Key, Value, #{table => Table})' writes.
+%% In a `set', the object `{Key, Value}' is what `ram:put(Key, Value, #{table => Table})' writes.
 -module(ram_ets).
 
 -export([new/2, delete/1, delete_all_objects/1, info/1, info/2]).
@@ -17,16 +18,16 @@
          take/2, update_counter/3, update_counter/4, update_element/3]).
 -export([first/1, next/2, last/1, prev/2, foldl/3, foldr/3, tab2list/1]).
 -export([select/1, select/2, select/3, select_count/2, select_delete/2, match/2, match_object/2,
-         match_delete/2]).
+         match_delete/2, select_reverse/1, select_reverse/2, select_reverse/3]).
 -export_type([table/0, option/0, counter_operation/0, continuation/0]).
 
 -include("ram.hrl").
 
 -type table() :: atom().
 
--type option() :: set | {keypos, pos_integer()} | named_table | public
+-type option() :: set | ordered_set | {keypos, pos_integer()} | named_table | public
                 | {read_concurrency, boolean()} | {write_concurrency, boolean() | auto}.
-%% Only `keypos' has an effect.
+%% Only the type and `keypos' have an effect.
 
 -type counter_operation() ::
     {Position :: pos_integer(), Increment :: integer()}
@@ -36,40 +37,58 @@
 -type continuation() :: ram_ets_select:continuation() | '$end_of_table'.
 %% For {@link select/1}, on the same node.
 
-%% Maps the name of each table to its key position.
+%% Maps the name of each table to its key position, or to `{ordered_set, KeyPosition}'.
 -define(CATALOG, #options{table = <<"ram.tables">>}).
 
 %% Tables
 
 %% @doc Creates the table on all nodes, unless it exists. So every node may call it at its start.
-%% It raises `badarg' if the table exists with another `keypos'.
+%% It raises `badarg' if the table exists with another type or `keypos'.
 -spec new(table(), [option()]) -> table().
 new(Table, Options) when is_atom(Table), length(Options) >= 0 ->
-    KeyPosition = lists:foldl(fun key_position/2, 1, Options),
-    Define =
-        fun(none) -> {KeyPosition, ram_value:encode(KeyPosition)};
-           (Stored) -> {ram_value:decode(Stored), keep}
-        end,
-    case ram_data:modify(catalog_key(Table), Define, ?CATALOG) of
-        KeyPosition -> Table;
-        Other -> ram_error:badarg("the table exists with another keypos", Other)
+    {Ordered, KeyPosition} = lists:foldl(fun option/2, {false, 1}, Options),
+    case find(Table) of
+        {#options{ordered = Ordered}, KeyPosition} ->
+            Table;
+        undefined ->
+            case define(Table, Ordered, KeyPosition) of
+                true -> Table;
+                false -> new(Table, Options)
+            end;
+        Other ->
+            ram_error:badarg("the table exists with another type or keypos",
+                             [{Item, item(Item, Table, Other)} || Item <- [type, keypos]])
     end;
 new(Table, Options) ->
     ram_error:badarg("expected an atom and a list of options", {Table, Options}).
 
-key_position({keypos, Position}, _) when is_integer(Position), Position > 0 -> Position;
-key_position(Option, Position) when Option =:= set; Option =:= named_table; Option =:= public ->
-    Position;
-key_position({Hint, _}, Position) when Hint =:= read_concurrency; Hint =:= write_concurrency ->
-    Position;
-key_position(Option, _) ->
-    ram_error:badarg("unsupported option; ram_ets has only public tables of type set", Option).
+option({keypos, Position}, {Ordered, _}) when is_integer(Position), Position > 0 ->
+    {Ordered, Position};
+option(Type, {_, Position}) when Type =:= set; Type =:= ordered_set ->
+    {Type =:= ordered_set, Position};
+option(Option, Chosen) when Option =:= named_table; Option =:= public ->
+    Chosen;
+option({Hint, _}, Chosen) when Hint =:= read_concurrency; Hint =:= write_concurrency ->
+    Chosen;
+option(Option, _) ->
+    ram_error:badarg("unsupported option; ram_ets has only public tables of type set and "
+                     "ordered_set", Option).
+
+%% Returns `false' if another process was first.
+define(Table, Ordered, KeyPosition) ->
+    Catalog = ?CATALOG#options.table,
+    Key = catalog_key(Table),
+    Definition = case Ordered of true -> {ordered_set, KeyPosition}; false -> KeyPosition end,
+    write([{if_absent, Catalog, Key}, {put, Catalog, Key, ram_value:encode(Definition)}
+           | [{create_ordered, ram_options:table_name(Table)} || Ordered]],
+          ?CATALOG).
 
 %% @doc Deletes the table and its objects.
 -spec delete(table()) -> true.
 delete(Table) ->
-    {#options{table = Name} = Options, _} = open(Table),
-    write([{clear, Name}, {erase, ?CATALOG#options.table, catalog_key(Table)}], Options).
+    {#options{table = Name, ordered = Ordered} = Options, _} = open(Table),
+    Empty = case Ordered of true -> {drop, Name}; false -> {clear, Name} end,
+    write([Empty, {erase, ?CATALOG#options.table, catalog_key(Table)}], Options).
 
 %% @doc Deletes all objects at once, at a cost that does not depend on their number.
 -spec delete_all_objects(table()) -> true.
@@ -96,6 +115,7 @@ info(Table, Item) ->
     end.
 
 item(name, Table, _) -> Table;
+item(type, _, {#options{ordered = true}, _}) -> ordered_set;
 item(type, _, _) -> set;
 item(keypos, _, {_, KeyPosition}) -> KeyPosition;
 item(size, _, {Options, _}) -> ram_data:size(Options);
@@ -106,12 +126,17 @@ item(Other, _, _) -> ram_error:badarg("unsupported item", Other).
 find(Table) when is_atom(Table) ->
     Name = ram_options:table_name(Table),
     case ram_data:fetch(Name, ?CATALOG) of
-        {ok, KeyPosition} -> {#options{table = Name}, KeyPosition};
-        {stored, Bytes} -> {#options{table = Name}, ram_value:decode(Bytes)};
+        {ok, Definition} -> defined_as(Definition, Name);
+        {stored, Bytes} -> defined_as(ram_value:decode(Bytes), Name);
         error -> undefined
     end;
 find(Other) ->
     ram_error:badarg("a table is named by an atom", Other).
+
+defined_as({ordered_set, KeyPosition}, Name) ->
+    {#options{table = Name, ordered = true}, KeyPosition};
+defined_as(KeyPosition, Name) ->
+    {#options{table = Name}, KeyPosition}.
 
 open(Table) ->
     case find(Table) of
@@ -146,16 +171,39 @@ puts(Objects, KeyPosition, Options) when length(Objects) >= 0 ->
 puts(Object, KeyPosition, Options) ->
     [put_operation(Object, KeyPosition, Options)].
 
-put_operation(Object, KeyPosition, #options{table = Name}) when tuple_size(Object) >= KeyPosition ->
-    {put, Name, ram_key:encode(element(KeyPosition, Object)),
-     ram_value:encode_object(Object, KeyPosition)};
+put_operation(Object, KeyPosition, Options) when tuple_size(Object) >= KeyPosition ->
+    Encoded = ram_options:encode_key(element(KeyPosition, Object), Options),
+    {put, Options#options.table, Encoded, encode_object(Object, Encoded, KeyPosition, Options)};
 put_operation(Other, _, _) ->
     ram_error:badarg("an object is a tuple that has the key position", Other).
+
+%% A pair is stored without its key. In an `ordered_set' the bytes of 1.0 decode to 1, so there
+%% they may not be enough.
+encode_object({Key, _} = Pair, Encoded, 1, #options{ordered = true}) ->
+    case ram_key:decode(Encoded) of
+        Key -> ram_value:encode_object(Pair, 1);
+        _ -> ram_value:encode_with_key(Pair)
+    end;
+encode_object(Object, _, KeyPosition, _) ->
+    ram_value:encode_object(Object, KeyPosition).
+
+%% `Key' is the one that the caller asked for.
+decode_object(_, Encoded, Stored, #options{ordered = true}) ->
+    ram_value:decode_object(ram_key:decode(Encoded), Stored);
+decode_object(Key, _, Stored, _) ->
+    ram_value:decode_object(Key, Stored).
 
 %% @doc Returns the object with `Key' in a list, or `[]'.
 -spec lookup(table(), ram:key()) -> [tuple()].
 lookup(Table, Key) ->
     {Options, _} = open(Table),
+    find_object(Key, Options).
+
+find_object(Key, #options{ordered = true} = Options) ->
+    Encoded = ram_key:encode_ordered(Key),
+    [decode_object(Key, Encoded, Stored, Options)
+     || Stored <- [ram_data:read(Encoded, Options)], Stored =/= none];
+find_object(Key, Options) ->
     case ram_data:fetch(Key, Options) of
         {ok, Value} -> [{Key, Value}];
         {stored, Bytes} -> [ram_value:decode_object(Key, Bytes)];
@@ -194,14 +242,15 @@ member(Table, Key) ->
 -spec delete(table(), ram:key()) -> true.
 delete(Table, Key) ->
     {#options{table = Name} = Options, _} = open(Table),
-    write([{erase, Name, ram_key:encode(Key)}], Options).
+    write([{erase, Name, ram_options:encode_key(Key, Options)}], Options).
 
 %% @doc Deletes the object with `Key', and returns it as {@link lookup/2} would.
 -spec take(table(), ram:key()) -> [tuple()].
 take(Table, Key) ->
     {#options{table = Name} = Options, _} = open(Table),
-    {ok, Taken, _} = ram_data:commit([{take, Name, ram_key:encode(Key)}], Options),
-    [ram_value:decode_object(Key, Taken) || is_binary(Taken)].
+    Encoded = ram_options:encode_key(Key, Options),
+    {ok, Taken, _} = ram_data:commit([{take, Name, Encoded}], Options),
+    [decode_object(Key, Encoded, Taken, Options) || is_binary(Taken)].
 
 %% @doc Atomically adds to one or more integers of the object with `Key', and returns the sums. A
 %% bare increment is for the element after the key.
@@ -245,19 +294,21 @@ update_element(_, _, Other) ->
 %% `Absent' returns the object to start from, or else the call's result.
 modify(Table, Key, Absent, Change) ->
     {Options, KeyPosition} = open(Table),
+    Encoded = ram_options:encode_key(Key, Options),
+    Apply =
+        fun(Object) ->
+            {Result, Changed} = Change(Object, KeyPosition),
+            {Result, encode_object(Changed, Encoded, KeyPosition, Options)}
+        end,
     Step =
         fun(Stored) ->
             case Stored =:= none andalso {absent, Absent(KeyPosition)} of
-                false -> change(ram_value:decode_object(Key, Stored), KeyPosition, Change);
-                {absent, Default} when is_tuple(Default) -> change(Default, KeyPosition, Change);
+                false -> Apply(decode_object(Key, Encoded, Stored, Options));
+                {absent, Default} when is_tuple(Default) -> Apply(Default);
                 {absent, Result} -> {Result, keep}
             end
         end,
-    ram_data:modify(ram_key:encode(Key), Step, Options).
-
-change(Object, KeyPosition, Change) ->
-    {Result, Changed} = Change(Object, KeyPosition),
-    {Result, ram_value:encode_object(Changed, KeyPosition)}.
+    ram_data:modify(Encoded, Step, Options).
 
 set({Position, Value}, Object, KeyPosition) when Position =/= KeyPosition ->
     _ = element_of(Object, Position),
@@ -294,37 +345,50 @@ sum(Operation, Old) ->
 
 %% Traversals
 
-%% @doc Returns the first key, in an order that means nothing, or `'$end_of_table''.
+%% @doc Returns the lowest key of an `ordered_set', any key of a `set', or `'$end_of_table''.
 -spec first(table()) -> ram:key() | '$end_of_table'.
 first(Table) ->
-    ram_ets_walk:first(element(1, open(Table))).
+    walk(open(Table), forward).
 
-%% @doc Returns the key after `Key'. The caller's process dictionary remembers its position in each
-%% table, so a walk is cheap, and may delete the current key. From any other key the table is
-%% searched for it, and `badarg' is raised if it does not exist.
+%% @doc Returns the key after `Key'. In an `ordered_set', `Key' need not exist.
+%%
+%% For a `set', the caller's process dictionary remembers its position, so a walk is cheap, and may
+%% delete the current key. From any other key the table is searched for it, and `badarg' is raised
+%% if it does not exist.
 -spec next(table(), ram:key()) -> ram:key() | '$end_of_table'.
 next(Table, Key) ->
-    ram_ets_walk:next(ram_key:encode(Key), element(1, open(Table))).
+    walk(open(Table), Key, forward).
 
-%% @doc The same as {@link first/1}, as for a `set' of `ets'.
+%% @doc Returns the highest key of an `ordered_set'. For a `set' it is the same as {@link first/1}.
 -spec last(table()) -> ram:key() | '$end_of_table'.
 last(Table) ->
-    first(Table).
+    walk(open(Table), backward).
 
-%% @doc The same as {@link next/2}, as for a `set' of `ets'.
+%% @doc Returns the key before `Key'. For a `set' it is the same as {@link next/2}.
 -spec prev(table(), ram:key()) -> ram:key() | '$end_of_table'.
 prev(Table, Key) ->
-    next(Table, Key).
+    walk(open(Table), Key, backward).
 
-%% @doc Folds `Fun' over all objects.
+walk({#options{ordered = true} = Options, KeyPosition}, Direction) ->
+    ram_ets_walk:first_in(ram_range:all(Direction), KeyPosition, Options);
+walk({Options, _}, _) ->
+    ram_ets_walk:first(Options).
+
+walk({#options{ordered = true} = Options, KeyPosition}, Key, Direction) ->
+    Range = ram_range:beyond(ram_key:encode_ordered(Key), ram_range:all(Direction)),
+    ram_ets_walk:first_in(Range, KeyPosition, Options);
+walk({Options, _}, Key, _) ->
+    ram_ets_walk:next(ram_key:encode(Key), Options).
+
+%% @doc Folds `Fun' over all objects; in an `ordered_set' from the lowest key on.
 -spec foldl(fun((tuple(), Acc) -> Acc), Acc, table()) -> Acc.
 foldl(Fun, Acc, Table) ->
-    ram_ets_select:fold(Fun, Acc, query(Table, [{'_', [], ['$_']}])).
+    ram_ets_select:fold(Fun, Acc, query(Table, [{'_', [], ['$_']}], forward)).
 
-%% @doc The same as {@link foldl/3}, as for a `set' of `ets'.
+%% @doc As {@link foldl/3}, but from the highest key of an `ordered_set' on.
 -spec foldr(fun((tuple(), Acc) -> Acc), Acc, table()) -> Acc.
 foldr(Fun, Acc, Table) ->
-    foldl(Fun, Acc, Table).
+    ram_ets_select:fold(Fun, Acc, query(Table, [{'_', [], ['$_']}], backward)).
 
 %% @doc Returns all objects.
 -spec tab2list(table()) -> [tuple()].
@@ -332,18 +396,40 @@ tab2list(Table) ->
     match_object(Table, '_').
 
 %% @doc Returns the results of a match specification. If every clause binds the key, only those
-%% keys are read; otherwise the whole table is.
+%% keys are read. In an `ordered_set', a key such as `{user, '_'}' reads only the range that its
+%% bound beginning selects. Otherwise the whole table is read.
 -spec select(table(), ets:match_spec()) -> [term()].
 select(Table, Spec) ->
-    Collect = fun(Match, Matches) -> [Match | Matches] end,
-    lists:reverse(ram_ets_select:fold(Collect, [], query(Table, Spec))).
+    all_matches(query(Table, Spec, forward)).
 
 %% @doc As {@link select/2}, but returns at most `Limit' results, and a continuation.
 -spec select(table(), ets:match_spec(), pos_integer()) ->
     {[term()], continuation()} | '$end_of_table'.
-select(Table, Spec, Limit) when is_integer(Limit), Limit > 0 ->
-    ram_ets_select:page(query(Table, Spec), Limit);
-select(_, _, Limit) ->
+select(Table, Spec, Limit) ->
+    first_page(query(Table, Spec, forward), Limit).
+
+%% @doc As {@link select/2}, but from the highest key of an `ordered_set' on.
+-spec select_reverse(table(), ets:match_spec()) -> [term()].
+select_reverse(Table, Spec) ->
+    all_matches(query(Table, Spec, backward)).
+
+%% @doc As {@link select/3}, but from the highest key of an `ordered_set' on.
+-spec select_reverse(table(), ets:match_spec(), pos_integer()) ->
+    {[term()], continuation()} | '$end_of_table'.
+select_reverse(Table, Spec, Limit) ->
+    first_page(query(Table, Spec, backward), Limit).
+
+%% @doc Continues a {@link select_reverse/3}.
+-spec select_reverse(continuation()) -> {[term()], continuation()} | '$end_of_table'.
+select_reverse(Continuation) ->
+    select(Continuation).
+
+all_matches(Query) ->
+    lists:reverse(ram_ets_select:fold(fun(Match, Matches) -> [Match | Matches] end, [], Query)).
+
+first_page(Query, Limit) when is_integer(Limit), Limit > 0 ->
+    ram_ets_select:page(Query, Limit);
+first_page(_, Limit) ->
     ram_error:badarg("the limit is no positive integer", Limit).
 
 %% @doc Continues a {@link select/3}.
@@ -357,13 +443,13 @@ select(Continuation) ->
 -spec select_count(table(), ets:match_spec()) -> non_neg_integer().
 select_count(Table, Spec) ->
     ram_ets_select:fold(fun(true, Count) -> Count + 1; (_, Count) -> Count end, 0,
-                        query(Table, Spec)).
+                        query(Table, Spec, forward)).
 
 %% @doc Deletes the objects for which the match specification returns `true', and returns their
 %% number. An object is deleted only if it still matches at that moment.
 -spec select_delete(table(), ets:match_spec()) -> non_neg_integer().
 select_delete(Table, Spec) ->
-    ram_ets_select:delete(query(Table, Spec)).
+    ram_ets_select:delete(query(Table, Spec, forward)).
 
 %% @doc Returns the bindings of the pattern's variables for each object that matches.
 -spec match(table(), ets:match_pattern()) -> [[term()]].
@@ -381,6 +467,6 @@ match_delete(Table, Pattern) ->
     _ = select_delete(Table, [{Pattern, [], [true]}]),
     true.
 
-query(Table, Spec) ->
+query(Table, Spec, Direction) ->
     {Options, KeyPosition} = open(Table),
-    ram_ets_select:new(Spec, KeyPosition, Options).
+    ram_ets_select:new(Spec, KeyPosition, Direction, Options).

@@ -2,7 +2,7 @@
 %% @doc Runs a match specification over a table, one chunk of rows at a time.
 -module(ram_ets_select).
 
--export([new/3, fold/3, page/2, next_page/1, delete/1]).
+-export([new/4, fold/3, page/2, next_page/1, delete/1]).
 -export_type([query/0, continuation/0]).
 
 -include("ram.hrl").
@@ -10,42 +10,52 @@
 %% The VM may copy an object of this size, as the result of a match, in one step.
 -define(COPY_BYTES_MAX, 8192).
 
+%% The chunks of a range grow from the first size to the second, so that a small page reads little.
+-define(FIRST_CHUNK_ROWS, 16).
+-define(CHUNK_ROWS_MAX, 512).
+
 -record(query, {
     spec :: ets:match_spec(),
     compiled :: ets:comp_match_spec() | undefined,
     options :: ram_options:t(),
-    %% What is left to read: the keys that the specification binds, or the table from a cursor on.
-    source :: {keys, [binary()]} | ram_data:cursor() | done
+    %% What is left to read: the keys that the specification binds, a range of an `ordered_set', or
+    %% a `set' from a cursor on.
+    source :: {keys, [binary()]} | ram_range:t() | ram_data:cursor() | done,
+    chunk_rows = ?FIRST_CHUNK_ROWS :: pos_integer()
 }).
 
 -opaque query() :: #query{}.
 -opaque continuation() :: {#query{}, Pending :: [term()], Limit :: pos_integer()}.
 
--spec new(ets:match_spec(), pos_integer(), ram_options:t()) -> query().
-new([], _, Options) ->
+%% @doc A `set' ignores the direction.
+-spec new(ets:match_spec(), pos_integer(), ram_range:direction(), ram_options:t()) -> query().
+new([], _, _, Options) ->
     #query{spec = [], options = Options, source = done};
-new(Spec, KeyPosition, Options) ->
+new(Spec, KeyPosition, Direction, Options) ->
     try ets:match_spec_compile(Spec) of
         Compiled ->
             #query{spec = Spec, compiled = Compiled, options = Options,
-                   source = source(Spec, KeyPosition)}
+                   source = source([key_of(Head, KeyPosition) || {Head, _, _} <- Spec], Direction,
+                                   Options)}
     catch
         error:badarg -> ram_error:badarg("not a match specification", Spec)
     end.
 
-source(Spec, KeyPosition) ->
-    Keys = [element(KeyPosition, Head) || {Head, _, _} <- Spec, is_tuple(Head),
-                                          tuple_size(Head) >= KeyPosition],
-    case length(Keys) =:= length(Spec) andalso lists:all(fun is_bound/1, Keys) of
-        true -> {keys, lists:usort([ram_key:try_encode(Key) || Key <- Keys]) -- [bad_key]};
-        false -> start
+key_of(Head, KeyPosition) when tuple_size(Head) >= KeyPosition -> element(KeyPosition, Head);
+key_of(_, _) -> '_'.
+
+source(Patterns, Direction, #options{ordered = Ordered}) ->
+    case {lists:all(fun ram_key:is_bound/1, Patterns), Ordered, Direction} of
+        {true, false, _} -> {keys, encoded(fun ram_key:try_encode/1, Patterns)};
+        {true, true, forward} -> {keys, encoded(fun ram_key:try_encode_ordered/1, Patterns)};
+        {true, true, backward} ->
+            {keys, lists:reverse(encoded(fun ram_key:try_encode_ordered/1, Patterns))};
+        {false, true, _} -> ram_range:of_patterns(Patterns, Direction);
+        {false, false, _} -> start
     end.
 
-is_bound('_') -> false;
-is_bound(Atom) when is_atom(Atom) -> string:prefix(atom_to_binary(Atom), "$") =:= nomatch;
-is_bound([Head | Tail]) -> is_bound(Head) andalso is_bound(Tail);
-is_bound(Tuple) when is_tuple(Tuple) -> is_bound(tuple_to_list(Tuple));
-is_bound(Term) -> not is_map(Term).  % a map pattern also matches larger maps
+encoded(Encode, Keys) ->
+    lists:usort(lists:map(Encode, Keys)) -- [bad_key].
 
 -spec fold(fun((term(), Acc) -> Acc), Acc, query()) -> Acc.
 fold(_, Acc, #query{source = done}) ->
@@ -93,6 +103,9 @@ selected_keys(Rows, Query) ->
 
 next_rows(#query{source = {keys, Keys}, options = Options} = Query) ->
     {read_rows(Keys, Options), Query#query{source = done}};
+next_rows(#query{source = {range, _, _, _} = Range, chunk_rows = Limit} = Query) ->
+    {Rows, Rest} = ram_data:range(Range, Limit, Query#query.options),
+    {Rows, Query#query{source = Rest, chunk_rows = min(4 * Limit, ?CHUNK_ROWS_MAX)}};
 next_rows(#query{source = Cursor, options = Options} = Query) ->
     {Rows, Next} = ram_data:scan(Cursor, Options),
     {Rows, Query#query{source = Next}}.

@@ -1,13 +1,26 @@
 %% @private
-%% @doc `first' and `next' over a hash table that can only be scanned from a cursor. The caller's
+%% @doc `first' and `next' of `ram_ets'. A `set' can only be scanned from a cursor, so the caller's
 %% process dictionary keeps the rest of the current chunk, until the walk reaches the end.
 -module(ram_ets_walk).
 
--export([first/1, next/2]).
+-export([first/1, next/2, first_in/3]).
 
 -include("ram.hrl").
 
 -define(POSITION(Table), {?MODULE, Table}).
+
+%% @doc For an `ordered_set'.
+-spec first_in(ram_range:t() | done, pos_integer(), ram_options:t()) ->
+    ram:key() | '$end_of_table'.
+first_in(done, _, _) ->
+    '$end_of_table';
+first_in(Range, KeyPosition, Options) ->
+    case ram_data:range(Range, 1, Options) of
+        {[], Rest} ->
+            first_in(Rest, KeyPosition, Options);
+        {[{Encoded, Stored} | _], _} ->
+            ram_value:key_of_object(ram_key:decode(Encoded), KeyPosition, Stored)
+    end.
 
 -spec first(ram_options:t()) -> ram:key() | '$end_of_table'.
 first(Options) ->

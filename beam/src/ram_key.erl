@@ -3,6 +3,7 @@
 -module(ram_key).
 
 -export([encode/1, try_encode/1, raw/1, decode/1]).
+-export([encode_ordered/1, try_encode_ordered/1, ordered_prefix/1, is_bound/1]).
 
 -define(KEY_BYTES_MAX, 65535).
 -define(BYTES_PER_REDUCTION, 16).
@@ -11,6 +12,7 @@
 
 -define(ESCAPE, 0).
 -define(VERSION, 1).
+-define(ORDERED_VERSION, 2).
 -define(ESCAPED_BINARY, 255).
 
 -define(NEGATIVE, 16#02).
@@ -39,13 +41,18 @@
 
 -spec encode(term()) -> binary().
 encode(Key) ->
-    case try_encode(Key) of
-        bad_key ->
-            ram_error:badarg("a key has at most 65,535 bytes when encoded, is nested at most 100 "
-                             "deep, and contains no local fun", Key);
-        Bytes ->
-            Bytes
-    end.
+    checked(try_encode(Key), Key).
+
+%% @doc For an `ordered_set': keys that compare equal have the same bytes.
+-spec encode_ordered(term()) -> binary().
+encode_ordered(Key) ->
+    checked(try_encode_ordered(Key), Key).
+
+checked(bad_key, Key) ->
+    ram_error:badarg("a key has at most 65,535 bytes when encoded, is nested at most 100 "
+                     "deep, and contains no local fun", Key);
+checked(Bytes, _) ->
+    Bytes.
 
 -spec try_encode(term()) -> binary() | bad_key.
 try_encode(Key) ->
@@ -53,6 +60,39 @@ try_encode(Key) ->
         true -> ram_nif:encode_key(Key);
         false -> ram_nif:encode_key_dirty(Key)
     end.
+
+-spec try_encode_ordered(term()) -> binary() | bad_key.
+try_encode_ordered(Key) ->
+    case ram_cost:is_small_key(Key) of
+        true -> ram_nif:encode_ordered_key(Key);
+        false -> ram_nif:encode_ordered_key_dirty(Key)
+    end.
+
+%% @doc Whether a match pattern matches only itself.
+-spec is_bound(term()) -> boolean().
+is_bound('_') -> false;
+is_bound(Atom) when is_atom(Atom) -> string:prefix(atom_to_binary(Atom), "$") =:= nomatch;
+is_bound([Head | Tail]) -> is_bound(Head) andalso is_bound(Tail);
+is_bound(Tuple) when is_tuple(Tuple) -> is_bound(tuple_to_list(Tuple));
+is_bound(Term) -> not is_map(Term).  % a map pattern also matches larger maps
+
+%% @doc The bytes with which the ordered encoding of every key that matches the pattern begins.
+-spec ordered_prefix(term()) -> binary().
+ordered_prefix(Pattern) ->
+    prefix([Pattern], <<?ESCAPE, ?ORDERED_VERSION>>).
+
+%% The patterns are those of the terms that follow each other in the encoding.
+prefix([Tuple | Rest], Bytes) when is_tuple(Tuple), tuple_size(Tuple) < 255 ->
+    prefix(tuple_to_list(Tuple) ++ Rest, <<Bytes/binary, ?TUPLE, (tuple_size(Tuple))>>);
+prefix([[Head | Tail] | Rest], Bytes) when byte_size(Bytes) < ?KEY_BYTES_MAX ->
+    prefix([Head, Tail | Rest], <<Bytes/binary, ?CONS>>);
+prefix([Leaf | Rest], Bytes) when byte_size(Bytes) < ?KEY_BYTES_MAX ->
+    case is_bound(Leaf) andalso try_encode_ordered(Leaf) of
+        <<?ESCAPE, ?ORDERED_VERSION, Body/binary>> -> prefix(Rest, <<Bytes/binary, Body/binary>>);
+        _ -> Bytes
+    end;
+prefix(_, Bytes) ->
+    Bytes.
 
 -spec raw(binary()) -> binary().
 raw(Key) when is_binary(Key), byte_size(Key) =< ?KEY_BYTES_MAX ->
@@ -70,6 +110,13 @@ decode(<<?ESCAPE, ?VERSION, Body/binary>> = Key) ->
     try term(Body, #{}) of
         {Term, <<>>} -> Term;
         {_, Trailer} -> with_floats(Key, Body, Trailer)
+    catch
+        error:_ -> Key
+    end;
+decode(<<?ESCAPE, ?ORDERED_VERSION, Body/binary>> = Key) ->
+    try term(Body, #{}) of
+        {Term, <<>>} -> Term;
+        _ -> Key
     catch
         error:_ -> Key
     end;

@@ -8,8 +8,9 @@
 %% Functions named `_dirty' run on a dirty scheduler. {@link ram_cost} says when to use them.
 -module(ram_nif).
 
--export([encode_key/1, encode_key_dirty/1, encode_term_dirty/1, decode_term/1, send_dirty/2]).
--export([epoch/0, fetch/3, read/3, scan/2, await_key/4, fence/2, table_size/3]).
+-export([encode_key/1, encode_key_dirty/1, encode_ordered_key/1, encode_ordered_key_dirty/1]).
+-export([encode_term_dirty/1, decode_term/1, send_dirty/2]).
+-export([epoch/0, fetch/3, read/3, scan/2, range/4, await_key/4, fence/2, table_size/3]).
 -export([commit/3, commit_dirty/3, reserve/4, release/1, new_owner/1, drop_owner/0, watch/2]).
 -export([start/1, stop/0, available_memory/0, set_join/1, status/1, members/1, evict/3, recover/2]).
 -export_type([read_mode/0, epoch/0, revision/0, operation/0, outcome/0, failure/0]).
@@ -28,7 +29,7 @@
     | {set_ttl_if_none, binary(), binary(), Ttl :: milliseconds()}
     | {erase | take | if_absent, binary(), binary()}
     | {add, binary(), binary(), integer()}
-    | {clear, binary()}
+    | {clear | create_ordered | drop, binary()}
     | {if_unchanged, binary(), binary(), revision()}
     | {if_unchanged, binary(), revision()}
     | {if_epoch, epoch()}
@@ -55,6 +56,12 @@ encode_key(_Key) -> ?NIF.
 
 -spec encode_key_dirty(term()) -> binary() | bad_key.
 encode_key_dirty(_Key) -> ?NIF.
+
+-spec encode_ordered_key(term()) -> binary() | bad_key.
+encode_ordered_key(_Key) -> ?NIF.
+
+-spec encode_ordered_key_dirty(term()) -> binary() | bad_key.
+encode_ordered_key_dirty(_Key) -> ?NIF.
 
 %% @doc As `term_to_binary/1', which does not yield within a large tuple, map or integer.
 -spec encode_term_dirty(term()) -> binary().
@@ -89,6 +96,13 @@ read(_Table, _Key, _Mode) -> ?NIF.
 -spec scan(binary(), non_neg_integer()) ->
     {[{binary(), binary()}], non_neg_integer(), revision()} | stopped.
 scan(_Table, _Cursor) -> ?NIF.
+
+%% @doc Returns at most `Limit' rows from the start of the range, the last key that it has examined
+%% (`none' if the range has ended), and the table's last change. After `wait', call {@link fence/2}
+%% and read with `now'.
+-spec range(binary(), ram_range:t(), pos_integer(), read_mode()) ->
+    {[{binary(), binary()}], binary() | none, revision()} | wait | stopped | failure().
+range(_Table, _Range, _Limit, _Mode) -> ?NIF.
 
 %% @doc Answers `ok' when this node has every acknowledged write of the key.
 -spec await_key(reference(), milliseconds(), binary(), binary()) -> ok.

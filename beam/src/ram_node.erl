@@ -3,11 +3,13 @@
 %% still joining, and raise its failures as errors. They know nothing of transactions.
 -module(ram_node).
 
--export([read/3, read_for_update/3, read_now/2, scan/2, fence/1, table_size/2, commit/2, watch/3]).
+-export([read/3, read_for_update/3, read_now/2, scan/2, range/4, range_now/3, fence/1]).
+-export([table_size/2, commit/2, watch/3]).
 -export([status/0, members/0, ask/1, no_cluster/0]).
 -export_type([stored/0]).
 
 -type stored() :: binary() | none.
+-type rows() :: {[{binary(), binary()}], Last :: binary() | none, ram_nif:revision()}.
 
 %% @doc A linearizable read. Also returns the revision that last changed the key.
 -spec read(binary(), binary(), ram_deadline:t()) -> {stored(), ram_nif:revision()}.
@@ -43,6 +45,24 @@ read_now(Table, Key) ->
     {[{binary(), binary()}], non_neg_integer(), ram_nif:revision()}.
 scan(Table, Cursor) ->
     running(ram_nif:scan(Table, Cursor)).
+
+%% @doc A linearizable read of the start of a range. See {@link ram_nif:range/4}.
+-spec range(binary(), ram_range:t(), pos_integer(), ram_deadline:t()) -> rows().
+range(Table, Range, Limit, Deadline) ->
+    case ram_nif:range(Table, Range, Limit, lease) of
+        {Rows, _, _} = Found when is_list(Rows) ->
+            Found;
+        _ ->
+            _ = fence(Deadline),
+            range_now(Table, Range, Limit)
+    end.
+
+-spec range_now(binary(), ram_range:t(), pos_integer()) -> rows().
+range_now(Table, Range, Limit) ->
+    case running(ram_nif:range(Table, Range, Limit, now)) of
+        {error, Code, Text} -> fail(read, Code, Text);
+        Found -> Found
+    end.
 
 %% @doc Waits until this node has every acknowledged write, and returns its revision.
 -spec fence(ram_deadline:t()) -> ram_nif:revision().

@@ -45,6 +45,7 @@ timeout(Timeout) when is_integer(Timeout), Timeout >= 0 -> min(Timeout, ?TIMEOUT
 timeout(Other) -> ram_error:badarg("a timeout is in milliseconds, or infinity", Other).
 
 -spec encode_key(term(), t()) -> binary().
+encode_key(Key, #options{ordered = true}) -> ram_key:encode_ordered(Key);
 encode_key(Key, #options{raw = false}) -> ram_key:encode(Key);
 encode_key(Key, #options{raw = true}) -> ram_key:raw(Key).
 

@@ -7,7 +7,7 @@
 %% a few conflicts it runs in a reservation.
 -module(ram_transaction).
 
--export([run/2, is_running/0, read/2, scan/2, own_writes/1, write/1]).
+-export([run/2, is_running/0, read/2, scan/2, range/3, own_writes/1, write/1]).
 
 -include("ram.hrl").
 
@@ -134,6 +134,29 @@ scan(Table, Cursor) ->
              Next}
     end.
 
+%% @doc As {@link ram_node:range_now/3}, with this transaction's writes, which may add rows.
+-spec range(binary(), ram_range:t(), pos_integer()) -> {[{binary(), binary()}], binary() | none}.
+range(Table, Range, Limit) ->
+    case written(Table) of
+        {true, Keys} ->
+            {ram_range:merge([], Keys, Range), none};
+        {false, Keys} ->
+            {Rows, Last, Change} = stored_range(Table, Range, Limit),
+            guard(Table, Change),
+            Read = case Last of none -> Range; _ -> ram_range:up_to(Last, Range) end,
+            {ram_range:merge(Rows, Keys, Read), Last}
+    end.
+
+%% If the table was dropped since the run began, the run starts again.
+stored_range(Table, Range, Limit) ->
+    try
+        ram_node:range_now(Table, Range, Limit)
+    catch
+        error:badarg:Stack ->
+            guard(Table, element(3, ram_node:scan(Table, 0))),
+            erlang:raise(error, badarg, Stack)
+    end.
+
 -spec own_writes(binary()) -> #{binary() => ram_node:stored()}.
 own_writes(Table) ->
     element(2, written(Table)).
@@ -203,7 +226,9 @@ buffer(Edit) ->
     Changed = apply_edit(Edit, written(Table)),
     put(?TRANSACTION, Run#run{edits = [Edit | Edits], written = Written#{Table => Changed}}).
 
-apply_edit({clear, _}, _) -> {true, #{}};
+%% Only an empty table becomes ordered.
+apply_edit({Kind, _}, _) when Kind =:= clear; Kind =:= drop; Kind =:= create_ordered ->
+    {true, #{}};
 apply_edit({set_ttl_if_none, _, _, _}, Table) -> Table;
 apply_edit({erase, _, Key}, {Cleared, Keys}) -> {Cleared, Keys#{Key => none}};
 apply_edit(Put, {Cleared, Keys}) -> {Cleared, Keys#{element(3, Put) => element(4, Put)}}.

@@ -3,7 +3,8 @@
 %% client would store them. beam/c_src/reads.cc repeats the quick cases of {@link decode/1}.
 -module(ram_value).
 
--export([encode/1, raw/1, decode/1, encode_object/2, decode_object/2, check_size/1]).
+-export([encode/1, raw/1, decode/1, encode_object/2, encode_with_key/1, decode_object/2,
+         key_of_object/3, check_size/1]).
 
 -include("ram.hrl").
 
@@ -80,7 +81,11 @@ decode(Bytes) -> integer_or_binary(Bytes).
 %% @doc Encodes an object of `ram_ets'. `{Key, Value}' is stored as `ram:put/3' stores `Value'.
 -spec encode_object(tuple(), KeyPosition :: pos_integer()) -> binary().
 encode_object({_Key, Value}, 1) -> encode(Value);
-encode_object(Object, _) -> raw(list_to_binary([?OBJECT, serialize(Object)])).  % this copy yields
+encode_object(Object, _) -> encode_with_key(Object).
+
+-spec encode_with_key(tuple()) -> binary().
+encode_with_key(Object) ->
+    raw(list_to_binary([?OBJECT, serialize(Object)])).  % this copy yields
 
 -spec decode_object(Key :: term(), binary()) -> tuple().
 decode_object(Key, <<?OBJECT, _/binary>> = Bytes) ->
@@ -90,6 +95,16 @@ decode_object(Key, <<?OBJECT, _/binary>> = Bytes) ->
     end;
 decode_object(Key, Bytes) ->
     {Key, decode(Bytes)}.
+
+%% @doc The key as the object has it, which may be 1.0 where `Key' is 1.
+-spec key_of_object(Key :: term(), KeyPosition :: pos_integer(), binary()) -> term().
+key_of_object(Key, KeyPosition, <<?OBJECT, _/binary>> = Bytes) ->
+    case decode(Bytes) of
+        Object when element(KeyPosition, Object) == Key -> element(KeyPosition, Object);
+        _ -> Key
+    end;
+key_of_object(Key, _, _) ->
+    Key.
 
 %% Only another client writes compressed terms, which the NIF interface does not decode.
 external(<<?EXTERNAL, ?COMPRESSED, _/binary>> = External, Otherwise) ->

@@ -8,6 +8,7 @@
 all() ->
     [keys_have_their_golden_bytes, identifiers_have_their_golden_bytes,
      values_have_their_golden_bytes, random_keys_decode_and_sort_like_their_terms,
+     ordered_keys_have_their_golden_bytes, ordered_keys_compare_as_their_terms_do,
      large_keys_decode, negative_zero_is_zero, impossible_keys_are_badarg, any_bytes_decode,
      random_values_decode, terms_decode_as_the_vm_decodes_them].
 
@@ -75,6 +76,24 @@ random_keys_decode_and_sort_like_their_terms(_) ->
     Ordered = [Term || {_, Term} <- Sorted, not has_map_in_key(Term, false)],
     [?assert(A =< B, {A, B}) || {A, B} <- lists:zip(lists:droplast(Ordered), tl(Ordered))].
 
+ordered_keys_have_their_golden_bytes(_) ->
+    [?assertEqual(Hex, binary_to_list(binary:encode_hex(ram_key:encode_ordered(Term))), Term)
+     || {Term, Hex} <- [{1, "00020500"},
+                        {1.0, "00020500"},
+                        {ok, "0002506F6B00"},
+                        {{user, 42}, "000255025075736572000A50"},
+                        {#{1.0 => 2.0}, "000256014605000600"},
+                        {<<>>, "0002590008"},
+                        {<<"abc">>, "0002596162630008"}]].
+
+ordered_keys_compare_as_their_terms_do(_) ->
+    Sorted = lists:sort([{ram_key:encode_ordered(Term), Term}
+                         || _ <- lists:seq(1, 20000), Term <- [ram_test:term(2)],
+                            not has_map_in_key(Term, false)]),
+    [?assert(ram_key:decode(Key) == without_negative_zero(Term), Term) || {Key, Term} <- Sorted],
+    [?assertEqual(KeyA < KeyB, without_negative_zero(A) < without_negative_zero(B), {A, B})
+     || {{KeyA, A}, {KeyB, B}} <- lists:zip(lists:droplast(Sorted), tl(Sorted))].
+
 %% OTP 29 does not always compare two such inner maps by their sorted keys.
 has_map_in_key([Head | Tail], InKey) ->
     has_map_in_key(Head, InKey) orelse has_map_in_key(Tail, InKey);
@@ -122,10 +141,11 @@ any_bytes_decode(_) ->
       fun(_) ->
           Term = ram_test:term(3),
           _ = ram_key:decode(damage(ram_key:encode(Term))),
+          _ = ram_key:decode(damage(ram_key:encode_ordered(Term))),
           _ = ram_key:decode(<<0, 1, (rand:bytes(rand:uniform(12)))/binary>>),
           _ = ram_value:decode(damage(ram_value:encode(Term)))
       end, lists:seq(1, 20000)),
-    ?assertEqual(<<0, 2, 3>>, ram_key:decode(<<0, 2, 3>>)),
+    ?assertEqual(<<0, 3, 3>>, ram_key:decode(<<0, 3, 3>>)),
     ?assertEqual(<<131, 97, 1, 0>>, ram_value:decode(<<131, 97, 1, 0>>)).
 
 damage(<<>>) ->

@@ -12,7 +12,9 @@ all() ->
      large_tables_are_traversed_once, a_bound_key_reads_only_that_key,
      a_traversal_in_a_transaction_is_a_snapshot, tables_are_created_once_and_dropped,
      a_traversal_in_a_transaction_may_write_ahead, pairs_are_shared_with_ram,
-     concurrent_counters_add_up, large_objects_match_as_in_ets, large_results_are_not_copied].
+     concurrent_counters_add_up, large_objects_match_as_in_ets, large_results_are_not_copied,
+     large_ordered_sets_keep_their_order, a_walk_in_a_transaction_meets_no_phantom,
+     a_bound_beginning_reads_only_its_range, an_ordered_set_is_created_with_its_definition].
 
 init_per_suite(Config) ->
     ok = ram:start(),
@@ -26,7 +28,7 @@ init_per_testcase(_, Config) ->
     Config.
 
 generated_calls_answer_as_ets_does(_) ->
-    with_tables(fun(Table) -> [compare(Table, call()) || _ <- lists:seq(1, 2000)] end).
+    with_tables(fun(Table) -> [compare(Table, call()) || _ <- lists:seq(1, 1500)] end).
 
 so_do_calls_inside_transactions(_) ->
     with_tables(fun(Table) ->
@@ -41,26 +43,29 @@ so_do_calls_inside_transactions(_) ->
 
 with_tables(Test) ->
     lists:foreach(
-      fun(KeyPosition) ->
-          [model = Module:new(model, [named_table, public, set, {keypos, KeyPosition}])
+      fun({Type, KeyPosition}) ->
+          [model = Module:new(model, [named_table, public, Type, {keypos, KeyPosition}])
            || Module <- [ets, ram_ets]],
           Test(model),
           [true = Module:delete(model) || Module <- [ets, ram_ets]]
-      end, [1, 2]).
+      end, [{Type, KeyPosition} || Type <- [set, ordered_set], KeyPosition <- [1, 2]]).
 
 compare(Table, Call) ->
     ?assertEqual({Call, run(ets, Table, Call)}, {Call, run(ram_ets, Table, Call)}).
 
 run(Module, Table, {Function, Arguments}) ->
+    InOrder = case ets:info(Table, type) of set -> fun sorted/1; ordered_set -> fun(L) -> L end end,
     try
         case Function of
-            walk -> sorted(walk(Module, Table, Arguments));
-            pages -> sorted(pages(Module, apply(Module, select, [Table | Arguments])));
+            walk -> InOrder(walk(Module, Table, Arguments));
+            pages ->
+                [Select | Rest] = Arguments,
+                InOrder(pages(Module, Select, apply(Module, Select, [Table | Rest])));
             _ when Function =:= foldl; Function =:= foldr ->
-                sorted(Module:Function(fun(Object, Acc) -> [Object | Acc] end, [], Table));
-            _ when Function =:= select; Function =:= match; Function =:= match_object;
-                   Function =:= tab2list ->
-                sorted(apply(Module, Function, [Table | Arguments]));
+                InOrder(Module:Function(fun(Object, Acc) -> [Object | Acc] end, [], Table));
+            _ when Function =:= select; Function =:= select_reverse; Function =:= match;
+                   Function =:= match_object; Function =:= tab2list ->
+                InOrder(apply(Module, Function, [Table | Arguments]));
             _ -> apply(Module, Function, [Table | Arguments])
         end
     catch
@@ -77,11 +82,11 @@ walk(Module, Table, [First, Next]) ->
            end,
     Step(Module:First(Table)).
 
-pages(_, '$end_of_table') -> [];
-pages(Module, {Page, Continuation}) -> Page ++ pages(Module, Module:select(Continuation)).
+pages(_, _, '$end_of_table') -> [];
+pages(Module, Select, {Page, Rest}) -> Page ++ pages(Module, Select, Module:Select(Rest)).
 
 call() ->
-    case rand:uniform(32) of
+    case rand:uniform(34) of
         N when N =< 8 -> {insert, [objects()]};
         N when N =< 10 -> {insert_new, [objects()]};
         11 -> {lookup, [key()]};
@@ -96,17 +101,24 @@ call() ->
         22 -> {info, [pick([size, keypos, type, name, named_table, protection])]};
         23 -> pick([{tab2list, []}, {foldl, []}, {foldr, []}]);
         24 -> {walk, pick([[first, next], [last, prev]])};
-        N when N =< 26 -> {select, [spec()]};
-        27 -> {pages, [spec(), rand:uniform(3)]};
+        N when N =< 26 -> {pick([select, select_reverse]), [spec()]};
+        27 -> {pages, [pick([select, select_reverse]), spec(), rand:uniform(3)]};
         28 -> {select_count, [spec()]};
         29 -> {select_delete, [[{pattern(), guards(), [pick([true, false])]}]]};
         N when N =< 31 -> {pick([match, match_object]), [pattern()]};
         32 -> pick([{delete_all_objects, []}, {match_delete, [pattern()]}, {insert, [no_tuple]},
                     {insert, [[{1, 2} | 3]]}, {select, [[no_clause]]}, {select, [[]]},
-                    {next, [absent]}])
+                    {next, [absent]}]);
+        _ ->
+            case ets:info(model, type) of
+                set -> call();
+                ordered_set -> pick([{first, []}, {last, []}, {next, [key()]}, {prev, [key()]}])
+            end
     end.
 
-key() -> pick([1, 1.0, 2, a, '_', '$1', <<"1">>, <<>>, {a, 1}, {a, 1.0}, "s", #{a => 1, b => 2}]).
+key() ->
+    pick([1, 1.0, 2, -1, a, '_', '$1', <<"1">>, <<>>, {a, 1}, {a, 1.0}, {a, b}, {-1, 1}, "s", "st",
+          #{a => 1, b => 2}]).
 field() -> pick([key(), rand:uniform(5), 1 bsl 64]).
 position() -> pick([1, 2, 2, 3, 3, 4, 0]).
 
@@ -118,7 +130,7 @@ counter() ->
     pick([1, -3, One(), One(), [One(), One()], [], {2, nan}]).
 
 pattern() ->
-    Part = fun() -> pick(['_', '$1', '$2', key(), {a, '$1'}]) end,
+    Part = fun() -> pick(['_', '$1', '$2', key(), {a, '$1'}, {-1, '_'}, [$s | '_']]) end,
     %% No partial map as the key: OTP 25 takes it for a bound key, and misses larger maps.
     pick([{Part(), Part()}, {Part(), Part(), Part()}, {key(), '_', '$1'}, {'_', '_', #{a => 1}},
           '_', '$1']).
@@ -213,6 +225,61 @@ tables_are_created_once_and_dropped(_) ->
      || Option <- [{keypos, 2}, ordered_set, bag]],
     true = ram_ets:delete(once),
     ?assertEqual([], ram_ets:tab2list(ram_ets:new(once, [{keypos, 2}]))).
+
+large_ordered_sets_keep_their_order(_) ->
+    sorted = ram_ets:new(sorted, [ordered_set]),
+    Keys = lists:seq(-1500, 1500),
+    Large = binary:copy(<<"x">>, 100000),
+    Objects = [{N, if N rem 100 =:= 0 -> Large; true -> N rem 2 end} || N <- Keys],
+    true = ram_ets:insert(sorted, Objects),
+    ?assertEqual(Objects, ram_ets:tab2list(sorted)),
+    ?assertEqual(Objects, ram_ets:foldr(fun(Object, Acc) -> [Object | Acc] end, [], sorted)),
+    ?assertEqual(Keys, walk(ram_ets, sorted, [first, next])),
+    %% A transaction's writes fall between and onto the ends of chunks.
+    Halves = [N + 0.5 || N <- Keys],
+    Spec = [{{'$1', '_'}, [], ['$1']}],
+    {Up, Down} = ram:transaction(fun() ->
+        true = ram_ets:insert(sorted, [{Key, half} || Key <- Halves]),
+        [true = ram_ets:delete(sorted, N) || N <- Keys, N rem 3 =/= 0],
+        {ram_ets:select(sorted, Spec), ram_ets:select_reverse(sorted, Spec)}
+    end),
+    ?assertEqual(lists:merge([N || N <- Keys, N rem 3 =:= 0], Halves), Up),
+    ?assertEqual(lists:reverse(Up), Down),
+    ?assertEqual(Up, ram_ets:select(sorted, Spec)).
+
+a_walk_in_a_transaction_meets_no_phantom(_) ->
+    true = ram_ets:insert(ram_ets:new(queue, [ordered_set]), {2}),
+    ram:transaction(fun() ->
+        First = ram_ets:first(queue),
+        First =:= 2 andalso parallel([fun() -> ram_ets:insert(queue, {1}) end]),
+        ram:put(lowest, First)
+    end),
+    ?assertEqual(1, ram:get(lowest)).
+
+a_bound_beginning_reads_only_its_range(_) ->
+    Keys = [{Group, N} || Group <- [a, b, c], N <- lists:seq(1, 2000)] ++ [{few, 1}, {few, 2}],
+    true = ram_ets:insert(ram_ets:new(grouped, [ordered_set]), [{Key} || Key <- Keys]),
+    Match = fun(Key) ->
+        fun() -> {ram_ets:match(grouped, {Key}), process_info(self(), reductions)} end
+    end,
+    [{Few, {_, InRange}}, {[], {_, InTable}}] = parallel([Match({few, '$1'}), Match({'_', 0})]),
+    ?assertEqual([[1], [2]], Few),
+    ?assert(20 * InRange < InTable, {InRange, InTable}).
+
+an_ordered_set_is_created_with_its_definition(_) ->
+    New = fun() -> ram_ets:new(defined, [ordered_set]) end,
+    ?assertEqual([defined, defined], parallel([New, New])),
+    ?assertError(badarg, ram_ets:new(defined, [set])),
+    true = ram_ets:delete(defined),
+    ok = ram:put(key, value, #{table => defined}),
+    ?assertError(badarg, New()),
+    ?assertEqual(undefined, ram_ets:info(defined)),
+    ?assertEqual([{1}, {2}], ram:transaction(fun() ->
+        true = ram_ets:delete(ram_ets:new(defined, [set])),
+        true = ram_ets:insert(New(), [{2}, {1}]),
+        ram_ets:tab2list(defined)
+    end)),
+    ?assertEqual(2, ram_ets:last(defined)).
 
 pairs_are_shared_with_ram(_) ->
     pairs = ram_ets:new(pairs, []),

@@ -83,6 +83,16 @@ defmodule RamTest do
     assert Ram.Table.size(table) == nil
   end
 
+  test "ordered sets" do
+    table = Ram.Table.new(:ordered, type: :ordered_set)
+    assert Ram.Table.first(table) == :error
+    Ram.Table.insert(table, [{"text"}, {nil}, {1}, {1.0}, {-2}])
+    assert Enum.to_list(Ram.Table.stream(table)) === [{-2}, {1.0}, {nil}, {"text"}]
+    assert {Ram.Table.first(table), Ram.Table.last(table)} == {{:ok, -2}, {:ok, "text"}}
+    assert {Ram.Table.next(table, 5), Ram.Table.prev(table, -2)} == {{:ok, nil}, :error}
+    assert Ram.Table.select_reverse(table, [{{:"$1"}, [is_number: :"$1"], [:"$1"]}]) == [1, -2]
+  end
+
   test "a stream is lazy, and covers the table" do
     stream = Ram.Table.stream(:numbers, [{{:"$1"}, [], [:"$1"]}])
     Ram.Table.insert(Ram.Table.new(:numbers), for(n <- 1..2000, do: {n}))

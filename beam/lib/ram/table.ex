@@ -15,9 +15,15 @@ defmodule Ram.Table do
 
   @stream_chunk 500
 
-  @doc "Creates the table on all nodes, unless it exists. `:keypos` counts from 1, as in ETS."
-  @spec new(t(), keypos: pos_integer()) :: t()
-  def new(name, options \\ []), do: :ram_ets.new(name, Keyword.validate!(options, keypos: 1))
+  @doc """
+  Creates the table on all nodes, unless it exists. `:keypos` counts from 1, as in ETS. With
+  `type: :ordered_set`, all traversals are in the order of the keys, and `1` and `1.0` are one key.
+  """
+  @spec new(t(), keypos: pos_integer(), type: :set | :ordered_set) :: t()
+  def new(name, options \\ []) do
+    options = Keyword.validate!(options, keypos: 1, type: :set)
+    :ram_ets.new(name, [options[:type], keypos: options[:keypos]])
+  end
 
   @doc "Deletes the table and its objects."
   @spec drop(t()) :: true
@@ -74,6 +80,29 @@ defmodule Ram.Table do
   @spec update_element(t(), Ram.key(), update | [update]) :: boolean()
         when update: {pos_integer(), term()}
   defdelegate update_element(table, key, updates), to: :ram_ets
+
+  @doc "Returns the lowest key of an ordered set, or `:error` if it is empty."
+  @spec first(t()) :: {:ok, Ram.key()} | :error
+  def first(table), do: found(:ram_ets.first(table))
+
+  @doc "Returns the highest key of an ordered set, or `:error` if it is empty."
+  @spec last(t()) :: {:ok, Ram.key()} | :error
+  def last(table), do: found(:ram_ets.last(table))
+
+  @doc "Returns the nearest key of an ordered set above `key`, or `:error`."
+  @spec next(t(), Ram.key()) :: {:ok, Ram.key()} | :error
+  def next(table, key), do: found(:ram_ets.next(table, key))
+
+  @doc "Returns the nearest key of an ordered set below `key`, or `:error`."
+  @spec prev(t(), Ram.key()) :: {:ok, Ram.key()} | :error
+  def prev(table, key), do: found(:ram_ets.prev(table, key))
+
+  defp found(:"$end_of_table"), do: :error
+  defp found(key), do: {:ok, key}
+
+  @doc "As `select/2`, but from the highest key of an ordered set on."
+  @spec select_reverse(t(), :ets.match_spec()) :: [term()]
+  defdelegate select_reverse(table, spec), to: :ram_ets
 
   @doc "Returns the results of a match specification."
   @spec select(t(), :ets.match_spec()) :: [term()]

@@ -1,0 +1,53 @@
+%% @private
+%% @doc Ranges of the encoded keys of an `ordered_set': docs/formats/beam-key.md.
+-module(ram_range).
+
+-export([all/1, beyond/2, of_patterns/2, up_to/2, merge/3]).
+-export_type([t/0, direction/0]).
+
+-type direction() :: forward | backward.
+%% The keys with `Lower =< Key < Upper', and the order in which they are read.
+-type t() :: {range, direction(), Lower :: binary(), Upper :: binary()}.
+-type row() :: {binary(), binary()}.
+
+%% @doc Leaves out the keys that other clients have written in another encoding.
+-spec all(direction()) -> t().
+all(Direction) ->
+    of_patterns(['_'], Direction).
+
+%% @doc The part of the range that is read after `Key'.
+-spec beyond(binary(), t()) -> t().
+beyond(Key, {range, forward, _, Upper}) -> {range, forward, <<Key/binary, 0>>, Upper};
+beyond(Key, {range, backward, Lower, _}) -> {range, backward, Lower, Key}.
+
+%% @doc The rest: the part up to and including `Key'.
+-spec up_to(binary(), t()) -> t().
+up_to(Key, {range, forward, Lower, _}) -> {range, forward, Lower, <<Key/binary, 0>>};
+up_to(Key, {range, backward, _, Upper}) -> {range, backward, Key, Upper}.
+
+%% @doc A range that has all keys that match one of the patterns, of which there is at least one.
+-spec of_patterns([term()], direction()) -> t().
+of_patterns(Patterns, Direction) ->
+    Prefixes = [ram_key:ordered_prefix(Pattern) || Pattern <- Patterns],
+    {range, Direction, lists:min(Prefixes), lists:max([successor(Each) || Each <- Prefixes])}.
+
+%% No prefix consists only of bytes 255.
+successor(Prefix) ->
+    Size = byte_size(Prefix) - 1,
+    case Prefix of
+        <<Start:Size/binary, 255>> -> successor(Start);
+        <<Start:Size/binary, Last>> -> <<Start/binary, (Last + 1)>>
+    end.
+
+%% @doc Applies a transaction's writes to the stored rows of a range, and keeps their order.
+-spec merge([row()], #{binary() => ram_node:stored()}, t()) -> [row()].
+merge(Rows, Written, {range, Direction, Lower, Upper}) ->
+    Add = fun(Key, Value, In) when Value =/= none, Key >= Lower, Key < Upper -> [{Key, Value} | In];
+             (_, _, In) -> In
+          end,
+    Kept = [Row || {Key, _} = Row <- Rows, not is_map_key(Key, Written)],
+    Merged = lists:keysort(1, maps:fold(Add, Kept, Written)),
+    case Direction of
+        forward -> Merged;
+        backward -> lists:reverse(Merged)
+    end.
