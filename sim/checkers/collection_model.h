@@ -24,6 +24,7 @@ struct Item {
   double score = 0;
   std::string key = {};
   std::string value = {};
+  // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 takes the implicit 0 for a pointer
   auto operator<=>(const Item&) const = default;
 };
 

@@ -40,7 +40,7 @@ struct Cluster {
     second = (leader + 2) % 3;
   }
   Reserved ask(size_t at, uint32_t conflicts = 3, Duration run_time = {}, Duration timeout = 2s) {
-    const Reserved reserved{at, Nonce(++last_id), std::make_shared<std::optional<Status>>()};
+    Reserved reserved{at, Nonce(++last_id), std::make_shared<std::optional<Status>>()};
     village.core(at).reserve(village.now(),
                              {.id = reserved.id,
                               .run_time = run_time,
@@ -57,7 +57,7 @@ struct Cluster {
     return ended->value_or(Status::invalid("it never ended"));
   }
   Reserved take(size_t at, uint32_t conflicts = 3) {
-    const Reserved reserved = ask(at, conflicts);
+    Reserved reserved = ask(at, conflicts);
     EXPECT_TRUE(await(reserved.ended).ok());
     return reserved;
   }

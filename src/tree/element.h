@@ -39,6 +39,7 @@ struct Bound {
   uint64_t prefix = 0;
   std::string_view key = {};
 
+  // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 takes the implicit 0 for a pointer
   friend std::strong_ordering operator<=>(const Bound&, const Bound&) = default;
 };
 

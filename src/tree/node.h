@@ -49,7 +49,7 @@ uint64_t hash_of_strings(std::string_view key, std::string_view value);
 template <class T>
 T load(const char* at) {
   T value;
-  std::memcpy(&value, at, sizeof value);
+  std::memcpy(&value, at, sizeof value);  // NOLINT(bugprone-sizeof-expression): pointers too
   return value;
 }
 

@@ -24,7 +24,7 @@ namespace ram::value {
 // Its table and its tree are valid as long as the frozen keys are kept, the tree until release().
 struct FrozenKey {
   // Of a string or an inline collection.
-  std::string_view bytes() const { return large.size() > 0 ? large.view() : small; }
+  std::string_view bytes() const { return large.empty() ? small : large.view(); }
 
   std::string_view table;
   std::string key;

@@ -18,6 +18,7 @@ struct StreamId {
   uint64_t ms = 0;
   uint64_t sequence = 0;
 
+  // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 takes the implicit 0 for a pointer
   friend std::strong_ordering operator<=>(const StreamId&, const StreamId&) = default;
 
   bool is_zero() const { return ms == 0 && sequence == 0; }

@@ -110,7 +110,7 @@ Result<BootstrapFile> check_bootstrap_file(const std::string& path) {
 
 Status feed_bootstrap_file(const BootstrapFile& file, LoadSink& sink,
                            FunctionRef<void(const std::string&)> warn) {
-  const Status changed =
+  Status changed =
       Status::invalid("the file changed since this node started, or cannot be read to its end");
   const Result<LoadSource> source = LoadSource::open(file.path);
   if (!source.ok()) return source.status();

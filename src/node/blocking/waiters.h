@@ -96,8 +96,12 @@ class Waiters {
     bool is_changed = false;  // it is in changed_
   };
   // Table, key, whether its waiters only read, and their group.
-  using Queues =
-      std::map<std::tuple<std::string, std::string, bool, std::string>, Queue, std::less<>>;
+  using Name = std::tuple<std::string_view, std::string_view, bool, std::string_view>;
+  struct ByName {
+    using is_transparent = void;
+    bool operator()(const Name& left, const Name& right) const { return left < right; }
+  };
+  using Queues = std::map<std::tuple<std::string, std::string, bool, std::string>, Queue, ByName>;
   struct Link {
     Queues::iterator queue;
     std::list<Place>::iterator place;

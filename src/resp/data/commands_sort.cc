@@ -119,6 +119,7 @@ struct Item {
   std::optional<string_view> text;  // the weight for ALPHA
   string_view element;
 
+  // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 takes the implicit 0 for a pointer
   auto operator<=>(const Item&) const = default;
 };
 
