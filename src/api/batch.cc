@@ -32,12 +32,12 @@ bool has_room(const std::string& section) {
 }
 
 Status too_many_parts(bool has_elements) {
-  std::string message =
-      "the batch has more than " + std::to_string(kTransactionParts) + " conditions and edits";
+  std::string message = "the transaction has more than " + std::to_string(kTransactionParts) +
+                        " conditions and edits";
   if (has_elements) {
     message +=
         ", where an element of a list counts as 1, of a hash or set as 2, and of a sorted set as "
-        "6; split it";
+        "6; nothing was applied. Split it";
   }
   return Status::invalid(std::move(message));
 }
@@ -317,7 +317,7 @@ Result<HeadroomBuffer> BatchAccess::take(Batch batch) {
         "if_unchanged() applies to the whole batch: it has to be called before the first step()");
   }
   if (batch.too_large_) {
-    return Status::invalid("the batch exceeds a limit: a table's name has at most " +
+    return Status::invalid("the transaction exceeds a limit: a table's name has at most " +
                            std::to_string(kTableNameBytesMax) + " bytes, a key " +
                            std::to_string(kKeyBytesMax) + ", a value " +
                            std::to_string(kValueBytesMax) + ", all of it " +
@@ -374,10 +374,11 @@ Status failure_of(value::Outcome outcome) {
       return Status::invalid("the cluster has " + std::to_string(kTablesMax) +
                              " tables, which is the limit; put the data into existing ones");
     case value::Outcome::kTooLarge:
-      return Status::invalid("the batch's replies exceed " + std::to_string(kTransactionBytesMax) +
-                             " bytes together, or it handles more than " +
-                             std::to_string(kTransactionBytesMax / value::Work::kElementBytes) +
-                             " elements of collections; split it");
+      return Status::invalid(
+          "the transaction returns or copies more than " + std::to_string(kTransactionBytesMax) +
+          " bytes, or handles more than " +
+          std::to_string(kTransactionBytesMax / value::Work::kElementBytes) +
+          " elements of collections; nothing was applied. Split it, or use a smaller count");
     case value::Outcome::kOverloaded:
       return Status::overloaded(
           "other transactions used up the shared budget for replies and rewritten values; try "
