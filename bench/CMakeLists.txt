@@ -1,6 +1,7 @@
 # What costs what, in one process; bench/compare measures the whole. bench/RESULTS.md has the
 # method and the figures.
-foreach(target IN ITEMS api:api reads:api consensus:consensus machine:machine resp:resp store:store)
+foreach(target IN ITEMS api:api ordered:api reads:api consensus:consensus machine:machine resp:resp
+                        store:store)
   string(REPLACE ":" ";" target ${target})
   list(GET target 0 name)
   list(GET target 1 layer)
