@@ -10,6 +10,7 @@ ram_layer(NAME sim
           workloads/history.cc workloads/invariants.cc workloads/messages.cc workloads/owners.cc
           workloads/collection_calls.cc workloads/collections.cc workloads/queues.cc
           workloads/patches.cc
+          workloads/ranges.cc
           workloads/registers.cc workloads/reservations.cc workloads/scans.cc workloads/watches.cc
   DEPENDS node consensus machine store changes channels owners base)
 ram_binary(NAME ram-sim SOURCES main.cc DEPENDS sim)

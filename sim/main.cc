@@ -27,7 +27,7 @@ constexpr const char* kHelp =
 
   --nodes N       nodes that found the cluster; 0 or absent: the seed says
   --seconds T     virtual seconds until the network is healed; 30 when absent
-  --collections   adds clients that use collections and blocking calls
+  --collections   adds clients that use collections, ranges and blocking calls
   --mistake NAME  breaks a rule on purpose, on every node; names are below
   --twice         makes each run twice, and compares their traces; of many runs
                   those of each 20th seed are, in any case

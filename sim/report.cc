@@ -176,6 +176,9 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"pendingfirst", &lease.pendingfirst, true},
       {"splitread", &lease.splitread, true},
       {"noclear", &lease.noclear, true},
+      // These need --collections.
+      {"range-phantom", &mistakes.attempt.allows_phantoms, true},
+      {"range-ungated", &lease.notable, true},
   };
 }
 

@@ -119,6 +119,7 @@ class Run {
     dedicated_.push_back(make_collections(scene_));
     dedicated_.push_back(make_queues(scene_));
     dedicated_.push_back(make_patches(scene_));
+    dedicated_.push_back(make_ranges(scene_));
   }
 
   Duration draw(Duration low, Duration high) {

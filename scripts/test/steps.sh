@@ -74,6 +74,9 @@ catch_injected_bugs() {
     expect_caught "$bug" 100 --seconds 10
   done
   expect_caught paged-no-undo 20 --seconds 10 --collections
+  for bug in range-phantom range-ungated; do
+    expect_caught "$bug" 50 --seconds 10 --collections
+  done
   # Pub/sub, watches and recovery (src/node/node_core.h).
   for bug in message-early change-early; do
     expect_caught "$bug" 100 --seconds 10

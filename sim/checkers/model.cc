@@ -6,6 +6,7 @@
 #include "base/check.h"
 #include "value/answer.h"
 #include "value/operation.h"
+#include "value/ordered_tables.h"
 #include "value/transaction_codec.h"
 
 namespace ram::sim {
@@ -13,12 +14,17 @@ namespace ram::sim {
 std::string encode(const Transaction& transaction) {
   std::string conditions, operations;
   Level level{};
+  size_t sent = 0;
   for (const Condition& condition : transaction.conditions) {
+    if (!condition.is_sent) continue;
+    ++sent;
     const Level needed =
         value::encode(conditions, value::Condition{.kind = condition.kind,
                                                    .table = condition.key.table,
                                                    .key = condition.key.key,
-                                                   .revision = Revision(condition.revision)});
+                                                   .revision = Revision(condition.revision),
+                                                   .upper = condition.upper,
+                                                   .count = condition.count});
     level = std::max(level, needed);
   }
   for (const Edit& edit : transaction.edits) {
@@ -34,8 +40,7 @@ std::string encode(const Transaction& transaction) {
                                                                     .until = {.ms = edit.delta}});
     level = std::max(level, needed);
   }
-  return value::encode_transaction(transaction.conditions.size(), conditions,
-                                   transaction.edits.size(), operations, level);
+  return value::encode_transaction(sent, conditions, transaction.edits.size(), operations, level);
 }
 
 std::vector<Answer> answers_of(const value::Reply& reply) {
@@ -99,7 +104,11 @@ bool Model::apply(const Transaction& transaction, uint64_t revision, std::vector
     const std::optional<std::string> value =
         before != changed.end() ? before->second : at(edit.key, revision).value;
     Answer answer;
-    switch (edit.kind) {
+    if (edit.kind == value::kCreateOrdered) {
+      answers.push_back(answer);
+      continue;
+    }
+    switch (edit.kind == value::kDropTable ? Kind::kClear : edit.kind) {
       case Kind::kPut:
       case Kind::kPutUntil:
         changed[edit.key] = edit.value;

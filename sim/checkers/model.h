@@ -25,6 +25,11 @@ struct Condition {
   value::ConditionKind kind = value::ConditionKind::kAbsent;
   KeyName key;
   uint64_t revision = 0;
+  // Of a range, as in value::Condition.
+  std::string upper = {};
+  uint64_t count = 0;
+  // False: only the checker sees it. The conditions that are sent must imply it.
+  bool is_sent = true;
 };
 
 struct Edit {

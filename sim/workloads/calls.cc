@@ -34,8 +34,11 @@ Duration random_up_to(Random& random, Duration most) {
 Transaction transaction_of(const machine::Attempt& attempt) {
   Transaction transaction;
   attempt.for_each_guard([&transaction](const value::Condition& guard) {
-    transaction.conditions.push_back(
-        {guard.kind, {std::string(guard.table), std::string(guard.key)}, guard.revision.value});
+    transaction.conditions.push_back({.kind = guard.kind,
+                                      .key = {std::string(guard.table), std::string(guard.key)},
+                                      .revision = guard.revision.value,
+                                      .upper = std::string(guard.upper),
+                                      .count = guard.count});
   });
   for (const value::Operation& edit : attempt.edits()) {
     transaction.edits.push_back({.kind = edit.kind,
@@ -151,12 +154,26 @@ void Calls::read(Place& place, std::vector<KeyName> keys, bool tracked,
   const Duration span = timeout ? *timeout : draw_timeout();
   const uint64_t number = ++numbers_;
   open_call(number, place, std::move(operation), std::move(done));
+  start_read(number, span);
+}
+
+void Calls::read_table(Place& place, std::string table, See see, Done done) {
+  StoreOperation operation;
+  operation.tracked = true;
+  const uint64_t number = ++numbers_;
+  open_call(number, place, std::move(operation), std::move(done));
+  calls_.at(number).table = std::move(table);
+  calls_.at(number).see = std::move(see);
+  start_read(number, draw_timeout());
+}
+
+void Calls::start_read(uint64_t number, Duration span) {
   ++history_.counters.reads;
   using Trust = node::NodeCore::Trust;
   const std::optional<Trust> asked = !random_.one_in(6)  ? std::nullopt
                                      : random_.one_in(2) ? std::optional(Trust::kLeader)
                                                          : std::optional(Trust::kQuorum);
-  place.run([this, number, span, asked] {
+  calls_.at(number).place->run([this, number, span, asked] {
     const auto found = calls_.find(number);
     if (found == calls_.end()) return;
     found->second.deadline = found->second.place->clock().now() + span;
@@ -221,6 +238,7 @@ void Calls::look_at_pending(uint64_t number) {
   }
   const store::Store& store = call.place->slot().current();
   const std::vector<KeyName>& keys = call.operation.keys;
+  if (call.see) call.local->touches_table(call.table);
   // A workload that was never at work has none.
   if (!keys.empty()) call.local->touches(store.key(keys[call.touched++].key).hash);
   const bool all = call.touched == keys.size();
@@ -293,6 +311,7 @@ void Calls::look_up(uint64_t number) {
   if (!call.reading) call.reading = std::make_unique<store::Reading>(call.place->slot());
   StoreOperation& operation = call.operation;
   operation.revision = call.reading->revision().value;
+  if (call.see) call.see(*call.reading, operation);
   while (operation.seen.size() < operation.keys.size()) {
     const KeyName& key = operation.keys[operation.seen.size()];
     operation.seen.push_back(sim::look_up(*call.reading, key, time_asked(*call.place)));

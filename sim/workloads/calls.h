@@ -45,6 +45,10 @@ class Calls {
   // All of `keys`, as of one revision. An operation that is not kDone saw nothing.
   void read(Place& place, std::vector<KeyName> keys, bool tracked, std::optional<Duration> timeout,
             Done done);
+  // A tracked read that waits for a whole table. `see` sets the keys that it has covered, and
+  // what it saw of them.
+  using See = std::function<void(const store::Reading& reading, StoreOperation& operation)>;
+  void read_table(Place& place, std::string table, See see, Done done);
 
   // The process at `place` is about to go.
   void end_all_at(Place& place);
@@ -67,9 +71,12 @@ class Calls {
     std::optional<node::LocalRead> local;
     size_t touched = 0;  // keys whose pending entries local knows of
     std::unique_ptr<store::Reading> reading;
+    std::string table;  // of read_table()
+    See see;
   };
 
   void open_call(uint64_t number, Place& place, StoreOperation operation, Done done);
+  void start_read(uint64_t call, Duration span);
   Duration draw_timeout();
   void on_written(uint64_t call, const Status& status, const value::Reply* reply);
   // A reader's thread takes its next step, at once or after it lost the processor.

@@ -75,6 +75,7 @@ std::unique_ptr<Workload> make_attempts(const Scene& scene);
 std::unique_ptr<Workload> make_reservations(const Scene& scene);
 std::unique_ptr<Workload> make_patches(const Scene& scene);
 std::unique_ptr<Workload> make_bursts(const Scene& scene);
+std::unique_ptr<Workload> make_ranges(const Scene& scene);
 std::unique_ptr<Workload> make_collections(const Scene& scene);
 std::unique_ptr<Workload> make_queues(const Scene& scene);
 
