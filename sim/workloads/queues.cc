@@ -3,7 +3,8 @@
 //
 // All their transactions and reads are replayed by checkers/collection_history.h, which finds stale
 // nils, stream ids that do not rise, and entries that a group loses. checkers/deliveries.h finds
-// lost and doubled elements. The order of service and missed wakeups are checked here.
+// lost and doubled elements. The order of service, the priority of keys and missed wakeups are
+// checked here.
 #include <algorithm>
 #include <chrono>
 #include <memory>
@@ -120,6 +121,7 @@ class BlockedCall final : public node::Waiter, public std::enable_shared_from_th
     CollectionCommand pop = command_;
     if (pop.verb != Verb::kListMove) pop.keys.assign(keys.begin(), keys.end());
     if (scene_.faults.serves_what_it_saw) peek(pop);
+    check_priority(keys);
     note_those_ahead();
     popped_in_event_ = scene_.world.events();
     if (shared_.random.one_in(10)) later([](BlockedCall& call) { call.disconnect(); });
@@ -201,6 +203,16 @@ class BlockedCall final : public node::Waiter, public std::enable_shared_from_th
     const Contents list = contents_of(view_of(reading, {kQueues, pop.keys.front()}));
     seen_ = {.key = pop.keys.front(),
              .items = {pop.at_tail ? list.items.back() : list.items.front()}};
+  }
+
+  // A pop may leave out a key that has priority only if that key is empty.
+  void check_priority(std::span<const std::string_view> named) const {
+    for (const std::string& key : keys_) {
+      if (named.empty() || key == named.back()) return;
+      if (std::ranges::count(named, key) > 0) continue;
+      if (available(key) > 0) scene_.world.fail("a pop skips " + key + ", which has elements");
+      record_local_read(scene_, place_, {{kQueues, key}}, begun_);
+    }
   }
 
   void note_those_ahead() {
