@@ -123,7 +123,6 @@ class BlockedCall final : public node::Waiter, public std::enable_shared_from_th
     if (scene_.faults.serves_what_it_saw) peek(pop);
     check_priority(keys);
     note_those_ahead();
-    popped_in_event_ = scene_.world.events();
     if (shared_.random.one_in(10)) later([](BlockedCall& call) { call.disconnect(); });
     return HeadroomBuffer(record_write(pop, delivery.pops.emplace_back()));
   }
@@ -228,15 +227,10 @@ class BlockedCall final : public node::Waiter, public std::enable_shared_from_th
   // A call that was blocked on the key before this one has been served first, or has ended.
   void check_order() const {
     const std::string& key = taken_.key.empty() ? keys_.front() : taken_.key;
-    // Pops of one pass can be in two records, with another node's push between them.
-    const node::CoreLimits& limits = scene_.swarm.limits[place_.number()];
-    const bool splits_passes = limits.record_bytes < kRecordBytesWanted ||
-                               limits.transactions_in_flight < kTransactionsInFlightMax;
     for (const BlockedCall* const other : ahead_) {
       const bool is_over = other->is_ended_ || other->is_stopped_ || other->is_gone_ ||
                            !other->taken_.items.empty() || other->taken_.number < 0;
       if (is_over || std::ranges::count(other->keys_, key) == 0) continue;
-      if (splits_passes && other->popped_in_event_ >= popped_in_event_) continue;
       scene_.world.fail("the pop " + delivery.pops.back() + " at " + place_.name() +
                         " has overtaken a call that was blocked on " + key + " earlier");
     }
@@ -275,8 +269,7 @@ class BlockedCall final : public node::Waiter, public std::enable_shared_from_th
   const std::vector<std::string> keys_;
   value::StreamId last_id_;                // what `$` stands for
   std::vector<const BlockedCall*> ahead_;  // when its pop was sent
-  uint64_t popped_in_event_ = 0;
-  std::optional<CommandResult> seen_;  // for an injected bug
+  std::optional<CommandResult> seen_;      // for an injected bug
   CommandResult taken_;
   bool is_blocked_ = false;
   bool is_stopped_ = false;

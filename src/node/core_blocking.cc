@@ -10,8 +10,9 @@ bool NodeCore::Inside::is_leaving() const {
   return membership_.departure().closed();
 }
 
-void NodeCore::Inside::submit_pop(Instant now, HeadroomBuffer transaction, WriteDone done) {
-  submit(now, std::move(transaction), kNever, std::move(done), /*allow_oom=*/true, {}, {});
+void NodeCore::Inside::submit_pop(Instant now, HeadroomBuffer transaction, uint64_t series,
+                                  WriteDone done) {
+  submit(now, std::move(transaction), kNever, std::move(done), /*allow_oom=*/true, {}, {}, series);
 }
 
 void NodeCore::Inside::submit_repair(HeadroomBuffer transaction, WriteDone done) {

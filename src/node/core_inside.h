@@ -69,7 +69,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void receive(Instant now, const Peer& from, SharedBytes frame);
   void link_up(Instant now, const std::string& address);
   void submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
-              bool allow_oom, owners::Writers writers, InReservation in);
+              bool allow_oom, owners::Writers writers, InReservation in, uint64_t series = 0);
   void reserve(Instant now, Reserve call);
   void release(Nonce reservation);
   void fence(Instant now, Instant deadline, Trust trust, FenceDone done);
@@ -101,7 +101,8 @@ class NodeCore::Inside final : public consensus::Transport,
 
   // ---- the port of the waiters (core_blocking.cc) ----
   bool is_leaving() const override;
-  void submit_pop(Instant now, HeadroomBuffer transaction, WriteDone done) override;
+  void submit_pop(Instant now, HeadroomBuffer transaction, uint64_t series,
+                  WriteDone done) override;
   void submit_repair(HeadroomBuffer transaction, WriteDone done) override;
   void read_barrier(Instant now, Instant deadline, bool needs_quorum, FenceDone done) override;
 

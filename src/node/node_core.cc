@@ -84,7 +84,7 @@ Status NodeCore::Inside::refusal(Instant now) const {
 
 void NodeCore::Inside::submit(Instant now, HeadroomBuffer transaction, Instant deadline,
                               WriteDone done, bool allow_oom, owners::Writers writers,
-                              InReservation in) {
+                              InReservation in, uint64_t series) {
   if (const Status status = refusal(now); !status.ok()) {
     done(status, nullptr);
     return;
@@ -110,7 +110,7 @@ void NodeCore::Inside::submit(Instant now, HeadroomBuffer transaction, Instant d
   }
   const size_t work = estimate_work(node_.slot().current(), transaction.view());
   own_.add(std::move(transaction), deadline, std::move(done), allow_oom, std::move(writers),
-           is_reserved, work);
+           is_reserved, work, series);
 }
 
 void NodeCore::Inside::wait_for_copies(Instant now, size_t wanted, Instant deadline,

@@ -1,7 +1,6 @@
 #include "node/blocking/waiters.h"
 
 #include <algorithm>
-#include <iterator>
 #include <string>
 
 #include "base/wait_errors.h"
@@ -95,7 +94,6 @@ void Waiters::turn(Instant now) {
     unsettled_.push_back(std::move(waiter));
   }
   if (queues_.empty() && unsettled_.empty() && arrived_.empty() && repairs_.empty()) return;
-  ++turns_;
   turned_at_ = now;
   for (const Pointer& waiter : std::exchange(unsettled_, {})) settle(waiter, now);
   if (const Status refusal = port_.refusal(now); !refusal.ok()) {
@@ -149,6 +147,7 @@ void Waiters::look(Queues::iterator queue, Instant now) {
     return;
   }
   const std::string& key = std::get<1>(queue->first);
+  ++series_;
   uint64_t claimed = 0;  // by the pops in flight
   for (const Place& place : queue->second.places) {
     const Waiter& waiter = *place.waiter;
@@ -163,7 +162,7 @@ void Waiters::look(Queues::iterator queue, Instant now) {
     }
     // An earlier pop can lose its element to another node, and a later one could then overtake it
     // with a new element. So waiters that are already blocked pop together, or one after the other.
-    if (!place.is_popped || (waiter.is_started_ && waiter.popped_in_ != turns_)) return;
+    if (!place.is_popped || (waiter.is_started_ && waiter.popped_in_ != series_)) return;
     claimed += std::min(waiter.request_.count, UINT64_MAX - claimed);
   }
 }
@@ -190,12 +189,21 @@ void Waiters::greet(const Pointer& waiter, Instant now) {
 
 // ---- pops ----
 
-std::vector<std::string_view> Waiters::choose_keys(const Waiter& waiter, bool all_keys) {
+bool Waiters::is_next(const Link& link) const {
+  for (auto place = link.place; place != link.queue->second.places.begin();) {
+    --place;
+    if (!place->is_popped) return false;
+    if (place->waiter->popped_in_ == series_) return true;  // it was next itself
+    if (place->waiter->is_started_) return false;
+  }
+  return true;
+}
+
+std::vector<std::string_view> Waiters::choose_keys(const Waiter& waiter, bool all_keys) const {
   std::vector<std::string_view> keys;
   for (const Link& link : waiter.links_) {
     const std::string& key = std::get<1>(link.queue->first);
-    link.place->is_popped = all_keys || link.place == link.queue->second.places.begin() ||
-                            std::prev(link.place)->is_popped;
+    link.place->is_popped = all_keys || is_next(link);
     if (link.place->is_popped) {
       keys.emplace_back(key);
     } else if (!waiter.is_current_ || waiter.available(key) > 0) {
@@ -206,6 +214,7 @@ std::vector<std::string_view> Waiters::choose_keys(const Waiter& waiter, bool al
 }
 
 void Waiters::pop(const Pointer& waiter, Instant now, bool all_keys) {
+  if (all_keys) ++series_;  // it depends on no other pop
   const std::vector<std::string_view> keys = choose_keys(*waiter, all_keys);
   const auto has_elements = [&](std::string_view key) { return waiter->available(key) > 0; };
   if (!all_keys && std::ranges::none_of(keys, has_elements)) {
@@ -221,8 +230,8 @@ void Waiters::pop(const Pointer& waiter, Instant now, bool all_keys) {
     unsettled_.push_back(waiter);
     return;
   }
-  waiter->popped_in_ = turns_;
-  port_.submit_pop(now, std::move(*transaction),
+  waiter->popped_in_ = series_;
+  port_.submit_pop(now, std::move(*transaction), series_,
                    [this, waiter](const Status& status, const value::Reply* reply) {
                      on_popped(waiter, status, reply);
                    });
@@ -234,6 +243,10 @@ void Waiters::on_popped(const Pointer& waiter, const Status& status, const value
   unsettled_.push_back(waiter);
   if (!status.ok()) {
     waiter->result_ = status;
+    return;
+  }
+  if (reply == nullptr) {  // it was withdrawn
+    if (!waiter->is_current_) arrived_.push_back(waiter);
     return;
   }
   waiter->is_current_ = true;

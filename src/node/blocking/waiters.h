@@ -51,7 +51,10 @@ class Waiters {
     virtual Status refusal(Instant now) const = 0;
     virtual bool is_leaving() const = 0;
     // Without a deadline, and even if memory is full. A repair is also sent while the node leaves.
-    virtual void submit_pop(Instant now, HeadroomBuffer transaction, PopDone done) = 0;
+    // The pops of a series reach the log in one record. Those that do not fit end with OK and no
+    // reply, and have not been sent.
+    virtual void submit_pop(Instant now, HeadroomBuffer transaction, uint64_t series,
+                            PopDone done) = 0;
     virtual void submit_repair(HeadroomBuffer transaction, PopDone done) = 0;
     virtual void read_barrier(Instant now, Instant deadline, bool needs_quorum,
                               std::function<void(const Status&)> done) = 0;
@@ -114,7 +117,9 @@ class Waiters {
   void look(Queues::iterator queue, Instant now);
   void greet(const Pointer& waiter, Instant now);
   // Marks the places that its next pop may name, and returns their keys.
-  static std::vector<std::string_view> choose_keys(const Waiter& waiter, bool all_keys);
+  std::vector<std::string_view> choose_keys(const Waiter& waiter, bool all_keys) const;
+  // Whether a pop that is sent now cannot overtake a blocked waiter in this queue.
+  bool is_next(const Link& link) const;
   // `all_keys`: also those for which earlier waiters are ahead of it.
   void pop(const Pointer& waiter, Instant now, bool all_keys);
   void on_popped(const Pointer& waiter, const Status& status, const value::Reply* reply);
@@ -136,7 +141,7 @@ class Waiters {
   // They wait for a barrier or for an earlier waiter's pop, either of which brings a turn.
   std::vector<Pointer> postponed_;
 
-  uint64_t turns_ = 0;
+  uint64_t series_ = 0;  // the number of the pops that one look at a queue sends together
   Instant turned_at_ = Instant::min();
 };
 
@@ -177,7 +182,7 @@ class Waiter {
   const Request request_;
   std::vector<Waiters::Link> links_;
   Waiters::Deadlines::iterator by_deadline_;
-  std::optional<uint64_t> popped_in_;   // the turn in which its pop in flight was sent
+  std::optional<uint64_t> popped_in_;   // the series of its pop in flight
   std::optional<Result<bool>> result_;  // with which it is about to end
   bool is_current_ = false;             // the store has all writes acknowledged before the call
   bool is_started_ = false;             // it has been current, and found no reason to fail

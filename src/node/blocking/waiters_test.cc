@@ -56,7 +56,7 @@ class WaiterQueues : public ::testing::Test, public Waiters::Port {
 
   Status refusal(Instant) const override { return refused; }
   bool is_leaving() const override { return leaves; }
-  void submit_pop(Instant, HeadroomBuffer transaction, PopDone done) override {
+  void submit_pop(Instant, HeadroomBuffer transaction, uint64_t, PopDone done) override {
     submit_repair(std::move(transaction), std::move(done));
   }
   void submit_repair(HeadroomBuffer transaction, PopDone done) override {
@@ -178,6 +178,42 @@ TEST_F(WaiterQueues, AWaiterGoesOnToALaterKeyOnceTheEarlierOneIsEmpty) {
   EXPECT_EQ(waiters.next_deadline(), kNever);
   settle();
   EXPECT_EQ(first->outcome + second->outcome + third->outcome, "axaybz");
+}
+
+TEST_F(WaiterQueues, AWaiterDoesNotOvertakeByWayOfItsOtherKey) {
+  const auto first = block("a"), second = block("ab");
+  set('a', "x");
+  set('a', "");  // another node was faster
+  set('b', "y");
+  apply_next();
+  lists['a'] = "z";  // in the log between the two pops
+  apply_next();
+  set('a', lists['a']);
+  settle();
+  EXPECT_EQ(first->outcome + second->outcome, "azby");
+}
+
+TEST_F(WaiterQueues, AWaiterWhosePopIsWithdrawnKeepsItsPlace) {
+  const auto first = block("a"), second = block("a");
+  set('a', "xy");
+  log.back().second(Status(), nullptr);
+  log.pop_back();
+  set('a', "");
+  EXPECT_EQ(log.size(), 1U);
+  apply_next();
+  set('a', "z");
+  settle();
+  EXPECT_EQ(first->outcome + "," + second->outcome, "az,");
+}
+
+TEST_F(WaiterQueues, ANewWaiterWhosePopIsWithdrawnStillLooksAtItsKeys) {
+  const auto hasty = arrive("a", now);
+  log.back().second(Status(), nullptr);
+  log.pop_back();
+  waiters.turn(now);
+  EXPECT_EQ(hasty->outcome, "");
+  settle();
+  EXPECT_EQ(hasty->outcome, "nil");
 }
 
 TEST_F(WaiterQueues, RefusesAWaiterWithTooManyKeys) {

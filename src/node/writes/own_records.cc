@@ -22,7 +22,7 @@ constexpr size_t kWorkInFlightMax = kRecordWorkBytesMax;
 }  // namespace
 
 void OwnRecords::add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom,
-                     owners::Writers writers, bool is_reserved, size_t work) {
+                     owners::Writers writers, bool is_reserved, size_t work, uint64_t series) {
   // The writes that a reservation has paused do not keep its own write out.
   const bool is_exempt = is_reserved && !has_reserved_writes();
   if (!is_exempt &&
@@ -41,7 +41,7 @@ void OwnRecords::add(HeadroomBuffer transaction, Instant deadline, Done done, bo
     return;
   }
   waiting_.push_back({std::move(transaction), deadline, std::move(done), allow_oom,
-                      std::move(writers), false, work});
+                      std::move(writers), false, work, series});
 }
 
 bool OwnRecords::has_room(size_t records_max) const {
@@ -88,6 +88,7 @@ void OwnRecords::send_next(Instant now, Footprint first, size_t transactions_max
   machine::RecordWriter writer(self_, (applied_ + unanswered_.size()).next(), floor(), level_);
   Footprint all;
   size_t work = 0;
+  uint64_t last_series = 0;
   for (std::optional<Footprint> next = first; next;) {
     Waiting& write = waiting_.front();
     const size_t bytes = write.transaction.size() + machine::kRecordPerTransactionBytesMax;
@@ -101,6 +102,7 @@ void OwnRecords::send_next(Instant now, Footprint first, size_t transactions_max
     }
     waiting_bytes_ -= write.transaction.size();
     work += write.work;
+    if (write.series != 0) last_series = write.series;
     writer.add(std::move(write.transaction));
     unanswered_.push_back({write.deadline, std::move(write.done), std::move(write.writers)});
     waiting_.pop_front();
@@ -112,6 +114,18 @@ void OwnRecords::send_next(Instant now, Footprint first, size_t transactions_max
   record_bytes_ += records_.back().bytes.size();
   work_ += work;
   send(records_.back().bytes);
+  if (last_series != 0) withdraw(last_series);
+}
+
+void OwnRecords::withdraw(uint64_t series) {
+  std::vector<Done> withdrawn;
+  for (Waiting& write : waiting_) {
+    if (write.series != series) continue;
+    waiting_bytes_ -= write.transaction.size();
+    withdrawn.push_back(std::move(write.done));
+  }
+  std::erase_if(waiting_, [series](const Waiting& write) { return write.series == series; });
+  for (const Done& done : withdrawn) done(Status(), nullptr);
 }
 
 OwnRecords::Record OwnRecords::merged(std::span<const Record> records) const {

@@ -45,9 +45,11 @@ class OwnRecords {
   void raise_to(Level level) { level_ = level; }
   // Takes a write in; kOverloaded at once if too many wait. The writes of a reservation's holder
   // (`is_reserved`) go ahead of the others.
-  // `work`: as estimate_work() gives it.
+  // `work`: as estimate_work() gives it. Writes with the same `series`, unless that is 0, are never
+  // split over records: those that do not fit are withdrawn, and end with OK and no reply.
   void add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom = false,
-           owners::Writers writers = {}, bool is_reserved = false, size_t work = 0);
+           owners::Writers writers = {}, bool is_reserved = false, size_t work = 0,
+           uint64_t series = 0);
   // While paused, only reserved writes are packed. The others have no number yet, and leave no gap.
   void set_paused(bool is_paused) { is_paused_ = is_paused; }
   bool has_reserved_writes() const { return !waiting_.empty() && waiting_.front().is_reserved; }
@@ -106,6 +108,7 @@ class OwnRecords {
     owners::Writers writers = {};
     bool is_reserved = false;
     size_t work = 0;
+    uint64_t series = 0;
   };
   struct Unanswered {
     Instant deadline;
@@ -127,6 +130,7 @@ class OwnRecords {
   // admits.
   void send_next(Instant now, Footprint first, size_t transactions_max, const MemoryGate* gate,
                  const Send& send);
+  void withdraw(uint64_t series);
   // Merges neighbours among the records after number `logged`, up to the size of a record.
   void merge_records_after(Sequence logged);
   Record merged(std::span<const Record> records) const;

@@ -60,6 +60,22 @@ TEST(OwnRecords, PacksAllThatWaitsIntoOneRecord) {
   EXPECT_EQ(origin.header(0).count, 3u);
 }
 
+TEST(OwnRecords, WithdrawsThePartOfASeriesThatDoesNotFitItsRecord) {
+  Origin origin({.record_bytes = 2'500});
+  int withdrawn = 0;
+  for (const uint64_t series : {1U, 1U, 1U, 0U, 1U, 2U}) {
+    const auto done = [&withdrawn](const Status& status, const value::Reply* reply) {
+      if (status.ok() && reply == nullptr) ++withdrawn;
+    };
+    origin.own.add(std::string(1'000, 'x'), kNever, done, true, {}, false, 0, series);
+  }
+  origin.pack();
+  EXPECT_EQ(withdrawn, 2);
+  ASSERT_EQ(origin.sent.size(), 2U);
+  EXPECT_EQ(origin.header(1).count, 2U);
+  EXPECT_EQ(origin.own.waiting_bytes(), 0U);
+}
+
 TEST(OwnRecords, NumbersWithoutGapsAndTellsWhatItHasRepliesFor) {
   Origin origin;
   origin.add();
