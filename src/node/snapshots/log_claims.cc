@@ -58,9 +58,11 @@ bool LogClaims::on_report(Instant now, NodeId source, const TransferReport& repo
   Claim* known = claim_of({report.receiver, source});
   if (known == nullptr) return true;
   Claim& claim = *known;
-  if (claim.said_index != report.index) {
+  // A member that was given up asks again for the same index.
+  if (claim.said_index != report.index || (claim.lost && claim.transfer != report.transfer)) {
     claim = {.said_index = report.index, .index = report.index, .moved = now};
   }
+  claim.transfer = report.transfer;
   claim.said = now;
   if (report.done > claim.done) {
     claim.done = report.done;

@@ -86,12 +86,13 @@ class LogClaims {
   struct Claim {
     LogIndex said_index;                   // needed after it, as its source said;
     LogIndex index;                        // as is known since
+    Nonce transfer = {};                   // of the last report
     LogIndex has;                          // as the receiver said
     uint64_t done = 0;                     // of Headway::kParts: what it has of the state
     uint64_t on_way = 0;                   // bytes of it
     uint64_t view_room = Headway::kParts;  // the same: what its source may still keep for it
     bool confirmed = false;                // something has arrived
-    bool lost = false;                     // remembered, lest the next report revive it
+    bool lost = false;                     // further reports of its transfer do not revive it
     Instant said{};
     Instant moved{};              // when something arrived last
     uint64_t passed_entries = 0;  // of the log, since it has the state

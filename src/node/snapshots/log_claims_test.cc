@@ -156,6 +156,25 @@ TEST_F(LogClaimsTest, AStateThatDoesNotGetOnWhileWritersWaitIsGivenUp) {
   EXPECT_EQ(claims.keep_from(leader.replica.log()), last()) << "but another state does";
 }
 
+TEST_F(LogClaimsTest, AReceiverThatWasGivenUpMayStartAgainAtTheSameSource) {
+  const LogIndex index = last();
+  const auto report_of = [&](uint64_t transfer, uint64_t done, uint64_t room) {
+    return claims.on_report(now, kSource,
+                            {.transfer = Nonce(transfer),
+                             .receiver = kJoiner,
+                             .index = index,
+                             .done = done,
+                             .room = room});
+  };
+  report_of(1, 0, 0);
+  turn();
+  EXPECT_FALSE(report_of(1, 1, 0));
+  EXPECT_TRUE(report_of(2, 0, Headway::kParts));
+  turn();
+  EXPECT_TRUE(report_of(2, 1, Headway::kParts));
+  EXPECT_EQ(claims.keep_from(leader.replica.log()), index);
+}
+
 TEST_F(LogClaimsTest, WhatIsOnItsWayMayTakeItsTime) {
   const size_t large = kLinkBytesPerSecondMin;  // a second
   const LogIndex index = last();
