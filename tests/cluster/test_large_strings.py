@@ -155,6 +155,11 @@ class LargeStrings(unittest.TestCase):
             with self.assertRaisesRegex(resp.NotApplied, "OOM"):
                 node.ask(*words)
         self.assertEqual(node.ask("SETBIT", "b", 7, 1), 0)
+        node.ask("CONFIG", "SET", "maxmemory", "8mb")
+        for words in (("SETBIT", "b", 8 * SIZE, 1), ("SETRANGE", "b", SIZE + 4000, "x")):
+            with self.assertRaisesRegex(resp.NotApplied, "OOM"):
+                node.ask(*words)
+        self.assertEqual(node.ask("SETRANGE", "b", SIZE - 1, "x"), SIZE)
 
 
 if __name__ == "__main__":

@@ -127,6 +127,8 @@ class WithoutBlocking(SharedCluster):
             self.call("XADD", "s", "*", "f", "v")
         self.assertEqual(ids_of(self.call(*new_entries("a", "COUNT", 2))[0][1]), [b"1-0", b"2-0"])
         self.assertEqual(self.call("XAUTOCLAIM", "s", "g", "b", 0, 2, "JUSTID")[1], [b"2-0"])
+        with self.assertRaisesRegex(resp.NotApplied, "^OOM"):
+            self.call("XCLAIM", "s", "g", "b", 0, "99-0", "FORCE", "JUSTID", "DELETED")
         self.assertEqual(self.call("XACK", "s", "g", 1, 2), 2)
         self.assertEqual(self.call("XDEL", "s", 1), 1)
         self.assertEqual(self.call("XTRIM", "s", "MAXLEN", 0), 19)

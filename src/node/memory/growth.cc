@@ -14,6 +14,7 @@
 #include "value/once_table.h"
 #include "value/ordered_tables.h"
 #include "value/patch.h"
+#include "value/stream.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {
@@ -32,6 +33,12 @@ int64_t overhead_of(const value::Operation& operation) {
   const bool has_index =
       value::row_of(operation.kind).arguments.parts == value::parts_of_element(Kind::kSortedSet);
   return operation.count * kArgumentOverheadBytes + (has_index ? std::ssize(operation.value) : 0);
+}
+
+// Other claims are limited by the stream's entries, and must work when memory is full.
+bool claims_any_id(const value::Operation& operation) {
+  constexpr uint32_t kBoth = value::kStreamForce | value::kStreamEvenDeleted;
+  return operation.kind == value::kStreamClaim && (operation.flags & kBoth) == kBoth;
 }
 
 // The sizes of the values that a transaction leaves, on top of the store.
@@ -89,6 +96,12 @@ class SizeOverlay {
     if (entry == nullptr) return std::nullopt;
     return static_cast<int64_t>(entry->is_tree() ? entry->tree().memory_bytes()
                                                  : entry->value().size());
+  }
+  // The length of a string. That of a paged one is less than its size.
+  int64_t length_of(const TableUse& use, std::string_view key) const {
+    const store::Entry* const entry = use.written.contains(key) ? nullptr : stored(use, key);
+    if (entry == nullptr || !entry->is_tree()) return size_of(use, key).value_or(0);
+    return static_cast<int64_t>(entry->tree().bytes());
   }
   static void resize(TableUse& use, std::string_view key, Size before, Size after) {
     const int64_t keys = (after ? 1 : 0) - (before ? 1 : 0);
@@ -154,9 +167,10 @@ bool SizeOverlay::apply_to_key(const value::Operation& operation) {
       break;
     default:
       if (value::is_patch(operation.kind)) {
-        const auto size = static_cast<int64_t>(value::size_after_patch(operation));
-        if (size > before.value_or(0)) resize(use, key, before, size);
-      } else if (value::may_grow(operation.kind)) {
+        const int64_t added =
+            static_cast<int64_t>(value::size_after_patch(operation)) - length_of(use, key);
+        if (added > 0) resize(use, key, before, before.value_or(0) + added);
+      } else if (value::may_grow(operation.kind) || claims_any_id(operation)) {
         resize(use, key, before,
                before.value_or(0) + std::ssize(operation.value) + overhead_of(operation));
       }
