@@ -40,6 +40,6 @@ ram_test(NAME node
           reads/fences_test.cc reads/read_gate_test.cc
           report/event_watch_test.cc report/memory_pressure_test.cc report/state_times_test.cc
           snapshots/log_claims_test.cc snapshots/remains_test.cc snapshots/state_transfer_test.cc
-          writes/own_records_test.cc writes/replication_waits_test.cc
+          writes/own_records_test.cc writes/replication_waits_test.cc writes/work_estimate_test.cc
   OPTIMISED core_states_test.cc membership/founding_test.cc
   DEPENDS node TIMEOUT 180)

@@ -20,6 +20,8 @@ namespace {
 
 // Erasing a member on its own takes as long as examining so many bytes.
 constexpr size_t kErasedMemberBytes = 32 * value::Work::kElementBytes;
+// The same for looking up a row of a range guard.
+constexpr size_t kGuardedRowBytes = 8 * value::Work::kElementBytes;
 
 // The most elements that the operation examines or answers; 0 if they are too few to matter.
 uint64_t elements_at_most(const value::Operation& operation) {
@@ -72,6 +74,10 @@ size_t estimate_work(const store::Store& store, std::string_view transaction) {
   if (value::level_of(transaction) < kLevelTwo) return 0;
   value::TransactionReader reader(transaction);
   size_t work = 0;
+  for (value::Condition condition; reader.next(condition);) {
+    if (condition.kind == value::ConditionKind::kRangeIs)
+      work += condition.count * kGuardedRowBytes;
+  }
   for (value::Operation operation; reader.next(operation);) {
     work += work_of_operation(store, operation);
   }

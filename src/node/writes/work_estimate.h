@@ -13,7 +13,7 @@
 namespace ram::node {
 
 // Counts only the work that grows with the size of a collection or a string, by the sizes in
-// `store`.
+// `store`; or with the rows of a range guard.
 size_t estimate_work(const store::Store& store, std::string_view transaction);
 
 }  // namespace ram::node
