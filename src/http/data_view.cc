@@ -4,7 +4,9 @@
 #include <charconv>
 #include <chrono>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/limits.h"
@@ -12,6 +14,7 @@
 #include "ram/moment.h"
 #include "ram/view.h"
 #include "resp/data/key_type.h"
+#include "value/ordered_tables.h"
 
 namespace ram::http {
 namespace {
@@ -21,6 +24,8 @@ constexpr size_t kKeysListed = 100;
 // A request visits at most so many keys in search of a prefix, since probes share its thread.
 constexpr size_t kKeysVisited = 50'000;
 constexpr std::chrono::milliseconds kBarrierTimeout{500};
+// The cursor of an ordered table is this character and the last key that was visited.
+constexpr char kAfterKey = '>';
 
 std::string_view command_that_reads(Kind kind) {
   switch (kind) {
@@ -41,6 +46,17 @@ std::string_view command_that_reads(Kind kind) {
   return "get";
 }
 
+void add_empty_ordered_tables(const Moment& moment, std::vector<TableInfo>& with_keys) {
+  std::set<std::string> names;
+  const auto note = [&names](std::string_view name, const View&) { names.emplace(name); };
+  uint64_t cursor = 0;
+  do {
+    cursor = moment.scan_all(value::kKeyOrdersTable, cursor, kTablesListed, note);
+  } while (cursor != 0);
+  for (const TableInfo& table : with_keys) names.erase(table.name);
+  for (const std::string& name : names) with_keys.push_back({.name = name});
+}
+
 // One request of one user.
 class DataRequest {
  public:
@@ -54,7 +70,7 @@ class DataRequest {
     if (!query_.contains("table")) return tables();
     table_ = text("table");
     if (table_.size() > kTableNameBytesMax) return one_line(400, "the table name is too long");
-    const std::optional<uint64_t> cursor = number("cursor");
+    const std::optional<uint64_t> cursor = has_key_cursor() ? 0 : number("cursor");
     const std::optional<uint64_t> from = number("from");
     const std::optional<uint64_t> element = number("element");
     if (!cursor || !from || !element) {
@@ -70,6 +86,8 @@ class DataRequest {
     const auto found = query_.find(name);
     return found == query_.end() ? std::string_view() : found->second;
   }
+
+  bool has_key_cursor() const { return text("cursor").starts_with(kAfterKey); }
 
   // 0 if the parameter is missing.
   std::optional<uint64_t> number(std::string_view name) const {
@@ -109,9 +127,10 @@ class DataRequest {
   Answer tables() const {
     Result<std::vector<TableInfo>> all = node_.tables();
     if (!all.ok()) return one_line(503, all.status().message());
-    std::erase_if(*all, [this](const TableInfo& table) {
-      return table.size == 0 || !user_.rights.may_use_table(table.name);
-    });
+    std::erase_if(*all, [](const TableInfo& table) { return table.size == 0; });
+    add_empty_ordered_tables(node_.moment(), *all);
+    std::erase_if(
+        *all, [this](const TableInfo& table) { return !user_.rights.may_use_table(table.name); });
     std::ranges::stable_sort(*all, std::ranges::greater(), &TableInfo::size);
     return json_of([&](JsonWriter& json) {
       json.key("total").value(uint64_t{all->size()}).key("tables").array([&] {
@@ -137,22 +156,50 @@ class DataRequest {
   Answer keys(const Moment& moment, std::string_view prefix, uint64_t cursor) const {
     if (!may_run("scan")) return one_line(403, "this user may not run SCAN in this table");
     return json_of([&](JsonWriter& json) {
+      std::string next;
       json.key("keys").array([&] {
-        size_t listed = 0;
-        const auto list = [&](std::string_view key, const View& view) {
-          if (!key.starts_with(prefix) || !may_run(command_that_reads(view.kind()), key)) return;
-          ++listed;
-          json.object([&] { describe(moment, key, view, json); });
-        };
-        for (size_t visited = 0; visited < kKeysVisited && listed < kKeysListed;
-             visited += kKeysListed) {
-          cursor = moment.scan_all(table_, cursor, kKeysListed, list);
-          if (cursor == 0) break;
-        }
+        next = cursor == 0 && moment.is_ordered(table_) ? list_range(moment, prefix, json)
+                                                        : list_scan(moment, prefix, cursor, json);
       });
       // A string, since JavaScript's numbers have only 53 bits.
-      if (cursor != 0) json.key("cursor").value(std::to_string(cursor));
+      if (!next.empty()) json.key("cursor").value(next);
     });
+  }
+
+  // Returns whether the user may see the key.
+  bool list(const Moment& moment, std::string_view key, const View& view, JsonWriter& json) const {
+    if (!may_run(command_that_reads(view.kind()), key)) return false;
+    json.object([&] { describe(moment, key, view, json); });
+    return true;
+  }
+
+  // These two return the next cursor, which is empty at the end.
+  std::string list_scan(const Moment& moment, std::string_view prefix, uint64_t cursor,
+                        JsonWriter& json) const {
+    size_t listed = 0;
+    const auto visit = [&](std::string_view key, const View& view) {
+      if (key.starts_with(prefix) && list(moment, key, view, json)) ++listed;
+    };
+    for (size_t visited = 0; visited < kKeysVisited && listed < kKeysListed;
+         visited += kKeysListed) {
+      cursor = moment.scan_all(table_, cursor, kKeysListed, visit);
+      if (cursor == 0) return {};
+    }
+    return std::to_string(cursor);
+  }
+
+  std::string list_range(const Moment& moment, std::string_view prefix, JsonWriter& json) const {
+    KeyRange rest = KeyRange().with_prefix(prefix);
+    if (has_key_cursor()) rest.after(text("cursor").substr(1));
+    size_t listed = 0;
+    size_t visited = 0;
+    for (const RangeRow& row : moment.range(table_, std::move(rest))) {
+      if (list(moment, row.key, row.value, json)) ++listed;
+      if (++visited == kKeysVisited || listed == kKeysListed) {
+        return percent_encoded(kAfterKey + std::string(row.key));
+      }
+    }
+    return {};
   }
 
   Answer value(const Moment& moment, std::string_view key, std::optional<uint64_t> element,

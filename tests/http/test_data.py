@@ -53,7 +53,7 @@ class Json(WithData):
             page = self.get(cursor=cursor, **query)[1]
             self.assertLess(len(page["keys"]), 300)
             found |= {decoded(key["key"]) for key in page["keys"]}
-            cursor = page.get("cursor")
+            cursor = decoded(page.get("cursor", ""))
         return found
 
     def rows(self, key, **query):
@@ -69,6 +69,18 @@ class Json(WithData):
                          {b"k:12%d" % i for i in range(10)})
         self.assertEqual(self.keys(table="0", prefix=ODD_KEY[:6]), {ODD_KEY})
         self.assertEqual(self.keys(table="0", prefix="*"), set())
+
+    def test_lists_an_ordered_table_by_range(self):
+        keys = [b"k\xff&%03d" % i for i in range(250)]
+        self.node.ask("RAM.CREATE", "sorted", "ORDERED")
+        self.addCleanup(self.node.ask, "RAM.DROP", "sorted")
+        self.assertIn({"name": "sorted", "keys": 0, "expires": 0}, self.get()[1]["tables"])
+        with self.node.connect() as client:
+            client.call("SELECT", "sorted")
+            client.call("MSET", *(word for key in (b"a", *keys, b"z") for word in (key, "v")))
+        first = self.get(table="sorted", prefix="k")[1]["keys"]
+        self.assertEqual([decoded(key["key"]) for key in first], keys[:100])
+        self.assertEqual(self.keys(table="sorted", prefix="k"), set(keys))
 
     def test_shows_every_type(self):
         greeting = self.get(table="0", key="greeting")[1]
