@@ -6,6 +6,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
+#include <string>
 
 #include "api/moment_inside.h"
 #include "channels/subscriptions.h"
@@ -14,9 +16,10 @@
 
 namespace ram {
 
-inline Status attempt_met_collection() {
-  return Status::invalid(
-      "Attempt::get() has met a key that holds a collection; not applied; read it with find()");
+inline Status attempt_met_collection(std::optional<Kind> kind = std::nullopt) {
+  return Status::invalid("Attempt::get() has met a key that holds a " +
+                         std::string(kind ? kind_name(*kind) : "collection") +
+                         "; not applied; read it with find()");
 }
 
 struct Attempt::Edits {

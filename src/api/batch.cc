@@ -99,6 +99,7 @@ bool BatchAccess::add(Batch& batch, Operation part) {
   const bool is_valid = value::is_of_family(part.kind) ? count_arguments(batch, part)
                                                        : part.value.size() <= kValueBytesMax;
   if (!within_limits(part) || !is_valid || !has_room(batch.edit_bytes_)) {
+    require(batch, value::row_of(part.kind).since);  // for the message of take()
     batch.too_large_ = true;
     return false;
   }
@@ -321,7 +322,8 @@ Result<HeadroomBuffer> BatchAccess::take(Batch batch) {
                            std::to_string(kTableNameBytesMax) + " bytes, a key " +
                            std::to_string(kKeyBytesMax) + ", a value " +
                            std::to_string(kValueBytesMax) + ", all of it " +
-                           std::to_string(kTransactionBytesMax));
+                           std::to_string(kTransactionBytesMax) +
+                           (Level{batch.level_} < kLevelTwo ? "" : "; or a score is NaN"));
   }
   if (batch.conditions_ + batch.edits_ + batch.element_parts_ > kTransactionParts) {
     return too_many_parts(/*has_elements=*/batch.element_parts_ > 0);

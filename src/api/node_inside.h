@@ -71,6 +71,8 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   // To what `attempt` looked at.
   Passage passage(const Attempt& attempt) const;
   static void let_go(Attempt & attempt);
+  // The kind of the collection that Attempt::get() has met, if it has met one.
+  static std::optional<Kind> wrong_kind_of(const Attempt& attempt);
   // Whether a Moment taken now shows what `attempt` saw.
   bool still_holds(const Attempt& attempt) const;
 

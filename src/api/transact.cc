@@ -84,6 +84,7 @@ class Trials {
     if (attempt->changes()) {
       if (pauses_.outrun() > 0 && !has_time()) return End(outrun());
       sent_ = now();
+      wrong_kind_ = inside_.wrong_kind_of(*attempt);
       return attempt->batch();
     }
     reservation_.reset();
@@ -124,7 +125,7 @@ class Trials {
     if (std::exchange(is_preparing_, false)) return on_prepared(done.status());
     if (!done.ok()) return End(done.status());
     if (done->outcome == Outcome::kApplied) return End(done->revision);
-    if (done->outcome == Outcome::kWrongKind) return End(attempt_met_collection());
+    if (done->outcome == Outcome::kWrongKind) return End(attempt_met_collection(wrong_kind_));
     if (done->outcome != Outcome::kConditionFailed) {
       return End(Status::invalid(
           "an expiry time is beyond 64 bits of milliseconds by the leader's clock"));
@@ -180,7 +181,8 @@ class Trials {
   Duration run_time_{};  // of the last attempt
   bool wants_reservation_ = false;
   std::optional<Reservation> reservation_;
-  Status no_reservation_;  // why the last request failed
+  std::optional<Kind> wrong_kind_;  // of the attempt that was sent last
+  Status no_reservation_;           // why the last request failed
   CallTime time_;
   bool is_preparing_ = false;        // the commit under way is not the program's
   bool only_reads_ = false;          // the attempt that it prepares
@@ -225,6 +227,11 @@ void go_on(Inside& inside, const std::shared_ptr<Trials<Inside>>& trials,
 
 void Node::Inside::let_go(Attempt& attempt) {
   attempt.let_go();
+}
+
+std::optional<Kind> Node::Inside::wrong_kind_of(const Attempt& attempt) {
+  const auto& wrong = attempt.edits_->attempt.wrong_kind;
+  return wrong ? std::optional(attempt.find(wrong->table, wrong->key).kind()) : std::nullopt;
 }
 
 bool Node::Inside::still_holds(const Attempt& attempt) const {

@@ -110,7 +110,7 @@ TEST_P(HashTest, CallsForStringsNeverSeeItsBytesNorTakeItForAbsent) {
     attempt.put("users", "before", "x");
     if (!attempt.get("users", "bob")) attempt.put("users", "bob", "was absent");
   };
-  expect_refused(node_.transact(put_if_absent).status(), "holds a collection");
+  expect_refused(node_.transact(put_if_absent).status(), "holds a hash");
   EXPECT_FALSE(*table_.contains("before"));
   EXPECT_FALSE(*table_.insert("bob", "x"));
   EXPECT_EQ(node_.commit(Batch().append("users", "bob", "x"))->outcome, Outcome::kWrongKind);

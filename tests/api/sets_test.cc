@@ -74,6 +74,7 @@ TEST_F(SetHandles, NanAndOtherKindsAreInvalid) {
   constexpr double kInfinity = std::numeric_limits<double>::infinity();
   EXPECT_EQ(board_.add("a", std::nan("")).status().code(), Code::kInvalid);
   EXPECT_EQ(board_.erase_by_score({.min = std::nan("")}).status().code(), Code::kInvalid);
+  EXPECT_NE(board_.add("a", std::nan("")).status().message().find("NaN"), std::string::npos);
   EXPECT_EQ(board_.range_by_score({.max = std::nan("")}).status().code(), Code::kInvalid);
   EXPECT_FALSE(
       node_.attempt().apply(Batch().sorted_set(table_, "board").add("a", std::nan(""))).ok());
