@@ -144,7 +144,7 @@ class Run {
       for (size_t client = 0; client < 2 * dedicated_.size(); ++client) {
         clients_.push_back(std::make_unique<Client>(
             Client{place.get(), world_.stream("dedicated client", place->number() * 1000 + client),
-                   dedicated_[client / 2].get()}));
+                   dedicated_[client / 2].get(), /*is_dedicated=*/true}));
         think(*clients_.back());
       }
       if (!swarm_.reservations) continue;
@@ -168,6 +168,7 @@ class Run {
     Place* place;
     Random random;
     Workload* only = nullptr;  // null: it uses all workloads
+    bool is_dedicated = false;
   };
 
   void think(Client& client) {
@@ -178,6 +179,9 @@ class Run {
 
   void act(Client& client) {
     if (clients_stopped_) return;
+    // With these further clients a small replication window can stay full, and the leader rightly
+    // promotes nobody while a voter lags.
+    if (client.is_dedicated && world_.now().time_since_epoch() >= swarm_.length) return;
     if (!client.place->lives()) {
       think(client);
       return;
