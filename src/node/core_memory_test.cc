@@ -54,6 +54,21 @@ TEST_F(Memory, WhatWasOverwrittenTakesNoRoomFromTheNextWrite) {
   }
 }
 
+TEST_F(Memory, RoomThatAnAcknowledgedWriteMadeCountsAtEveryNode) {
+  begin(kMiB);
+  const size_t leader = village.leader();
+  Status refused;
+  ASSERT_LT(fill(leader, 100, refused), 100U);
+  village.run(1s);
+  for (int i = 0; i < 20; ++i) {
+    const auto erased = village.write(leader, Transaction().erase("k0").erase("k1").bytes());
+    while (!*erased) village.run(1ms);
+    ASSERT_TRUE(write((leader + 1) % 3, Transaction().put("k0", value)).ok()) << i;
+    fill(leader, 2, refused);
+    village.run(100ms);
+  }
+}
+
 TEST_F(Memory, TheLeastThatAMemberAllowsIsForAll) {
   begin(4 * kMiB);
   for (size_t at = 0; at < 2; ++at) {

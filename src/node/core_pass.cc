@@ -59,6 +59,7 @@ void NodeCore::Inside::turn(Instant now) {
     membership_.turn_hand_over(now, [&](SharedBytes& record) { submit_record(now, record); });
     turn_leases(now);
     apply_visible();
+    node_.wake_if(own_.note_log(node_.applied(), node_.replica().last()));
     node_.wake_if(may_start_reservation());
     node_.slot().set_time(time_known());
     if (node_.machine().level() >= kLevelTwo) node_.slot().check_expiry();

@@ -37,11 +37,18 @@ void OwnRecords::add(HeadroomBuffer transaction, Instant deadline, Done done, bo
   if (is_reserved) {
     waiting_.insert(std::ranges::find(waiting_, false, &Waiting::is_reserved),
                     {std::move(transaction), deadline, std::move(done), allow_oom,
-                     std::move(writers), true, work});
+                     std::move(writers), true, work, 0, log_last_});
     return;
   }
   waiting_.push_back({std::move(transaction), deadline, std::move(done), allow_oom,
-                      std::move(writers), false, work, series});
+                      std::move(writers), false, work, series, log_last_});
+}
+
+bool OwnRecords::note_log(LogIndex applied, LogIndex last) {
+  const bool has_moved = applied != log_applied_ || last < log_last_;
+  log_applied_ = applied;
+  log_last_ = last;
+  return has_moved && std::exchange(awaits_log_, false);
 }
 
 bool OwnRecords::has_room(size_t records_max) const {
@@ -74,6 +81,8 @@ std::optional<Footprint> OwnRecords::admit_next(const MemoryGate* gate) {
         gate->judge(write.transaction.view(), write.allow_oom, footprint_);
     if (action == MemoryGate::Action::kSend) return footprint;
     if (action == MemoryGate::Action::kWait) break;
+    awaits_log_ = log_applied_ < std::min(write.log_last, log_last_);
+    if (awaits_log_) break;
     const Done done = std::move(write.done);
     waiting_bytes_ -= write.transaction.size();
     waiting_.pop_front();

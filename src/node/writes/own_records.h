@@ -54,6 +54,11 @@ class OwnRecords {
   void set_paused(bool is_paused) { is_paused_ = is_paused; }
   bool has_reserved_writes() const { return !waiting_.empty() && waiting_.front().is_reserved; }
 
+  // Call it after applying entries. A write is refused for lack of memory only once the entries
+  // that the log had at its arrival are applied: a client may know that one of them made room.
+  // Returns true if a write that waited for that should be judged again.
+  bool note_log(LogIndex applied, LogIndex last);
+
   // Whether what is in flight allows another record. `records_max`: in flight, if that is less than
   // usual.
   bool has_room(size_t records_max) const;
@@ -109,6 +114,7 @@ class OwnRecords {
     bool is_reserved = false;
     size_t work = 0;
     uint64_t series = 0;
+    LogIndex log_last = {};  // at its arrival
   };
   struct Unanswered {
     Instant deadline;
@@ -150,6 +156,9 @@ class OwnRecords {
   Footprint footprint_;  // of records_
   bool doubted_ = false;
   bool is_paused_ = false;
+  bool awaits_log_ = false;  // the first waiting write, before it is refused
+  LogIndex log_applied_;
+  LogIndex log_last_;
   Sequence applied_;
   Instant next_deadline_ = kNever;  // none is earlier
 };
