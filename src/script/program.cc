@@ -65,7 +65,8 @@ std::string sha1_of(std::string_view bytes) {
 
 Flags flag_named(std::string_view name) {
   const auto* const found = std::ranges::find(kFlagNames, name);
-  return found == kFlagNames.end() ? 0 : static_cast<Flags>(1U << (found - kFlagNames.begin()));
+  if (found == kFlagNames.end()) return 0;
+  return static_cast<Flags>(1U << (found - kFlagNames.begin()));
 }
 
 Program Program::of_function(std::string_view name, std::string_view sha, Flags flags) {

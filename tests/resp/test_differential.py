@@ -453,7 +453,11 @@ class Differential(unittest.TestCase):
         self.assertGreater(len(missing), 50)
         for name in missing:
             with self.subTest(name):
-                self.assertRegex(self.ours.ask(*name.split(b"|")), rb"^-ERR .*\(.*\)\r\n$")
+                reply = self.ours.ask(*name.split(b"|"))
+                if name.startswith(b"cluster|"):  # clients compare the whole text with Redis'
+                    self.assertEqual(reply, self.theirs.ask("CLUSTER", "SLOTS"))
+                else:
+                    self.assertRegex(reply, rb"^-ERR .*\(.*\)\r\n$")
 
     def test_inline_quotes(self):
         for line in (b'ECHO "a b"', b"ECHO 'a b'", b'ECHO "\\x41\\n\\t\\"\\\\"', b"ECHO 'it\\'s'",

@@ -5,7 +5,6 @@ import os
 import pathlib
 import re
 import select
-import shutil
 import signal
 import subprocess
 import unittest
@@ -17,6 +16,8 @@ import redis.crc
 import test_ioredis
 from support import Raw, nodes, run
 from test_security import Authority
+
+import npm
 
 FLAG = ("--redis-cluster",)
 READS = 90  # as in cluster.cjs
@@ -67,11 +68,11 @@ def calls(node, command):
 class NodeClient:
     """cluster.cjs, with one library."""
 
-    def __init__(self, library, port):
+    def __init__(self, library, port, modules):
         self.library = library
         self.process = subprocess.Popen(
             ["node", str(test_ioredis.SOURCE / "cluster.cjs"), library, str(port)],
-            env={**os.environ, "NODE_PATH": str(test_ioredis.install())},
+            env={**os.environ, "NODE_PATH": str(modules)},
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
 
     def __enter__(self):
@@ -268,15 +269,18 @@ class Members(unittest.TestCase):
         nodes.wait_until(reads_at_both, "both nodes answer reads over TLS")
 
 
-@unittest.skipUnless(shutil.which("node"), "Node.js is not installed")
 class Faults(unittest.TestCase):
     """Three libraries at once, each of which is given the address of one follower."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.modules = npm.install(test_ioredis.SOURCE, cls.__name__)
 
     def setUp(self):
         self.all = self.enterContext(nodes.Nodes()).cluster(3, FLAG)
         self.leader, self.followers = settled(self.all)
         port = self.followers[0].client_port
-        self.scripts = [self.enterContext(NodeClient(library, port))
+        self.scripts = [self.enterContext(NodeClient(library, port, self.modules))
                         for library in ("ioredis", "node-redis")]
         self.client = self.connect()
         self.writes = 0

@@ -71,7 +71,8 @@ std::vector<std::string> words_of(const Command& command) {
   words.emplace_back(name.substr(0, bar));
   if (bar != std::string_view::npos) words.emplace_back(name.substr(bar + 1));
   const auto least = static_cast<size_t>(command.arity < 0 ? -command.arity : command.arity);
-  while (words.size() < least) words.emplace_back("pub:1");
+  if (name == "ram.range" || name == "ram.count") words.insert(words.end(), {"-", "+", "PREFIX"});
+  while (words.size() < least || words.back() == "PREFIX") words.emplace_back("pub:1");
   return words;
 }
 
