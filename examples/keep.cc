@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "ram/ram.h"
+#include "ram/view.h"
 
 namespace {
 
@@ -63,24 +64,28 @@ bool read(std::istream& file, Kept& kept) {
 
 // Whoever writes has to stop before: what comes later is not in the file. That has its name only
 // once it is whole. Leave out tables whose keys have owners (ram/owner.h): with nobody to own them
-// they would stay for ever.
+// they would stay for ever. It saves only strings, and fails if there is a collection.
 ram::Status keep(ram::Node& node, const std::string& path) {
   if (ram::Status current = node.fence(); !current.ok()) return current;
   std::ofstream file(path + ".part", std::ios::binary | std::ios::trunc);
   const ram::Moment moment = node.moment();
+  bool has_collection = false;
   moment.tables([&](std::string_view table) {
     if (table.size() > kNameBytesMax || table == kTable) return;
     uint64_t cursor = 0;
     do {
-      cursor = moment.scan(table, cursor, 1'000, [&](std::string_view key, ram::Found found) {
+      cursor = moment.scan_all(table, cursor, 1'000, [&](std::string_view key, const ram::View& v) {
+        has_collection |= v.kind() != ram::Kind::kString;
+        if (has_collection) return;
         const std::optional<ram::Ending> end = moment.ending(table, key);
         write(file, table);
         write(file, key);
-        write(file, found.value);
+        write(file, v.string());
         write(file, end ? std::to_string(end->at.time_since_epoch().count()) : "");
       });
     } while (cursor != 0);
   });
+  if (has_collection) return ram::Status::invalid("there are collections; use ram dump");
   for (int text = 0; text < 4; ++text) write(file, "");
   file.close();
   if (file && std::rename((path + ".part").c_str(), path.c_str()) == 0) return {};
