@@ -13,7 +13,11 @@ namespace ram {
 
 class RoundTrips {
  public:
-  void note(Duration took) { slowest_ = std::max(took, slowest_ - slowest_ / 4); }
+  // One slow commit among quick ones does not count: it has waited for a failover, most likely.
+  void note(Duration took) {
+    slowest_ = std::max(std::min(took, previous_), slowest_ - slowest_ / 4);
+    previous_ = took;
+  }
 
   // For who had `patience` in all. Something even after quick ones, as a processor may be
   // elsewhere; and one that was very slow does not take all.
@@ -26,6 +30,7 @@ class RoundTrips {
 
  private:
   Duration slowest_{};  // of the last few
+  Duration previous_ = Duration::max();
 };
 
 }  // namespace ram
