@@ -109,6 +109,7 @@ int main(int count, char** arguments) {
   };
 
   std::vector<std::unique_ptr<Probe>> probes;
+  probes.reserve(nodes.size());
   for (const auto& node : nodes) probes.push_back(std::make_unique<Probe>(*node));
   RespClient other = connect(1);
   checked(other.call({"SETBIT", "filter", std::to_string(8 * bytes - 1), "0"}));

@@ -62,7 +62,7 @@ class Patches final : public Workload {
 
  private:
   struct Follower {
-    Watch watch;
+    ram::Watch watch;
     uint64_t life = 0;
     bool is_open = false;
     int64_t count = 0;  // as last delivered, which is before the string of the same transaction
@@ -120,14 +120,14 @@ class Patches final : public Workload {
     if (table == nullptr) return;
     const store::Entry* const string = reading.find(*table, reading.store().key(kString));
     const Version count = look_up(reading, {kTable, kCount}, ElapsedMs{});
-    check(string == nullptr ? View() : value::Views::of(Kind::kString, string->tree()),
+    check(string == nullptr ? View() : value::Views::of(ram::Kind::kString, string->tree()),
           number_in(count.value).value_or(0), "the store of " + place.name());
   }
 
   void follow(Place& place) {
     Follower& follower = followers_[place.number()];
     if (!follower.is_open || follower.life != place.life()) {
-      Result<Watch> watch = place.watches().watch(
+      Result<ram::Watch> watch = place.watches().watch(
           {.table = kTable, .key = {}}, {},
           [this, &follower](const Result<Change>& change) { hear(follower, change); });
       if (!watch.ok()) return;
@@ -144,7 +144,7 @@ class Patches final : public Workload {
     if (change->key == kCount) {
       follower.count = number_in(std::string(bytes.empty() ? "0" : bytes)).value_or(0);
     } else if (change->key == kString) {
-      check(value::Views::of(Kind::kString, bytes), follower.count, "a watch");
+      check(value::Views::of(ram::Kind::kString, bytes), follower.count, "a watch");
     }
   }
 

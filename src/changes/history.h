@@ -44,6 +44,7 @@ class DeferredValue {
 
   // In a block, a change with such a value has an empty view that points to it. Other empty views
   // there are null.
+  // NOLINTNEXTLINE(bugprone-string-constructor): the view is meant to be empty
   std::string_view as_view() const { return {reinterpret_cast<const char*>(this), 0}; }
   static const DeferredValue* of(const Change& change) {
     if (!change.value || !change.value->empty()) return nullptr;

@@ -55,15 +55,15 @@ size_t work_of_operation(const store::Store& store, const value::Operation& oper
       table == nullptr ? nullptr : store.find(*table, store.key(operation.key));
   if (entry == nullptr || !entry->is_tree()) return 0;
   const tree::Version tree = entry->tree();
-  const Kind kind = value::kind_of(entry->type());
+  const ram::Kind kind = value::kind_of(entry->type());
   uint64_t elements = std::min(tree.count(), most);
   const uint64_t examined =
       elements * std::max<uint64_t>(value::Work::kElementBytes, tree.bytes() / tree.count());
-  if (kind == Kind::kSortedSet) {
+  if (kind == ram::Kind::kSortedSet) {
     if (erases_range) elements = value::erased_range(value::Views::of(kind, tree), operation).count;
     elements = std::min(elements, tree::Draft::kEagerCutMax);
   }
-  const bool erases_each = kind == Kind::kSet || kind == Kind::kSortedSet;
+  const bool erases_each = kind == ram::Kind::kSet || kind == ram::Kind::kSortedSet;
   return std::min<uint64_t>(examined, kTransactionBytesMax) +
          (erases_each ? elements * kErasedMemberBytes : 0);
 }
