@@ -1,5 +1,6 @@
 #include "value/value_condition.h"
 
+#define XXH_INLINE_ALL
 #include <xxhash.h>
 
 #include <span>
