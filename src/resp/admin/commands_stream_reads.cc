@@ -39,7 +39,7 @@ std::optional<uint64_t> revision_of(const StreamView& stream) {
   return stream.exists() ? std::optional(stream.rows().revision()) : std::nullopt;
 }
 
-// Entries on their way from the node's thread to a connection.
+// Stream entries that the node has read for a blocked client, until its connection sends them.
 struct CopiedEntries {
   struct Origin {
     std::string table;
