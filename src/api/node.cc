@@ -186,7 +186,7 @@ void Node::commit(std::vector<Call> calls, WriteOptions options) {
                       write_done(std::move(expected), std::move(call.callback)), allow_oom,
                       std::move(writers)});
   }
-  inside_->runtime->submit(std::move(writes));
+  inside_->runtime->submit(writes);
 }
 
 // ---- owners ----

@@ -525,7 +525,7 @@ void Runtime::submit(Write write) {
   push(std::move(write), bytes);
 }
 
-void Runtime::submit(std::vector<Write> writes) {
+void Runtime::submit(std::span<Write> writes) {
   size_t bytes = 0;
   const InReservation in = ReservedWrites::of_this_thread(*this);
   for (Write& write : writes) {

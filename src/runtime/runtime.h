@@ -13,6 +13,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <string>
 #include <string_view>
 #include <thread>
@@ -103,8 +104,8 @@ class Runtime {
   Status stop();
 
   void submit(Write write);
-  // All in this order, with nothing between them; or all fail at once.
-  void submit(std::vector<Write> writes);
+  // All in this order, with nothing between them; or all fail at once. Moves from `writes`.
+  void submit(std::span<Write> writes);
   Nonce next_reservation_id() { return Nonce(++reservations_); }
   void reserve(NodeCore::Reserve call);
   // If the mailbox is full, the reservation ends when its time is over.
