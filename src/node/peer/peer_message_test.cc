@@ -194,6 +194,27 @@ TEST(PeerMessage, GoldenBytes) {
             "0c");
 }
 
+// The kinds that 0.3.0 added, with their bodies. ReadsBackWhatItWrote decodes the same bytes.
+TEST(PeerMessage, GoldenBytesOfKinds33To39) {
+  static_assert(std::variant_size_v<PeerMessage> == 39, "a new kind needs golden bytes");
+  std::vector<std::string> written;
+  for (const PeerMessage& message : all_kinds()) {
+    if (message.index() + 1 < 33) continue;
+    written.push_back(hex(flat(encode_frame({}, message)).view().substr(33)));
+  }
+  std::vector<std::string> golden = {
+      "21 85808080808080808001 00 00 01 03 09 026e31 01 06 02 03613a31 03623a32",
+      "22 06 01",
+      "23 06 01 097265636f7665726564",
+      std::string("24 01 03 02") + "0100000000000000 01 02 03 0c 04 01 01 04683a3830 05 06" +
+          "0200000000000000 00 00 00 00 00 00 00",
+      "25 07 80e59a77",
+      "26 07 09",
+      "27 07 ac02"};
+  for (std::string& bytes : golden) std::erase(bytes, ' ');
+  EXPECT_EQ(written, golden);
+}
+
 TEST(PeerMessage, EveryPrefixAndEveryOtherVersionIsRefused) {
   for (const PeerMessage& message : all_kinds()) {
     const SharedBytes bytes = flat(encode_frame(kHeading, message));
