@@ -86,7 +86,7 @@ void warn_of_likely_mistakes(const BenchFlags& flags) {
   for (size_t open = command.find('{'); open != std::string::npos;
        open = command.find('{', open + 1)) {
     const std::string name = command.substr(open + 1, command.find('}', open) - open - 1);
-    const std::string meant = nearest(name, {"key", "value"});
+    const std::string meant = nearest(name, {"key", "value", "random"});
     if (meant.empty() || command.compare(open + 1, meant.size() + 1, meant + "}") == 0) continue;
     note("bench", std::string("--command: {")
                       .append(name)
@@ -193,7 +193,8 @@ Verb add_bench(CLI::App& ram) {
       ->type_name("HOST:PORT ...");
   app->add_option("--command", flags->command,
                   "Send this command instead of a workload. {key} stands for\n"
-                  "a key and {value} for a value: 'APPEND {key} {value}'");
+                  "a key, {value} for a value, and {random} for ten random\n"
+                  "digits: 'ZADD {key} {random} {value}'");
   app->add_option("--duration", flags->duration, "How long to run")
       ->type_name("DURATION")
       ->default_str(kDefaultDuration);

@@ -71,7 +71,7 @@ size_t Requests::write(Act act, uint64_t record, Random& random, std::string& ou
       for (const Request& request : inserts_) request.write(key, out);
       return inserts_.size();
     case Act::kCommand:
-      command_.write(key, out);
+      command_.write(key, out, random.next());
       break;
     case Act::kScan:
       RAM_CHECK(!scans_.empty());

@@ -73,11 +73,13 @@ Workload command_workload() {
 Request::Request(const std::vector<std::string>& words, std::string_view value) {
   constexpr std::string_view kKey = "{key}";
   constexpr std::string_view kValue = "{value}";
+  constexpr std::string_view kRandom = "{random}";
   const std::string blank_key = std::string(kKeyPrefix) + std::string(kKeyDigits, '0');
   bytes_ = "*" + std::to_string(words.size()) + "\r\n";
   for (const std::string& word : words) {
     std::string filled;
     std::vector<size_t> keys;
+    std::vector<size_t> randoms;
     for (std::string_view left = word; !left.empty();) {
       if (left.starts_with(kKey)) {
         keys.push_back(filled.size() + kKeyPrefix.size());
@@ -86,6 +88,10 @@ Request::Request(const std::vector<std::string>& words, std::string_view value) 
       } else if (left.starts_with(kValue)) {
         filled += value;
         left.remove_prefix(kValue.size());
+      } else if (left.starts_with(kRandom)) {
+        randoms.push_back(filled.size());
+        filled.append(kKeyDigits, '0');
+        left.remove_prefix(kRandom.size());
       } else {
         filled += left.front();
         left.remove_prefix(1);
@@ -93,14 +99,16 @@ Request::Request(const std::vector<std::string>& words, std::string_view value) 
     }
     bytes_ += "$" + std::to_string(filled.size()) + "\r\n";
     for (const size_t key : keys) keys_.push_back(bytes_.size() + key);
+    for (const size_t random : randoms) randoms_.push_back(bytes_.size() + random);
     bytes_ += filled + "\r\n";
   }
 }
 
-void Request::write(uint64_t record, std::string& out) const {
+void Request::write(uint64_t record, std::string& out, uint64_t random) const {
   const size_t begin = out.size();
   out += bytes_;
   for (const size_t key : keys_) write_number(record, &out[begin + key]);
+  for (const size_t digits : randoms_) write_number(random, &out[begin + digits]);
 }
 
 Result<std::vector<std::string>> words_of(std::string_view line) {

@@ -48,15 +48,17 @@ Workload command_workload();
 // An encoded command, with placeholders for a record's key.
 class Request {
  public:
-  // In `words`, {key} stands for the record's key, {value} for `value`.
+  // In `words`, {key} stands for the record's key, {value} for `value`, and {random} for the last
+  // ten digits of the `random` that write() is given.
   Request(const std::vector<std::string>& words, std::string_view value);
 
-  void write(uint64_t record, std::string& out) const;
+  void write(uint64_t record, std::string& out, uint64_t random = 0) const;
   size_t size() const { return bytes_.size(); }
 
  private:
   std::string bytes_;
-  std::vector<size_t> keys_;  // the offset of each key's digits in bytes_
+  std::vector<size_t> keys_;     // the offset of each key's digits in bytes_
+  std::vector<size_t> randoms_;  // the same for each random number
 };
 
 // Splits a line into words, as redis-cli does. Returns kInvalid for an unclosed quote or an empty

@@ -41,6 +41,13 @@ TEST(Request, HasTheRecordsKey) {
             "*3\r\n$3\r\nSET\r\n$34\r\nxbench:0000000007:bench:0000000007\r\n$3\r\nabc\r\n");
 }
 
+TEST(Request, HasTenDigitsOfTheRandomNumber) {
+  const Request request({"ZADD", "{key}", "{random}"}, "");
+  std::string out;
+  request.write(7, out, 990'123'456'789);
+  EXPECT_EQ(out, "*3\r\n$4\r\nZADD\r\n$16\r\nbench:0000000007\r\n$10\r\n0123456789\r\n");
+}
+
 TEST(Request, IsWrittenAsInRedisCli) {
   EXPECT_EQ(*words_of("  SET 'a b' \"\\x41\" {value}"),
             (std::vector<std::string>{"SET", "a b", "A", "{value}"}));
