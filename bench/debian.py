@@ -7,6 +7,8 @@ import re
 import subprocess
 import sys
 
+from system import Program
+
 PACKAGES = ("redis-server", "redis-tools", "etcd-server", "memcached", "libmemcached-tools",
             "nghttp2-client")
 
@@ -49,3 +51,7 @@ class Programs:
                               capture_output=True, text=True).stdout
         found = re.search(r"\d+\.\d+\.\d+", said)
         return found[0] if found else ""
+
+    def redis(self) -> Program:
+        return Program(f"Redis {self.version('redis-server')}", self.path("redis-server"),
+                       self.environment)

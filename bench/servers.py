@@ -8,9 +8,11 @@ import pathlib
 import re
 import subprocess
 import sys
+import time
 from typing import Any, Iterable, Iterator, Protocol, Sequence
 
 ROOT = pathlib.Path(__file__).resolve().parents[1]
+RESULTS = ROOT / "bench" / "RESULTS.md"
 # As for the tests: another build is named by the variable.
 RAM = os.environ.setdefault("RAM_BINARY", str(ROOT / "build" / "release" / "ram"))
 sys.path.insert(0, str(ROOT / "tests" / "cluster"))
@@ -19,6 +21,7 @@ import resp as resp  # type: ignore[import]  # noqa: E402, F401
 
 TICKS = os.sysconf("SC_CLK_TCK")
 PAGE = os.sysconf("SC_PAGE_SIZE")
+ENDS_WITH_US = ("setpriv", "--pdeathsig", "KILL")  # a prefix for a command
 
 
 class Process(Protocol):
@@ -34,11 +37,9 @@ def check_binary() -> None:
 # ---- what servers take ----
 
 def processor_seconds(processes: Iterable[Process]) -> float:
-    total = 0
-    for process in processes:
-        stat = pathlib.Path(f"/proc/{process.pid}/stat").read_text(encoding="ascii")
-        total += sum(int(word) for word in stat.rpartition(")")[2].split()[11:13])
-    return total / TICKS
+    """From each process's CPU clock, which counts nanoseconds where /proc/PID/stat counts ticks."""
+    # Python lacks clock_getcpuclockid(3); this is the number that it returns on Linux.
+    return sum(time.clock_gettime(~process.pid << 3 | 2) for process in processes)
 
 
 def resident_bytes(process: Process) -> int:
@@ -80,8 +81,8 @@ def ask(ports: Iterable[int], *arguments: str) -> dict[str, Any]:
 def awake_cores() -> Iterator[None]:
     """Keeps each core out of its sleep states, with a process that runs when nobody else wants to:
     so that waking one is not what is measured."""
-    idlers = [subprocess.Popen(["chrt", "--idle", "0", "taskset", "-c", str(core), sys.executable,
-                                "-c", "while True: pass"])
+    idlers = [subprocess.Popen([*ENDS_WITH_US, "chrt", "--idle", "0", "taskset", "-c", str(core),
+                                sys.executable, "-c", "while True: pass"])
               for core in sorted(os.sched_getaffinity(0))]
     try:
         yield
@@ -120,6 +121,10 @@ def rounded(number: float) -> str:
         digits = len(str(round(number))) - 3
         return f"{round(number / 10 ** digits) * 10 ** digits:,}"
     return f"{number:.3g}"
+
+
+def table(head: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    return "".join(f"| {' | '.join(row)} |\n" for row in (head, ["---"] * len(head), *rows))
 
 
 def write_between(page: pathlib.Path, name: str, text: str) -> None:

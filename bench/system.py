@@ -19,17 +19,37 @@ class Load:
     asks: tuple[str, ...]  # of `ram bench`: a workload, or a command
     connections: int = 50
     pipeline: int = 1
-    at_leader: bool = False  # is the first connection, and not at a follower
+    at_leader: bool = False  # all connections; otherwise they are spread, beginning at a follower
+    only_reads: bool = False  # then Redis' client need not wait for the replicas
+    seed: int = 1
+    requests: int = 0  # if given, the run ends after this many, however long they take
 
 
 Figures = tuple[float, float]  # answers a second; microseconds of all servers for each
+
+
+@dataclasses.dataclass(frozen=True)
+class Run:
+    """One load on one system."""
+    requests: int
+    rate: float  # per second
+    cpu_us: float  # per request, summed over all servers
+    p50_us: float = 0  # 0 if the client does not report it
+
+
+@dataclasses.dataclass(frozen=True)
+class Program:
+    """A server that is not ours."""
+    title: str
+    path: str
+    environment: dict[str, str]
 
 
 class System:
     """A column of the table."""
 
     title = ""
-    holds_data = True  # all that it is filled with
+    name = ""  # on the command line
     processes: list[servers.Process]
 
     def __init__(self) -> None:
@@ -41,8 +61,11 @@ class System:
     def fill(self, records: int, value_bytes: int) -> None:
         raise NotImplementedError
 
-    def ask(self, load: Load, seconds: int, records: int) -> Figures:
+    def ask(self, load: Load, seconds: float, records: int) -> Run:
         raise NotImplementedError
+
+    def wait_ready(self) -> None:
+        """Separate from the constructor, so that several systems can start up at once."""
 
     def stop(self) -> None:
         for process in self.processes:
@@ -54,7 +77,7 @@ class System:
         """Ends with us, however we end."""
         with open(log, "ab") as output:
             self.processes.append(subprocess.Popen(
-                ["setpriv", "--pdeathsig", "KILL", *command], stdin=subprocess.DEVNULL,
+                [*servers.ENDS_WITH_US, *command], stdin=subprocess.DEVNULL,
                 stdout=output, stderr=output, env=environment))
 
 
@@ -71,6 +94,14 @@ class Meter:
         spent = servers.processor_seconds(self._system.processes) - self._before
         took = seconds or time.monotonic() - self._begin
         return answers / took, 1e6 * spent / max(answers, 1)
+
+    def run(self, answers: int, seconds: float = 0, p50_us: float = 0) -> Run:
+        return Run(answers, *self.figures(answers, seconds), p50_us)
+
+    def cores(self) -> float:
+        """How many cores the servers have kept busy, on average."""
+        spent = servers.processor_seconds(self._system.processes) - self._before
+        return spent / (time.monotonic() - self._begin)
 
 
 def told(port: int, request: bytes) -> bytes:

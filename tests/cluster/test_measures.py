@@ -5,16 +5,20 @@ import importlib.util
 import pathlib
 import sys
 import tempfile
+import types
 import unittest
-import xml.dom.minidom
 
 import nodes
+import resp
 
 BENCH = pathlib.Path(__file__).resolve().parents[2] / "bench"
 sys.path.insert(0, str(BENCH))
+import compare_tables  # noqa: E402
 import peers  # noqa: E402
 import servers  # noqa: E402
-from system import READ, WRITE, Load  # noqa: E402
+import workloads  # noqa: E402
+from runs import Runs  # noqa: E402
+from system import WRITE, Load  # noqa: E402
 
 
 def script(name):
@@ -26,19 +30,32 @@ def script(name):
 
 
 class Measures(unittest.TestCase):
-    def test_compare_has_a_row_for_each_load_and_draws_it(self):
+    def test_compare_runs_its_rows_and_leaves_the_collections_as_large_as_they_were(self):
         compare = script("compare")
-        compare.LOADS = [Load("GET", READ), Load("SET", WRITE, pipeline=16)]
-        compare.ASKED_FOR = 100
+        compare.WARM_UP_SECONDS = 0.01
+        rows = [row for row in workloads.ROWS if row.load.pipeline == 1]
         with nodes.Nodes() as all_nodes:
-            ram, = peers.start(["ram"], [nodes.BINARY], all_nodes, BENCH)
-            figures = compare.measure([ram], rounds=1, seconds=1)
-        table = compare.table([ram.title], figures, {ram.title: 12.3}).splitlines()
-        self.assertRegex(ram.title, r"^ram \d+\.\d+\.\d+$")
-        self.assertRegex(table[2], r"^\| GET \| [\d,]+ · [\d.]+ µs \|$")
-        self.assertRegex(table[3], r"^\| SET \| [\d,]+ · [\d.]+ µs \|$")
-        drawn = xml.dom.minidom.parseString(compare.drawing([ram.title], figures))
-        self.assertEqual(len(drawn.getElementsByTagName("rect")), 3)  # the page, too
+            ram, = peers.start(["ram"], [nodes.BINARY], all_nodes)
+            compare.fill([ram], rows, 100)
+            runs = compare.measure([ram], rows, rounds=1, seconds=0.01, records=100)
+            with resp.Client(ram.ports[0]) as client:
+                client.call("LPOP", "bench:0000000007:list")
+            with self.assertRaises(SystemExit):
+                workloads.check(ram.ports[0], "list", 100)
+        for row in rows:
+            self.assertGreater(runs.median(row.figure, row.load.title, ram.title), 0)
+
+    def test_compare_names_the_best_peer_and_leaves_the_warm_up_out(self):
+        row, = workloads.select(["get16"])
+        runs = Runs("workload", "system")
+        systems = []
+        for title, figures in {"ram": (9, 1, 2, 3), "a": (1, 5, 5, 1), "b": (9, 4, 4, 4)}.items():
+            systems.append(types.SimpleNamespace(title=title))
+            for number, cpu_us in enumerate(figures):
+                runs.add(number, (row.load.title, title), cpu_us=cpu_us)
+        table = compare_tables.against_best_peer(runs, [row], systems[0], systems[1:])
+        self.assertEqual(table.splitlines()[2], "| GET, pipeline 16 | CPU µs | 2 (1–3) | b | "
+                                                "4 (4–4) | 0.50 (0.25–0.75) | 0.6, met |")
 
     def test_growth_has_a_figure_for_each_column(self):
         growth = script("growth")
@@ -49,7 +66,7 @@ class Measures(unittest.TestCase):
     def test_ways_counts_what_a_request_takes(self):
         ways = script("ways")
         with nodes.Nodes() as all_nodes:
-            ram, = peers.start(["ram"], [nodes.BINARY], all_nodes, BENCH)
+            ram, = peers.start(["ram"], [nodes.BINARY], all_nodes)
             spent = dict(zip(ways.SPENT, ways.spent_on_each(ram, Load("", WRITE, 1), 1, 100)))
         # To the client, and between nodes at least there and back.
         self.assertGreater(spent["writes"], 3)
@@ -62,7 +79,7 @@ class Measures(unittest.TestCase):
     def test_hollow_nodes_write_to_sockets_as_often_as_a_write_needs(self):
         ways = script("ways")
         with nodes.Nodes() as all_nodes:
-            hollow, = peers.start(["hollow"], [], all_nodes, BENCH)
+            hollow, = peers.start(["hollow"], [], all_nodes)
             self.addCleanup(hollow.stop)
             for at_leader, needed in ((False, 8), (True, 7)):
                 before = ways.spent_by_all(hollow)

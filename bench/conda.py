@@ -1,0 +1,31 @@
+"""Servers from conda-forge, which has newer versions than Debian."""
+
+import os
+import pathlib
+import re
+import shutil
+import subprocess
+import sys
+
+from system import Program
+
+# By our name for it: its title, its package (which is also its program), and its version.
+SERVERS = {"redis8": ("Redis", "redis-server", "8.8"),
+           "valkey9": ("Valkey", "valkey-server", "9.1")}
+
+
+def server(name: str, folder: pathlib.Path) -> Program | None:
+    """Installs it below `folder`, unless it is there. None if that needs micromamba, and there is
+    none."""
+    title, package, version = SERVERS[name]
+    path = folder / name / "bin" / package
+    if not path.exists():
+        if shutil.which("micromamba") is None:
+            return None
+        print(f"getting {package} {version}", file=sys.stderr)
+        subprocess.run(["micromamba", "create", "--yes", "--quiet", "--prefix", str(folder / name),
+                        "--override-channels", "--channel", "conda-forge", f"{package}={version}"],
+                       check=True, stdout=sys.stderr)
+    said = subprocess.run([path, "--version"], check=True, capture_output=True, text=True).stdout
+    exact = re.findall(r"\d+\.\d+\.\d+", said)[0]
+    return Program(f"{title} {exact}", str(path), dict(os.environ))

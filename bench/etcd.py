@@ -1,0 +1,102 @@
+"""etcd as a system to compare with."""
+
+import pathlib
+import re
+import struct
+import subprocess
+import sys
+import tempfile
+import urllib.error
+import urllib.request
+from typing import Iterable
+
+import debian
+from servers import nodes
+from system import READ, WRITE, Load, Meter, Run, System
+
+
+class Etcd(System):
+    """Three members, their logs in memory. h2load asks them, which sends a call's bytes again and
+    again: one key for each member."""
+
+    CALLS = {READ: "Range", WRITE: "Put"}
+
+    def __init__(self, programs: debian.Programs, directory: pathlib.Path) -> None:
+        super().__init__()
+        self.title = f"etcd {programs.version('etcd')}"
+        self._programs, self._directory = programs, directory
+        # The one place for that which every Linux has.
+        self._memory = tempfile.TemporaryDirectory(dir="/dev/shm", prefix="ram-compare-")
+        ports = nodes.free_ports(6)
+        members = [(f"e{port}", f"http://127.0.0.1:{port}", f"http://127.0.0.1:{peer}")
+                   for port, peer in zip(ports[:3], ports[3:])]
+        for name, client, peer in members:
+            self._start(programs.path("etcd"), "--name", name, "--log-level", "error",
+                        "--data-dir", f"{self._memory.name}/{name}",
+                        "--listen-client-urls", client, "--advertise-client-urls", client,
+                        "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+                        "--initial-cluster", ",".join(f"{one}={at}" for one, _, at in members),
+                        environment=programs.environment, log=directory / "etcd.log")
+        urls = [client for _, client, _ in members]
+        nodes.wait_until(lambda: sum(_metric(url, "etcd_server_is_leader") for url in urls) == 1,
+                         "the members of etcd have a leader")
+        self._urls = sorted(urls, key=lambda url: _metric(url, "etcd_server_is_leader"))
+
+    def can(self, load: Load) -> bool:
+        return load.asks in self.CALLS
+
+    def fill(self, records: int, value_bytes: int) -> None:
+        """Writes what is read; its data is small, whatever the others hold."""
+        for number, url in enumerate(self._urls):
+            self._call(number, url, Load("", WRITE), value_bytes, "-n", "1").wait()
+
+    def ask(self, load: Load, seconds: float, records: int) -> Run:
+        clients = [load.connections // 3 + (number < load.connections % 3) for number in range(3)]
+        if load.at_leader:
+            clients = [0, 0, load.connections]
+        meter, before = Meter(self), self._answered(load)
+        running = [self._call(number, url, load, 100, "-c", str(clients[number]),
+                              "-m", str(load.pipeline), "-D", f"{round(1000 * seconds)}ms")
+                   for number, url in enumerate(self._urls) if clients[number]]
+        for client in running:
+            if client.wait() != 0:
+                sys.exit("compare: h2load failed")
+        return meter.run(self._answered(load) - before)
+
+    def _answered(self, load: Load) -> int:
+        """By the members' own count: to h2load an error is an answer, too."""
+        name = rf'grpc_server_handled_total\{{grpc_code="OK",grpc_method="{self.CALLS[load.asks]}"'
+        return int(sum(_metric(url, name + r"[^}]*\}") for url in self._urls))
+
+    def _call(self, number: int, url: str, load: Load, value_bytes: int,
+              *options: str) -> "subprocess.Popen[bytes]":
+        fields = [b"bench:%010d" % number]
+        if load.asks == WRITE:
+            fields.append(b"v" * value_bytes)
+        body = self._directory / f"call-{number}"
+        body.write_bytes(_call_bytes(fields))
+        return subprocess.Popen(
+            [self._programs.path("h2load"), *options, "-d", str(body), "-H",
+             "content-type: application/grpc", "-H", "te: trailers",
+             f"{url}/etcdserverpb.KV/{self.CALLS[load.asks]}"],
+            env=self._programs.environment, stdout=subprocess.DEVNULL)
+
+    def stop(self) -> None:
+        super().stop()
+        self._memory.cleanup()
+
+
+def _call_bytes(fields: Iterable[bytes]) -> bytes:
+    """A gRPC call whose message has these texts as its fields 1, 2, ..."""
+    message = b"".join(bytes([number << 3 | 2, len(text)]) + text  # shorter than 128 bytes
+                       for number, text in enumerate(fields, start=1))
+    return b"\0" + struct.pack(">I", len(message)) + message
+
+
+def _metric(url: str, name: str) -> float:
+    try:
+        with urllib.request.urlopen(f"{url}/metrics", timeout=nodes.PATIENCE) as page:
+            found = re.search(rf"^{name} (\S+)$", page.read().decode(), re.M)
+            return float(found[1]) if found else 0
+    except (urllib.error.URLError, OSError):
+        return 0

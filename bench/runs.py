@@ -1,0 +1,56 @@
+"""Keeps every run of a benchmark, for its medians and ranges, and for its file in bench/runs."""
+
+import csv
+import statistics
+from typing import Sequence
+
+import servers
+from servers import rounded
+
+
+class Runs:
+    """A run belongs to a case, such as a workload and a system, and has named figures."""
+
+    def __init__(self, *case_columns: str) -> None:
+        self._case_columns = case_columns
+        self._runs: list[tuple[int, tuple[str, ...], dict[str, float]]] = []
+
+    def add(self, round_number: int, case: tuple[str, ...], **figures: float) -> None:
+        """Round 0 is the warm-up, which goes into the file but not into any result."""
+        self._runs.append((round_number, case, figures))
+
+    def each(self, figure: str, *case: str) -> list[float]:
+        """By round, for all cases that begin with `case`."""
+        return [figures[figure] for number, of, figures in self._runs
+                if number > 0 and of[:len(case)] == case]
+
+    def median(self, figure: str, *case: str) -> float:
+        return statistics.median(self.each(figure, *case))
+
+    def save(self, name: str) -> None:
+        """Replaces bench/runs/NAME.csv."""
+        path = servers.ROOT / "bench" / "runs" / f"{name}.csv"
+        path.parent.mkdir(exist_ok=True)
+        with open(path, "w", encoding="utf-8", newline="") as file:
+            writer = csv.writer(file, lineterminator="\n")
+            writer.writerow(["round", *self._case_columns, *self._runs[0][2]])
+            for number, case, figures in self._runs:
+                writer.writerow([number, *case, *(f"{each:.7g}" for each in figures.values())])
+
+
+def with_range(figures: Sequence[float]) -> str:
+    """The median, and in parentheses the lowest and the highest. Empty if there are none."""
+    if not figures:
+        return ""
+    return (f"{rounded(statistics.median(figures))} "
+            f"({rounded(min(figures))}–{rounded(max(figures))})")
+
+
+def ratio(ours: Sequence[float], theirs: Sequence[float]) -> float:
+    return statistics.median(ours) / statistics.median(theirs)
+
+
+def ratio_with_range(ours: Sequence[float], theirs: Sequence[float]) -> str:
+    """The ratio of the medians, and in parentheses the lowest and highest ratio within a round."""
+    each = [one / other for one, other in zip(ours, theirs)]
+    return f"{ratio(ours, theirs):.2f} ({min(each):.2f}–{max(each):.2f})"
