@@ -52,6 +52,10 @@ struct ServerOptions : NodeOptions {
   // Presents the cluster to clients of Redis Cluster, as one shard. They then discover all nodes,
   // and can spread their reads over them. Set it on every node that has a port for clients.
   bool redis_cluster = false;
+
+  // The threads that serve Redis clients, 1 to 64. With 0 it is one less than the CPUs that the
+  // process may use, but at least 1 and at most 8.
+  size_t io_threads = 0;
 };
 
 }  // namespace ram

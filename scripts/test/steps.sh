@@ -111,7 +111,10 @@ step_asan() {
 
 # No seeds: a simulated cluster is one thread.
 step_tsan() {
-  build_preset tsan unit_tests && run_ctest build/tsan -LE 'long|process' -j "$jobs"
+  if build_preset tsan unit_tests ram; then
+    run_ctest build/tsan -LE 'long|process' -j "$jobs"
+    run_ctest build/tsan -L io-threads -LE long -j $((jobs + 1))
+  fi
   end
 }
 

@@ -86,17 +86,16 @@ void StatusCollector::ask_front() {
   next_->tables = tables_;
   next_->keys = keys_;
   next_->largest_tables = largest_tables_;
-  front_.inspect([this](const resp::Front& front) {
+  front_.inspect([this](const resp::Front& front, const resp::FrontReport& clients) {
     next_->node = front.server().as_served(std::move(next_->node));
-    const resp::FrontReport clients = front.report();
     for (const resp::Metric& metric : resp::all_metrics()) {
       next_->metrics.push_back({&metric, metric.get({front, clients, next_->node})});
     }
     for (const resp::Command& command : resp::command_table()) {
-      const resp::CommandCounts& counts = front.command_stats().of(command);
+      const resp::CommandCounts& counts = clients.commands.value().of(command);
       if (counts.called()) next_->commands.push_back({&command, counts});
     }
-    next_->rates = front.rate_history().samples();
+    next_->rates = front.server().rate_history().samples();
     end({});
   });
 }

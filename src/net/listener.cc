@@ -34,16 +34,30 @@ struct Listener::Socket {
   Listener* owner;
 };
 
-Listener::Listener(Loop& loop, Log& log, OnAccept on_accept)
+AcceptedSocket::~AcceptedSocket() {
+  if (descriptor_ >= 0) ::close(descriptor_);
+}
+
+Listener::Listener(Loop& loop, Log& log, OnSocket on_accept)
     : loop_(loop),
       log_(log),
-      on_accept_(std::make_shared<const OnAccept>(std::move(on_accept))),
+      on_accept_(std::make_shared<const OnSocket>(std::move(on_accept))),
       spare_(open_spare()),
       pause_(loop),
       tell_later_(loop) {}
 
 Result<std::unique_ptr<Listener>> Listener::open(Loop& loop, Log& log, const Address& address,
                                                  std::string_view option, OnAccept on_accept) {
+  return open_unattached(loop, log, address, option,
+                         [&loop, on_accept = std::move(on_accept)](AcceptedSocket socket) {
+                           on_accept(socket.attach(loop));
+                         });
+}
+
+Result<std::unique_ptr<Listener>> Listener::open_unattached(Loop& loop, Log& log,
+                                                            const Address& address,
+                                                            std::string_view option,
+                                                            OnSocket on_accept) {
   Result<std::vector<ListeningSocket>> sockets = listen_at(log, address, option);
   if (!sockets.ok()) return sockets.status();
   std::unique_ptr<Listener> listener(new Listener(loop, log, std::move(on_accept)));
@@ -96,14 +110,14 @@ void Listener::watch() {
 // for ever while no file is free; others take one a pass.
 void Listener::accept_some(Socket& socket) {
   if (spare_ < 0) spare_ = open_spare();
-  const std::shared_ptr<const OnAccept> on_accept = on_accept_;
+  const std::shared_ptr<const OnSocket> on_accept = on_accept_;
   for (size_t i = 0; i < kAcceptsAtOnce; ++i) {
     sockaddr_storage peer{};
     socklen_t size = sizeof peer;
     const int fd = ::accept4(socket.fd, reinterpret_cast<sockaddr*>(&peer), &size,
                              SOCK_NONBLOCK | SOCK_CLOEXEC);
     if (fd >= 0) {
-      (*on_accept)(Stream::adopt(loop_, fd, Endpoint(reinterpret_cast<const sockaddr&>(peer))));
+      (*on_accept)(AcceptedSocket(fd, Endpoint(reinterpret_cast<const sockaddr&>(peer))));
       if (socket.owner == nullptr) return;  // on_accept destroyed us
       continue;
     }

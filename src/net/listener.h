@@ -12,6 +12,7 @@
 #include <functional>
 #include <memory>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/log.h"
@@ -25,13 +26,40 @@ namespace ram::net {
 class ListeningSocket;
 class Loop;
 
+// A connection that belongs to no loop yet, so it may be passed to another thread. Closed with
+// this, unless attach() was called.
+class AcceptedSocket {
+ public:
+  AcceptedSocket(int descriptor, const Endpoint& peer) : descriptor_(descriptor), peer_(peer) {}
+  AcceptedSocket(AcceptedSocket&& other) noexcept
+      : descriptor_(std::exchange(other.descriptor_, -1)), peer_(other.peer_) {}
+  AcceptedSocket& operator=(AcceptedSocket&&) = delete;
+  ~AcceptedSocket();
+
+  const Endpoint& peer() const { return peer_; }
+  // Once, on the thread of `loop`.
+  std::unique_ptr<Stream> attach(Loop& loop) {
+    return Stream::adopt(loop, std::exchange(descriptor_, -1), peer_);
+  }
+
+ private:
+  int descriptor_;
+  Endpoint peer_;
+};
+
 class Listener {
  public:
+  using OnSocket = std::function<void(AcceptedSocket)>;
   using OnAccept = std::function<void(std::unique_ptr<Stream>)>;
 
   // As listen_at(), with its errors.
   static Result<std::unique_ptr<Listener>> open(Loop& loop, Log& log, const Address& address,
                                                 std::string_view option, OnAccept on_accept);
+  // The same for a caller that chooses the loop of each connection.
+  static Result<std::unique_ptr<Listener>> open_unattached(Loop& loop, Log& log,
+                                                           const Address& address,
+                                                           std::string_view option,
+                                                           OnSocket on_accept);
   ~Listener();
   Listener(const Listener&) = delete;
   Listener& operator=(const Listener&) = delete;
@@ -42,7 +70,7 @@ class Listener {
 
  private:
   struct Socket;
-  Listener(Loop& loop, Log& log, OnAccept on_accept);
+  Listener(Loop& loop, Log& log, OnSocket on_accept);
   int add(ListeningSocket& listening);
   void watch();
   void accept_some(Socket& socket);
@@ -53,7 +81,7 @@ class Listener {
 
   Loop& loop_;
   Log& log_;
-  const std::shared_ptr<const OnAccept> on_accept_;  // shared: outlives a Listener it destroys
+  const std::shared_ptr<const OnSocket> on_accept_;  // shared: outlives a Listener it destroys
   std::vector<Socket*> sockets_;                     // each deletes itself when libuv lets go of it
   std::vector<Endpoint> endpoints_;
   int spare_ = -1;  // a file that is closed to accept, and turn away, who else would wait

@@ -19,6 +19,8 @@ constexpr std::string_view kLimits = "Limits";
 constexpr std::string_view kAddress = "HOST:PORT";
 constexpr std::string_view kFile = "FILE";
 
+constexpr size_t kIoThreadsMax = 64;
+
 constexpr std::array<std::string_view, 4> kSeverities = {"debug", "info", "warning", "error"};
 constexpr std::array<std::string_view, 2> kLogFormats = {"text", "json"};
 constexpr std::array<std::string_view, 3> kReads = {"local", "leader", "quorum"};
@@ -255,6 +257,11 @@ constexpr OptionRow kRows[] = {
      [](const ServeOptions& options) {
        return options.clients_max >= 1 && options.clients_max <= kClientsMax;
      }},
+    {"io-threads", kLimits, &ServeOptions::io_threads, "N",
+     "The threads that serve Redis clients. Default: one less\n"
+     "than the CPUs that this node may use, from 1 to 8",
+     "from 1 to 64 (in C++, 0 is the default)",
+     [](const ServeOptions& options) { return options.io_threads <= kIoThreadsMax; }},
     {"client-output-buffer-limit", kLimits, &ServeOptions::client_output_buffer_limit, "LIMITS",
      "Close a client that has more than HARD unread, or more\n"
      "than SOFT for SECONDS. As in Redis: CLASS HARD SOFT SECONDS\n"

@@ -1,4 +1,5 @@
-// The Redis front of a node: a listener and its connections, on a loop and a thread of their own.
+// The Redis front of a node: its listeners, and the threads that serve their connections
+// (io_thread.h).
 //
 //   ram::Result<std::unique_ptr<ram::resp::Server>> server =
 //       ram::resp::Server::start(node, {.listen = "127.0.0.1:6379"});
@@ -9,6 +10,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -22,6 +24,7 @@
 namespace ram::resp {
 
 class Front;
+struct FrontReport;
 
 // What a client is answered that is one too many.
 inline constexpr std::string_view kTooManyClients = "ERR max number of clients reached";
@@ -41,9 +44,11 @@ struct ServerOptions {
   // Whoever reaches this server is trusted: `default` needs no password from anywhere, unless it
   // has one. Else only from this machine.
   bool insecure = false;
+  // How many threads serve the clients; at least 1.
+  size_t io_threads = 1;
   // Bounds; options.h.
   FrontOptions limits;
-  // Where log lines go, called from the server's own thread; empty: nowhere.
+  // Where log lines go, called from any of the server's threads; empty: nowhere.
   std::function<void(Severity, std::string_view)> log;
 };
 
@@ -65,9 +70,10 @@ class Server {
   // `patience`, then closes everything. Blocks until that is done. Called again: nothing happens.
   void stop(Duration patience = std::chrono::seconds(1));
 
-  // Has `look` look at the front soon, on its thread, which serves nobody meanwhile. After stop()
-  // never.
-  void inspect(std::function<void(const Front&)> look);
+  // Calls `look` soon, with one front and the statistics of all, on the thread of that front. After
+  // stop() it is never called.
+  using Inspector = std::function<void(const Front&, const FrontReport&)>;
+  void inspect(Inspector look);
 
   // Somebody at `address` showed a wrong password elsewhere than here, over HTTP say: it is told as
   // if a client had done so.

@@ -26,7 +26,8 @@ uint64_t raise_descriptors(uint64_t wanted) {
   return setrlimit(RLIMIT_NOFILE, &raised) == 0 ? raised.rlim_cur : limit.rlim_cur;
 }
 
-ClientShare client_share(uint64_t descriptors) {
+ClientShare client_share(uint64_t descriptors, size_t io_threads) {
+  descriptors -= std::min<uint64_t>(descriptors, io_thread_descriptors(io_threads));
   const uint64_t unreserved =
       descriptors > kDescriptorsReserved ? descriptors - kDescriptorsReserved : 0;
   const uint64_t ours = std::max(unreserved, descriptors / 2);

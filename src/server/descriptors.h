@@ -14,6 +14,12 @@ namespace ram::server {
 inline constexpr size_t kDescriptorsReserved = kPeerLinksMax + kUnnamedConnectionsMax + 64;
 inline constexpr size_t kDescriptorsWanted =
     kClientsMax + kClientsRejectedMax + kDescriptorsReserved;
+// An event loop's, with those that newer versions of libuv open for io_uring.
+inline constexpr size_t kDescriptorsPerIoThread = 8;
+// What the I/O threads need beyond kDescriptorsReserved, which covers the first.
+constexpr size_t io_thread_descriptors(size_t io_threads) {
+  return (io_threads - 1) * kDescriptorsPerIoThread;
+}
 // However few there are.
 inline constexpr size_t kClientsMin = 4;
 
@@ -31,6 +37,6 @@ struct ClientShare {
 
 // How many clients a process may have that may open `descriptors` files, without keeping a peer
 // out.
-ClientShare client_share(uint64_t descriptors);
+ClientShare client_share(uint64_t descriptors, size_t io_threads = 1);
 
 }  // namespace ram::server

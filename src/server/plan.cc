@@ -15,6 +15,7 @@
 #include "base/stderr_log.h"
 #include "options/option_table.h"
 #include "server/descriptors.h"
+#include "server/io_threads.h"
 #include "tls/context.h"
 
 namespace ram::server {
@@ -92,6 +93,7 @@ resp::ServerOptions front_of(const ServerOptions& options) {
   of_peers.secrets_text = options.cluster_secret;
   front.node_tells_of_tls = tls::peers_show_certificates(of_peers, options.cluster_secret_optional);
   front.advertises_tls = advertises_tls(options);
+  front.io_threads = options.io_threads;
   front.insecure = options.insecure;
   front.limits.clients_max = options.clients_max;
   front.limits.output_limits =
@@ -158,7 +160,10 @@ Status check_parts(const Plan& plan) {
 Result<Plan> make_plan(ServerOptions options) {
   if (Status bad = check_values(options); !bad.ok()) return bad;
   options.log = shared_log(options);
-  const ClientShare clients = client_share(descriptor_limit());
+  const Resources resources = Resources::of_this_process();
+  options.io_threads = io_threads_of(options, resources);
+  if (Status bad = check_io_threads(options.io_threads, resources); !bad.ok()) return bad;
+  const ClientShare clients = client_share(resources.descriptors, options.io_threads);
   options.clients_max = std::min(clients.taken, options.clients_max);
   if (options.advertise_client.empty()) {
     options.advertise_client = only_with_tls(options) ? options.tls_listen : options.listen;

@@ -41,6 +41,11 @@ foreach(part IN ITEMS
     blocking ordered streams tls systemd votes contention large_strings)
   ram_cluster_test(${part})
 endforeach()
+ram_cluster_test(faults_3_threads FILE faults
+  ENVIRONMENT RAM_IO_THREADS=3 RAM_FAULT_ROUNDS=1 RAM_STOPS=3)
+foreach(part IN ITEMS blocking crowd owned tls)
+  ram_cluster_test(${part}_3_threads FILE ${part} ENVIRONMENT RAM_IO_THREADS=3)
+endforeach()
 ram_cluster_test(embedded ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
 # These two run the last released version, which is built first.
 ram_cluster_test(upgrade_0_2)

@@ -16,8 +16,10 @@ import resp
 
 BINARY = os.environ.get("RAM_BINARY", "build/release/ram")
 
-# Of what is started here: without RAM_ variables, which would be options of `ram serve`.
-ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("RAM_")}
+# Of what is started here: without RAM_ variables, which would be options of `ram serve`. The
+# exception lets any test run with several I/O threads.
+ENVIRONMENT = {name: value for name, value in os.environ.items()
+               if not name.startswith("RAM_") or name == "RAM_IO_THREADS"}
 
 # Before a test gives up on a busy machine.
 PATIENCE = 90.0
@@ -185,9 +187,13 @@ class Nodes:
             if node.runs():
                 node.process.kill()
                 node.process.wait()
-        if kind is not None:
+        raced = any(node.log_path.exists() and "WARNING: ThreadSanitizer" in node.log()
+                    for node in self.all)
+        if kind is not None or raced:
             self.print_logs()
         self._directory.cleanup()
+        if raced:
+            raise AssertionError("the thread sanitizer has reported an error in a node")
 
     def print_logs(self):
         for node in self.all:

@@ -7,3 +7,8 @@ foreach(part IN ITEMS web health log_format page data monitoring readme)
     COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py
     LABELS process TIMEOUT 300)
 endforeach()
+foreach(part IN ITEMS web monitoring)
+  ram_script_test(NAME http_${part}_3_threads
+    COMMAND env RAM_IO_THREADS=3 python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py
+    LABELS process io-threads TIMEOUT 300)
+endforeach()

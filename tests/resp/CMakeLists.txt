@@ -2,25 +2,34 @@
 if(NOT TARGET ram OR NOT RAM_TESTS)
   return()
 endif()
-foreach(part IN ITEMS access transcripts differential clients deadlines events import ioredis
-                      hashes
+
+# ram_resp_test(PART [FILE part] [LABELS ...] [CASES ...])
+#
+# test_PART.py, or test_FILE.py, with one I/O thread and with three. The label `io-threads` marks
+# what `./test checks` also runs under the thread sanitizer.
+function(ram_resp_test part)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "" "FILE" "LABELS;CASES")
+  if(NOT arg_FILE)
+    set(arg_FILE ${part})
+  endif()
+  set(command python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${arg_FILE}.py ${arg_CASES})
+  ram_script_test(NAME resp_${part} COMMAND env RAM_IO_THREADS=1 ${command}
+    LABELS process ${arg_LABELS} TIMEOUT 300)
+  ram_script_test(NAME resp_${part}_3_threads COMMAND env RAM_IO_THREADS=3 ${command}
+    LABELS process io-threads ${arg_LABELS} TIMEOUT 300)
+endfunction()
+
+foreach(part IN ITEMS access transcripts differential clients deadlines events import ioredis hashes
                       listeners messages migration own scripts sentinel sets three_nodes tracking
-                      lists watches functions hyperloglog newer_commands)
-  ram_script_test(NAME resp_${part}
-    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py
-    LABELS process TIMEOUT 300)
+                      lists watches functions hyperloglog newer_commands generated)
+  ram_resp_test(${part})
 endforeach()
-ram_script_test(NAME resp_generated COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py
-  LABELS process TIMEOUT 300)
+ram_resp_test(redis_cluster CASES Protocol Members)
+ram_resp_test(redis_cluster_failover FILE redis_cluster CASES LeaderFaults)
+ram_resp_test(redis_cluster_long FILE redis_cluster CASES SlowFaults LABELS long)
+ram_script_test(NAME resp_io_threads
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_io_threads.py
+  LABELS process io-threads TIMEOUT 300)
 ram_script_test(NAME resp_generated_long
   COMMAND env RAM_SEEDS=1000 ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py
   LABELS process long TIMEOUT 3300)
-ram_script_test(NAME resp_redis_cluster
-  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_redis_cluster.py Protocol Members
-  LABELS process TIMEOUT 300)
-ram_script_test(NAME resp_redis_cluster_failover
-  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_redis_cluster.py LeaderFaults
-  LABELS process TIMEOUT 300)
-ram_script_test(NAME resp_redis_cluster_long
-  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_redis_cluster.py SlowFaults
-  LABELS process long TIMEOUT 300)

@@ -22,14 +22,16 @@ Status check_address_space(const MemoryRoom& room) {
                              " to start; raise ulimit -v");
 }
 
-void raise_client_limit(size_t wanted, const std::function<void(Severity, std::string_view)>& log) {
-  const uint64_t have = server::raise_descriptors(server::kDescriptorsWanted);
-  const server::ClientShare share = server::client_share(have);
+void raise_client_limit(size_t wanted, size_t io_threads,
+                        const std::function<void(Severity, std::string_view)>& log) {
+  const uint64_t needed = server::kDescriptorsWanted + server::io_thread_descriptors(io_threads);
+  const uint64_t have = server::raise_descriptors(needed);
+  const server::ClientShare share = server::client_share(have, io_threads);
   if (share.taken < wanted) {
     log(Severity::kWarning, "this process may open " + std::to_string(have) + " files, but needs " +
-                                std::to_string(server::kDescriptorsWanted) + " for " +
-                                std::to_string(kClientsMax) + " clients and the peers; " +
-                                "it accepts only " + std::to_string(share.taken) +
+                                std::to_string(needed) + " for " + std::to_string(kClientsMax) +
+                                " clients and the peers; " + "it accepts only " +
+                                std::to_string(share.taken) +
                                 " clients; raise the hard limit (ulimit -Hn)");
   }
 }

@@ -17,7 +17,8 @@ namespace ram::cli {
 Status check_address_space(const MemoryRoom& room);
 
 // Raises the limit on open files as far as it can, and warns if `wanted` clients do not fit.
-void raise_client_limit(size_t wanted, const std::function<void(Severity, std::string_view)>& log);
+void raise_client_limit(size_t wanted, size_t io_threads,
+                        const std::function<void(Severity, std::string_view)>& log);
 
 // The memory limit for data: `wanted`, lowered to what fits unless the operator has `chosen` it.
 size_t fit_memory_limit(size_t wanted, bool chosen, const MemoryRoom& room,

@@ -35,6 +35,7 @@
 #include "ram/ram.h"
 #include "resp/server.h"
 #include "server/descriptors.h"
+#include "server/io_threads.h"
 #include "server/plan.h"
 #include "server/port_check.h"
 #include "server/service.h"
@@ -70,7 +71,8 @@ Status check(const ServeOptions& options) {
 ServeOptions fit_to_machine(const OptionSources& sources, const MemoryRoom& room) {
   ServeOptions options = sources.options();
   options.log = log_to_stderr();
-  raise_client_limit(options.clients_max, options.log);
+  options.io_threads = server::io_threads_of(options, server::Resources::of_this_process());
+  raise_client_limit(options.clients_max, options.io_threads, options.log);
   options.memory_bytes_max_is_set = sources.is_set("max-memory");
   if (options.memory_bytes_max_is_set || !options.non_voting) {
     options.memory_bytes_max = fit_memory_limit(options.memory_bytes_max,
@@ -94,8 +96,9 @@ Result<server::Plan> plan_of(ServeOptions options, const std::string& allocator)
   options.advertise_client = plan->options.advertise_client;
   options.clients_max = limits.clients_max;
   options.request_timeout = limits.patience();
-  limits.program = std::make_shared<LiveOptions>(
-      std::move(options), server::client_share(server::descriptor_limit()).taken);
+  const size_t clients_room =
+      server::client_share(server::descriptor_limit(), options.io_threads).taken;
+  limits.program = std::make_shared<LiveOptions>(std::move(options), clients_room);
   return plan;
 }
 

@@ -47,7 +47,7 @@ void reply_when_current(ControlCall& call, Write write) {
 
 // An optimistic change of users, which is retried after a conflict. It runs on the node's thread.
 struct Change {
-  Front* front;  // for the reply alone, which is made on its thread
+  std::shared_ptr<FrontGroup> fronts;
   Node& node;
   std::shared_ptr<const access::Users> users;  // the front may be gone by then
   Finish finish;
@@ -181,11 +181,17 @@ void end_attempt(const std::shared_ptr<Change>& change, const Result<BatchResult
   }
   int64_t sum = 0;
   for (const Answer& one : done->answers) sum += one.number;
-  change->finish([sum, front = change->front, answer = change->answer](Reply& reply) {
-    front->recheck_rights();
-    front->server().post_to_other_fronts(front, [](Front& other) { other.recheck_rights(); });
-    answer(sum, reply);
-  });
+  // The reply waits for all fronts, so that no turn that began with the old rights is still
+  // running.
+  change->fronts->ask<bool>(
+      nullptr,
+      [](Front& front) {
+        front.recheck_rights();
+        return true;
+      },
+      [change, sum](const std::vector<bool>&) {
+        change->finish([sum, answer = change->answer](Reply& reply) { answer(sum, reply); });
+      });
 }
 
 void attempt(const std::shared_ptr<Change>& change) {
@@ -209,7 +215,7 @@ void setuser(ControlCall& call, Reply& error) {
                            : "ERR a user's name has at most 255 bytes");
   }
   const Words rules = call.words.subspan(3);
-  attempt(std::make_shared<Change>(Change{.front = &call.front(),
+  attempt(std::make_shared<Change>(Change{.fronts = call.server().fronts(),
                                           .node = call.node(),
                                           .users = call.front().acl().shared_users(),
                                           .finish = call.later(),
@@ -226,7 +232,7 @@ void deluser(ControlCall& call, Reply& error) {
     return error.error("ERR The 'default' user cannot be removed");
   }
   attempt(std::make_shared<Change>(
-      Change{.front = &call.front(),
+      Change{.fronts = call.server().fronts(),
              .node = call.node(),
              .users = call.front().acl().shared_users(),
              .finish = call.later(),

@@ -125,6 +125,7 @@ std::string client_line(const Connection& connection, Instant now) {
           " redir=" + (tracked == nullptr ? "-1" : std::to_string(tracked->redirect)) +
           " resp=" + std::to_string(static_cast<int>(client.version));
   line += " lib-name=" + client.library_name + " lib-ver=" + client.library_version;
+  line += " io-thread=" + std::to_string(client.io_thread);
   return line;
 }
 

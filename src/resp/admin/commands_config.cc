@@ -19,6 +19,7 @@
 #include "resp/push/tracking.h"
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
+#include "resp/session/every_front.h"
 #include "resp/session/front.h"
 #include "resp/session/program_options.h"
 #include "value/key_events.h"
@@ -81,7 +82,6 @@ struct Parameter {
 // The cluster has one for all nodes.
 constexpr std::string_view kEventsName = value::kKeyEventsSetting;
 
-// The front has its current value; the program's option of this name has only the first.
 constexpr std::string_view kOutputLimitName = "client-output-buffer-limit";
 
 // The option behind maxmemory. It is changed through the log, since all nodes must know it.
@@ -97,6 +97,9 @@ constexpr Parameter kParameters[] = {
     {.name = "databases",
      .value = [](const Front&) { return std::string("16"); },
      .fixed = "SELECT takes any name"},
+    {.name = "io-threads",
+     .value = [](const Front& front) { return std::to_string(front.server().front_count()); },
+     .fixed = "start the node again with --io-threads"},
     {.name = "latency-monitor-threshold",
      .value = [](const Front&) { return std::string("0"); },
      .fixed = "ram has no latency monitor; use SLOWLOG and LATENCY HISTOGRAM"},
@@ -151,7 +154,10 @@ std::vector<std::pair<std::string, std::string>> all_settings(Front& front) {
       front.server().memory()->own_limit() != front.options().memory_bytes_max;
   for (auto& option : front.server().program_options()) {
     if (option.first == kMemoryOption && has_new_limit) option.second = own_memory_limit(front);
-    if (option.first != kOutputLimitName) all.push_back(std::move(option));
+    // A parameter of the same name has the current value, and the option only the first.
+    if (std::ranges::find(kParameters, option.first, &Parameter::name) == std::end(kParameters)) {
+      all.push_back(std::move(option));
+    }
   }
   return all;
 }
@@ -312,9 +318,13 @@ void config_set(ControlCall& call, Reply& reply) {
 }
 
 void config_resetstat(ControlCall& call, Reply& reply) {
-  call.front().reset_stats();
-  call.server().post_to_other_fronts(&call.front(), [](Front& other) { other.reset_stats(); });
-  reply.ok();
+  ask_every_front(
+      call, reply,
+      [](Front& front) {
+        front.reset_stats();
+        return true;
+      },
+      [](const std::vector<bool>&, Reply& to) { to.ok(); });
 }
 
 void config_rewrite(ControlCall&, Reply& reply) {

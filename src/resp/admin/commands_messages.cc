@@ -54,7 +54,7 @@ template <class Ask, class Write>
 void ask_channels(ControlCall& call, Ask ask, Write write) {
   Front* const own = &call.front();
   using Answer = decltype(ask(own->channels()));
-  call.server().ask_other_fronts<Answer>(
+  call.server().fronts()->ask<Answer>(
       own, [ask](Front& front) { return ask(front.channels()); },
       [own, ask, write, finish = call.later()](std::vector<Answer> answers) {
         finish([own, ask, write, others = std::move(answers)](Reply& reply) {

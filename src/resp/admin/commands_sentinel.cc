@@ -140,7 +140,7 @@ void write_replica(const Member& member, const Member& master, Reply& reply) {
 
 // Notes the name of the master in the request, so that events are sent under it.
 void note_name(const ControlCall& call) {
-  call.front().channels().sentinel().note_name(call.words[2]);
+  call.server().master_names().note(call.words[2]);
 }
 
 void get_master_address(ControlCall& call, Reply&) {
@@ -153,7 +153,7 @@ void get_master_address(ControlCall& call, Reply&) {
 }
 
 void masters(ControlCall& call, Reply&) {
-  const std::string name = call.front().channels().sentinel().master_name();
+  const std::string name = call.front().options().master_name;
   look(call, [name](const WatchedCluster& watched, Reply& reply) {
     reply.array(watched.master() == nullptr ? 0 : 1);
     if (watched.master() != nullptr) write_master(name, watched, reply);

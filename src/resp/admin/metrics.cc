@@ -59,7 +59,7 @@ Value reported(const MetricSource& source) {
 
 template <ChannelKind kind>
 Value topics(const MetricSource& source) {
-  return source.clients.topics[static_cast<size_t>(kind)];
+  return uint64_t{source.front.server().topic_counts().count(kind)};
 }
 
 Value leave_timeout(const MetricSource& source) {
@@ -162,7 +162,8 @@ constexpr Metric kMetrics[] = {
      .of_node = field<&NodeStatus::writes>},
     {.name = "writes_refused", .measure = Measure::kCount,
      .help = "Client writes refused for lack of memory (OOM).",
-     .of_server = [](const MetricSource& source) -> Value { return writes_refused(source.front); }},
+     .of_server =
+         [](const MetricSource& source) -> Value { return source.clients.stats.refused_writes(); }},
 
     // ---- the process ----
     {.section = Section::kServer, .redis = "redis_version",
@@ -173,6 +174,12 @@ constexpr Metric kMetrics[] = {
     {.name = "version", .section = Section::kServer, .redis = "ram_version",
      .measure = Measure::kText, .help = "The version of ram.",
      .of_node = field<&NodeStatus::version>},
+    {.name = "io_threads", .section = Section::kServer, .redis = "io_threads",
+     .help = "Threads that serve Redis clients (`--io-threads`).",
+     .of_server =
+         [](const MetricSource& source) -> Value {
+           return uint64_t{source.front.server().front_count()};
+         }},
     {.name = "uptime_ms", .help = "How long this node has run.",
      .of_node = field<&NodeStatus::uptime_ms>},
     {.name = "leave_timeout_ms", .help = "How long this node may take to leave its cluster.",
@@ -453,11 +460,6 @@ std::string metric_name(const Metric& metric) {
 
 bool is_in_seconds(std::string_view metric) {
   return metric.ends_with("_seconds") || metric.ends_with("_seconds_total");
-}
-
-uint64_t writes_refused(const Front& front) {
-  const auto found = front.stats().errors.find("OOM");
-  return found == front.stats().errors.end() ? 0 : found->second;
 }
 
 std::string info_name(const Metric& metric) {

@@ -89,9 +89,6 @@ struct Metric {
 // In the order of the output.
 std::span<const Metric> all_metrics();
 
-// Client writes that were refused for lack of memory.
-uint64_t writes_refused(const Front& front);
-
 // A field of RAM.MEMBERS and of the web page. These names are never changed either.
 struct MemberField {
   std::string_view name;

@@ -48,6 +48,7 @@ void server(const Told& told, Lines lines) {
   lines.add("redis_mode", told.source.front.options().redis_cluster ? "cluster" : "standalone")
       .add("arch_bits", 8 * sizeof(void*))
       .add("multiplexing_api", "libuv")
+      .add("io_threads_active", uint64_t{told.source.front.server().front_count() > 1})
       .add("process_id", static_cast<uint64_t>(getpid()))
       .add("run_id", redis_node_id(node.id))
       .add("tcp_port", uint64_t{told.source.front.options().port})

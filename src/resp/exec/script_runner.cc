@@ -118,7 +118,8 @@ void ScriptRunner::run(ScriptJob job) {
 }
 
 void ScriptRunner::go() {
-  if (!is_given_.exchange(false)) return;
+  // Every front calls this in every turn, so it writes nothing unless there is a job.
+  if (!is_given_.load(std::memory_order_relaxed) || !is_given_.exchange(false)) return;
   const std::lock_guard lock(mutex_);
   for (Pool* const pool : all_) {
     if (!pool->jobs.empty()) wake(*pool);

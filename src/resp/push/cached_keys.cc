@@ -62,7 +62,7 @@ CachedKeys::Entries::iterator CachedKeys::find_or_add(std::string name) {
 
 void CachedKeys::shrink() {
   const auto is_too_much = [this] {
-    return bytes_ > kBytesMax || (keys_max_ != 0 && entries_.size() > keys_max_);
+    return bytes_ > bytes_max_ || (keys_max_ != 0 && entries_.size() > keys_max_);
   };
   if (!is_too_much()) return;
   tell([&] {
@@ -116,9 +116,15 @@ size_t CachedKeys::size() const {
   return entries_.size();
 }
 
-void CachedKeys::set_max(size_t keys) {
+size_t CachedKeys::bytes() const {
+  const std::lock_guard lock(mutex_);
+  return bytes_;
+}
+
+void CachedKeys::set_max(size_t keys, size_t bytes) {
   const std::lock_guard lock(mutex_);
   keys_max_ = keys;
+  bytes_max_ = bytes;
   shrink();
 }
 

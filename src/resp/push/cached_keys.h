@@ -66,7 +66,9 @@ class CachedKeys {
   void clear();
 
   size_t size() const;
-  void set_max(size_t keys);  // 0: only the limit on bytes applies
+  size_t bytes() const;
+  // With 0 keys, only the limit on bytes applies.
+  void set_max(size_t keys, size_t bytes);
 
  private:
   // `name` is the length of the table's name, that name, and the key.
@@ -94,6 +96,7 @@ class CachedKeys {
   std::unordered_map<std::string_view, Entries::iterator> by_name_;
   size_t bytes_ = 0;
   size_t keys_max_ = kKeysMax;
+  size_t bytes_max_ = kBytesMax;
   std::map<std::string, size_t, std::less<>> prefixes_;  // with their client counts
   News news_;
   size_t news_bytes_ = 0;

@@ -1,5 +1,6 @@
 #include "resp/push/channels.h"
 
+#include <array>
 #include <string_view>
 #include <utility>
 
@@ -28,11 +29,12 @@ class Counted {
 }  // namespace
 
 Channels::Channels(Node& node, std::shared_ptr<Completions> completions, Log& log,
-                   std::string master_name)
+                   TopicCounts& topic_counts, const MasterNames& master_names)
     : node_(node),
       completions_(std::move(completions)),
       log_(log),
-      sentinel_(node, completions_, std::move(master_name)) {}
+      topic_counts_(topic_counts),
+      sentinel_(node, completions_, master_names) {}
 
 Status Channels::listen(const Topic& topic, TopicSubscribers& group) {
   const auto hear = [completions = completions_,
@@ -55,7 +57,7 @@ Status Channels::subscribe(Subscriber& subscriber, const Topic& topic) {
   if (is_new) {
     group.number = ++last_number_;
     by_number_.emplace(group.number, place);
-    ++topics_[static_cast<size_t>(topic.kind)];
+    topic_counts_.add(topic);
     sentinel_.want(topic);
   }
   if (!group.at_node) {
@@ -132,7 +134,7 @@ bool Channels::is_local(const Topic& topic) {
 void Channels::drop(SubscribersByTopic::iterator place) {
   sentinel_.forget(place->first);
   by_number_.erase(place->second.number);
-  --topics_[static_cast<size_t>(place->first.kind)];
+  topic_counts_.remove(place->first);
   by_topic_.erase(place);
 }
 
@@ -226,6 +228,18 @@ void Channels::dismiss(const TopicSubscribers& group, std::string_view why) {
 void Channels::dismiss_all(std::string_view why) {
   for (const auto& [topic, group] : by_topic_) {
     if (!is_local(topic)) dismiss(group, why);
+  }
+}
+
+void Channels::dismiss_key_event_subscribers(std::string_view why) {
+  constexpr std::string_view kPrefix = "__key";
+  for (const auto& [topic, group] : by_topic_) {
+    const std::string_view name = topic.name;
+    const size_t wildcard = name.find_first_of("*?[\\");
+    const bool may_match =
+        name.starts_with(kPrefix) ||
+        (topic.kind == ChannelKind::kPattern && kPrefix.starts_with(name.substr(0, wildcard)));
+    if (may_match) dismiss(group, why);
   }
 }
 

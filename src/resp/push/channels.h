@@ -1,6 +1,6 @@
-// The pub/sub subscriptions of this server's clients, and the delivery of messages to them.
+// The pub/sub subscriptions of one front's clients, and the delivery of messages to them.
 //
-// The server subscribes at the node once for each channel or pattern, however many clients want it,
+// The front subscribes at the node once for each channel or pattern, however many clients want it,
 // and gets each message once. A message is encoded once for each protocol version. Connections
 // share the bytes of a large one.
 //
@@ -13,7 +13,6 @@
 // Loop thread only.
 #pragma once
 
-#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -32,6 +31,7 @@
 #include "resp/push/sentinel_events.h"
 #include "resp/push/subscriber.h"
 #include "resp/push/topic.h"
+#include "resp/push/topic_counts.h"
 
 namespace ram::resp {
 
@@ -40,10 +40,9 @@ inline constexpr std::string_view kInvalidationChannel = "__redis__:invalidate";
 
 class Channels {
  public:
-  // `node` and `log` outlive this.
-  Channels(Node& node, std::shared_ptr<Completions> completions, Log& log, std::string master_name);
-
-  SentinelEvents& sentinel() { return sentinel_; }
+  // The references outlive this.
+  Channels(Node& node, std::shared_ptr<Completions> completions, Log& log,
+           TopicCounts& topic_counts, const MasterNames& master_names);
 
   // Fails, with the reason, if the node accepts no subscription now. Both functions are idempotent.
   Status subscribe(Subscriber& subscriber, const Topic& topic);
@@ -51,9 +50,7 @@ class Channels {
   // Unsubscribes the client from all topics.
   void forget(Subscriber& subscriber);
 
-  // The number of topics of that kind that clients of this server subscribe to.
-  size_t topics(ChannelKind kind) const { return topics_[static_cast<size_t>(kind)]; }
-  // The number of clients of this server that subscribe to `topic`.
+  // The number of clients of this front that subscribe to `topic`.
   size_t subscribers(const Topic& topic) const;
   // Calls `each` with the name of every topic of that kind that they subscribe to.
   void for_each_topic(ChannelKind kind, FunctionRef<void(const std::string&)> each) const;
@@ -72,7 +69,9 @@ class Channels {
   static void on_counted(Subscriber& subscriber);
   // Closes the subscribers of all topics that are not local.
   void dismiss_all(std::string_view why);
-  // Delivers a message only to the subscribers on this server.
+  // Closes the subscribers of all topics that may match a keyspace notification.
+  void dismiss_key_event_subscribers(std::string_view why);
+  // Delivers a message only to the subscribers on this front.
   void tell_here(std::string_view channel, std::string_view text);
   // Call it about once a second.
   void sweep();
@@ -99,11 +98,11 @@ class Channels {
   Node& node_;
   const std::shared_ptr<Completions> completions_;
   Log& log_;
+  TopicCounts& topic_counts_;
   SentinelEvents sentinel_;
   SubscribersByTopic by_topic_;
   std::map<uint64_t, SubscribersByTopic::iterator> by_number_;
   uint64_t last_number_ = SentinelEvents::kNumber;
-  std::array<size_t, 3> topics_{};
   bool some_wait_ = false;  // some Sentinel topics wait for the node to accept them
   // Shared with the messages, which may outlive this.
   const std::shared_ptr<size_t> unread_bytes_ = std::make_shared<size_t>(0);

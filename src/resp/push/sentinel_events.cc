@@ -20,10 +20,6 @@ constexpr std::string_view kOdown = "+odown";
 constexpr std::string_view kReplica = "+slave";
 constexpr std::string_view kSentEvents[] = {kSwitchMaster, kSdown, kSdownEnds, kOdown, kReplica};
 
-// Of the master's names that clients have used.
-constexpr size_t kOtherNamesMax = 16;
-constexpr size_t kOtherNameBytesMax = 128;
-
 // What Sentinel tells of, behind a sign. (Some libraries say replica for slave.) All else that
 // begins with one is a channel like others: a telephone number.
 constexpr std::string_view kEvents[] = {"switch-master",
@@ -129,11 +125,11 @@ struct SentinelEvents::Inbox {
 };
 
 SentinelEvents::SentinelEvents(Node& node, std::shared_ptr<Completions> completions,
-                               std::string master_name)
+                               const MasterNames& master_names)
     : node_(node),
       completions_(std::move(completions)),
       inbox_(std::make_shared<Inbox>()),
-      master_name_(std::move(master_name)) {}
+      master_names_(master_names) {}
 
 bool SentinelEvents::is_known(const Topic& topic) {
   if (topic.kind == ChannelKind::kSharded) return false;
@@ -159,18 +155,6 @@ bool SentinelEvents::lacks_view_for(const Topic& topic) const {
 
 void SentinelEvents::forget(const Topic& topic) {
   if (topics_.erase(topic) != 0 && topics_.empty()) now_ = {};
-}
-
-void SentinelEvents::note_name(std::string_view name) {
-  // Clients split events at blanks.
-  const auto splits = [](unsigned char byte) { return byte <= ' '; };
-  if (name == master_name_ || name.empty() || name.size() > kOtherNameBytesMax ||
-      std::ranges::any_of(name, splits)) {
-    return;
-  }
-  std::erase(other_names_, name);
-  if (other_names_.size() == kOtherNamesMax) other_names_.erase(other_names_.begin());
-  other_names_.emplace_back(name);
 }
 
 void SentinelEvents::poll() {
@@ -208,12 +192,10 @@ bool SentinelEvents::update() {
 
 std::vector<SentinelEvent> SentinelEvents::events(const std::string& unadvertised_address) const {
   std::vector<SentinelEvent> events;
-  const auto add_under = [&](const std::string& name) {
+  for (const std::string& name : master_names_.all()) {
     const SentinelDiff diff{before_, now_, name, events};
     unadvertised_address.empty() ? diff.add_all() : diff.add_all_for(unadvertised_address);
-  };
-  add_under(master_name_);
-  for (const std::string& name : other_names_) add_under(name);
+  }
   return events;
 }
 

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "resp/push/completions.h"
+#include "resp/push/master_names.h"
 #include "resp/push/topic.h"
 
 namespace ram {
@@ -48,8 +49,9 @@ class SentinelEvents {
   // Stands for the number of a subscription (Completed::Heard).
   static constexpr uint64_t kNumber = 0;
 
-  // `node` outlives this.
-  SentinelEvents(Node& node, std::shared_ptr<Completions> completions, std::string master_name);
+  // The references outlive this.
+  SentinelEvents(Node& node, std::shared_ptr<Completions> completions,
+                 const MasterNames& master_names);
 
   // Whether `topic` is one of Sentinel's channels, or a pattern of them. Such a subscription is
   // accepted and kept whatever the state of the node.
@@ -60,10 +62,6 @@ class SentinelEvents {
   void forget(const Topic& topic);
   // The subscribed topics that match some event.
   const std::set<Topic>& topics() const { return topics_; }
-
-  const std::string& master_name() const { return master_name_; }
-  // A client has asked for the master by this name, and will ignore events under any other.
-  void note_name(std::string_view name);
 
   // Asks the node for its view. A Completed::Heard with kNumber says that it has come.
   void poll();
@@ -84,8 +82,7 @@ class SentinelEvents {
   Node& node_;
   const std::shared_ptr<Completions> completions_;
   const std::shared_ptr<Inbox> inbox_;  // shared: the node may answer when this is gone
-  const std::string master_name_;
-  std::vector<std::string> other_names_;  // the most recently used last
+  const MasterNames& master_names_;
   std::set<Topic> topics_;
   SentinelView before_;
   SentinelView now_;  // without a master: not known

@@ -36,8 +36,9 @@ size_t watch_bytes(const Watched& watched) {
 
 }  // namespace
 
-Watchers::Watchers(Node& node, const Channels& channels, Log& log, std::function<void()> wake)
-    : channels_(channels), log_(log), wake_(wake), feed_(node, std::move(wake)) {}
+Watchers::Watchers(Node& node, const Channels& channels, Log& log, std::atomic<size_t>& bytes,
+                   std::function<void()> wake)
+    : channels_(channels), log_(log), bytes_(bytes), wake_(wake), feed_(node, std::move(wake)) {}
 
 // ---- watches ----
 

@@ -13,6 +13,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -54,8 +55,10 @@ struct WatchReader {
 
 class Watchers {
  public:
-  // `wake` is called from any thread when a turn() has work. The references outlive this.
-  Watchers(Node& node, const Channels& channels, Log& log, std::function<void()> wake);
+  // `wake` is called from any thread when a turn() has work. `bytes` is the size of the
+  // watches of all fronts. The references outlive this.
+  Watchers(Node& node, const Channels& channels, Log& log, std::atomic<size_t>& bytes,
+           std::function<void()> wake);
 
   // Returns the place after which the client gets all changes. An earlier watch of the same name
   // ends. Requires: the node has seen `after`, or never will.
@@ -99,11 +102,11 @@ class Watchers {
 
   const Channels& channels_;
   Log& log_;
+  std::atomic<size_t>& bytes_;
   const std::function<void()> wake_;
   ChangeFeed feed_;
 
   std::map<uint64_t, WatchReader> readers_;  // by client
-  size_t bytes_ = 0;                         // the approximate size of all watches
   WatchCohort live_;
   std::list<WatchCohort> behind_;  // the first has the next turn
   std::set<uint64_t> waiting_;

@@ -22,6 +22,7 @@ struct Client : SubscriberState {
   std::string local_address;  // that it connected to
   // It needs no password while `default` has none: it is on this machine, or --insecure is set.
   bool is_trusted = true;
+  size_t io_thread = 0;  // the number of the thread that serves it
   std::string name;
   std::string library_name;
   std::string library_version;

@@ -22,7 +22,7 @@ void ask_every_front(ControlCall& call, Reply& reply, Ask ask, Write write) {
     answers.push_back(std::move(own));
     return write(answers, reply);
   }
-  call.server().ask_other_fronts<Answer>(
+  call.server().fronts()->ask<Answer>(
       &call.front(), std::move(ask),
       [own = std::move(own), write, finish = call.later()](std::vector<Answer> answers) {
         answers.push_back(own);
@@ -39,7 +39,7 @@ using ServerReport = std::function<FrontReport()>;
 inline void collect_reports(ControlCall& call, FrontReport::Detail detail,
                             std::function<void(const ServerReport&)> next) {
   const Front* const own = &call.front();
-  call.server().ask_other_fronts<FrontReport>(
+  call.server().fronts()->ask<FrontReport>(
       own, [detail](Front& front) { return front.report(detail); },
       [own, detail, next = std::move(next)](std::vector<FrontReport> reports) {
         next([own, detail, others = std::move(reports)] {

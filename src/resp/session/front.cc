@@ -12,16 +12,9 @@
 namespace ram::resp {
 namespace {
 
-Tracking::Clients tracking_clients(Front& front) {
-  const auto find = [&front](uint64_t client) -> Subscriber* { return front.find(client); };
-  const auto forward = [&front](uint64_t client, std::optional<std::string> key) {
-    return front.server().post_to_client(client,
-                                         [key = std::move(key)](Front& there, Connection& to) {
-                                           there.tracking().deliver(to, key);
-                                         });
-  };
-  return {.find = find, .forward = forward};
-}
+// Keys for FrontInbox::post_once(). All others are the ids of clients.
+constexpr uint64_t kAdoptOptionsTask = 0;
+constexpr uint64_t kLostMissesTask = UINT64_MAX;
 
 }  // namespace
 
@@ -37,22 +30,29 @@ Front::Front(ServerState& server, std::function<void()> wake)
       loop_link_(std::make_shared<LoopLink>(*this, server, node_, wake_)),
       acl_(node_, server.users()),
       key_events_(node_, acl_),
-      channels_(node_, calls_.completions(), server.log(), options_.master_name),
-      watchers_(node_, channels_, server.log(), wake_),
-      tracking_(std::make_unique<Tracking>(node_, channels_, tracking_clients(*this), wake_)),
+      channels_(node_, calls_.completions(), server.log(), server.topic_counts(),
+                server.master_names()),
+      watchers_(node_, channels_, server.log(), server.watch_bytes(), wake_),
+      tracking_(std::make_unique<Tracking>(
+          node_, channels_,
+          Tracking::Clients{.find = [this](uint64_t client) -> Subscriber* { return find(client); },
+                            .forward = std::bind_front(&Front::redirect, this)},
+          wake_)),
+      tracked_keys_(server.totals().tracked_keys),
+      tracked_bytes_(server.totals().tracked_bytes),
       absent_keys_(node_, wake_),
       quorum_(node_),
       output_budget_(server, options_, channels_, connections_),
       command_stats_(clock_),
       last_sample_{.at = clock_.now()},
       command_rate_(server.totals().commands_per_second) {
-  server_.add_front(inbox_);
+  server_.fronts()->add(inbox_);
   adopt_options();  // after that, so that no change is missed
 }
 
 Front::~Front() {
   RAM_CHECK(connections_.empty());
-  server_.remove_front(inbox_);
+  server_.fronts()->remove(inbox_);
   loop_link_->close();
 }
 
@@ -97,12 +97,55 @@ void Front::stop() {
 void Front::change_options(FunctionRef<void(FrontOptions&)> change) {
   server_.publish_options(change);
   adopt_options();
-  server_.post_to_other_fronts(this, [](Front& other) { other.adopt_options(); });
+  server_.fronts()->for_each(this, [](FrontInbox& inbox) {
+    inbox.post_once(kAdoptOptionsTask, [](Front& other) { other.adopt_options(); });
+  });
 }
 
 void Front::adopt_options() {
   options_ = *server_.options();
-  if (options_.tracked_keys_max) tracking_->keys().set_max(*options_.tracked_keys_max);
+  limit_tracking();
+}
+
+// ---- client-side caching ----
+
+// The invalidation is posted in the next turn, when the replies before it have been sent.
+bool Front::redirect(uint64_t client, std::optional<std::string> key) {
+  if (!server_.has_client(client)) return false;
+  redirected_.emplace_back(client, std::move(key));
+  wake_();
+  return true;
+}
+
+void Front::post_redirected() {
+  const auto delivery = [](uint64_t client, std::optional<std::string> key) {
+    return [client, key = std::move(key)](Front& there) {
+      if (Connection* const to = there.find(client)) there.tracking().deliver(*to, key);
+    };
+  };
+  for (auto& each : std::exchange(redirected_, {})) {
+    const uint64_t client = each.first;
+    const size_t bytes = each.second ? each.second->size() : 0;
+    server_.with_inbox_of(client, [&](FrontInbox& inbox) {
+      if (inbox.try_post(bytes, delivery(client, std::move(each.second)))) return;
+      inbox.post_once(client, delivery(client, std::nullopt));
+    });
+  }
+}
+
+// The limits apply to the sum over all fronts.
+void Front::limit_tracking() {
+  tracked_keys_.refresh();
+  tracked_bytes_.refresh();
+  const size_t keys_max = options_.tracked_keys_max.value_or(CachedKeys::kKeysMax);
+  const size_t fronts = server_.front_count();
+  tracking_->keys().set_max(keys_max == 0 ? 0 : tracked_keys_.allowance(keys_max, fronts),
+                            tracked_bytes_.allowance(CachedKeys::kBytesMax, fronts));
+}
+
+void Front::count_tracking() {
+  tracked_keys_.publish(tracking_->keys().size());
+  tracked_bytes_.publish(tracking_->keys().bytes());
 }
 
 // ---- a turn ----
@@ -112,6 +155,8 @@ void Front::turn() {
   acl_.begin_turn();
   output_budget_.begin_turn();
   calls_.begin_turn();
+  if (!redirected_.empty()) post_redirected();
+  if (tracking_->is_active()) limit_tracking();
   inbox_.run();
   // Of the last turn's replies the kernel has taken by now what it can.
   if (output_budget_.is_exceeded()) stats_.connections_evicted += output_budget_.evict();
@@ -130,7 +175,10 @@ void Front::turn() {
                          connection.count_unread();
                        });
   if (key_events_.has_misses()) publish_misses();
-  if (tracking_->is_active()) tracking_->settle();
+  if (tracking_->is_active()) {
+    tracking_->settle();
+    count_tracking();
+  }
   server_.scripts().go();
   calls_.hand_over();
   run_queue_.finish_batch([](Connection& connection) {
@@ -172,8 +220,10 @@ void Front::collect() {
 }
 
 void Front::publish_misses() {
-  const auto publish = [misses = key_events_.take_misses(), events = key_events()](Front& front) {
-    for (const Looked& each : misses) {
+  // Shared by the tasks of all fronts.
+  const auto misses = std::make_shared<const std::vector<Looked>>(key_events_.take_misses());
+  const auto publish = [misses, events = key_events()](Front& front) {
+    for (const Looked& each : *misses) {
       events.tell_miss(each.table, each.key,
                        [&front](std::string_view channel, std::string_view text) {
                          front.channels().tell_here(channel, text);
@@ -181,15 +231,27 @@ void Front::publish_misses() {
     }
   };
   publish(*this);
-  if (server_.front_count() > 1) server_.post_to_other_fronts(this, publish);
+  size_t bytes = 0;
+  for (const Looked& each : *misses) bytes += sizeof each + each.table.size() + each.key.size();
+  server_.fronts()->for_each(this, [&](FrontInbox& inbox) {
+    if (inbox.try_post(bytes, publish)) return;
+    inbox.post_once(kLostMissesTask, [](Front& other) {
+      other.channels().dismiss_key_event_subscribers(
+          "keymiss events came faster than this node could deliver them");
+    });
+  });
 }
 
 // ---- each second ----
 
 void Front::sweep() {
   const Instant now = clock_.now();
-  sample_rates(now);
-  if (server_.is_oldest(inbox_)) server_.sweep(now);
+  const Duration interval = now - last_sample_.at;
+  sample_rate(now);
+  if (server_.fronts()->is_oldest(inbox_)) {
+    if (interval > Duration::zero()) record_interval(interval);
+    server_.sweep(now);
+  }
   acl_.begin_turn();
   recheck_rights();
   for (const auto& [id, connection] : connections_) connection->sweep(now);
@@ -201,6 +263,7 @@ void Front::sweep() {
   quorum_.look();
   channels_.sweep();
   tracking_->sweep(options_.request_timeout);
+  count_tracking();
   watchers_.sweep();
   absent_keys_.sweep();
   acl_.sweep();
@@ -208,21 +271,44 @@ void Front::sweep() {
 
 // ---- statistics ----
 
-void Front::sample_rates(Instant now) {
+void Front::sample_rate(Instant now) {
   if (now > last_sample_.at) {
     const std::chrono::duration<double> since = now - last_sample_.at;
     const auto commands = static_cast<double>(stats_.commands_processed - last_sample_.commands);
     stats_.commands_per_second = static_cast<uint64_t>(commands / since.count());
-    rate_history_.record(command_stats_, clock_.wall(), now - last_sample_.at);
   }
   last_sample_ = {.at = now, .commands = stats_.commands_processed};
   command_rate_.publish(stats_.commands_per_second);
 }
 
+void Front::record_interval(Duration length) {
+  server_.fronts()->ask<IntervalCounts>(
+      this, [](Front& other) { return other.take_interval(); },
+      [&server = server_, own = take_interval(), at = clock_.wall(),
+       length](const std::vector<IntervalCounts>& others) {
+        IntervalCounts sum = own;
+        for (const IntervalCounts& other : others) {
+          sum.commands += other.commands;
+          sum.refused_writes += other.refused_writes;
+        }
+        server.rate_history().record(sum.commands, at, length);
+        server.refused_write_log().add(server.clock().now(), sum.refused_writes);
+      });
+}
+
+Front::IntervalCounts Front::take_interval() {
+  const IntervalCounts before = std::exchange(
+      counted_, {.commands = command_stats_.sum(), .refused_writes = stats_.refused_writes()});
+  return {.commands = {.failed = counted_.commands.failed - before.commands.failed,
+                       .rejected = counted_.commands.rejected - before.commands.rejected,
+                       .latencies = counted_.commands.latencies.since(before.commands.latencies)},
+          .refused_writes = counted_.refused_writes - before.refused_writes};
+}
+
 void Front::reset_stats() {
   stats_ = {};
   command_stats_.reset();
-  rate_history_.reset();
+  counted_ = {};
   last_sample_.commands = 0;
 }
 
@@ -235,9 +321,6 @@ FrontReport Front::report(FrontReport::Detail detail) const {
   report.tracked_keys = tracking_->keys().size();
   report.waiting_commands = calls_.waiting_commands();
   report.unread_bytes = output_budget_.unread_bytes();
-  for (size_t kind = 0; kind < report.topics.size(); ++kind) {
-    report.topics[kind] = channels_.topics(static_cast<ChannelKind>(kind));
-  }
   for (const auto& [id, connection] : connections_) {
     const uint64_t input = connection->input_bytes();
     const uint64_t output = connection->output_bytes();

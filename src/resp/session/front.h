@@ -11,7 +11,10 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -33,7 +36,6 @@
 #include "resp/session/server_state.h"
 #include "resp/stats/command_stats.h"
 #include "resp/stats/front_report.h"
-#include "resp/stats/rate_history.h"
 
 namespace ram::resp {
 
@@ -87,7 +89,6 @@ class Front {
   const FrontStats& stats() const { return stats_; }
   CommandStats& command_stats() { return command_stats_; }
   const CommandStats& command_stats() const { return command_stats_; }
-  const RateHistory& rate_history() const { return rate_history_; }
   FrontReport report(FrontReport::Detail detail = FrontReport::Detail::kTotals) const;
   void reset_stats();
 
@@ -113,10 +114,22 @@ class Front {
   std::vector<std::string_view>& scratch() { return scratch_; }
 
  private:
+  // Counts of this front, for the statistics that the server keeps for each second.
+  struct IntervalCounts {
+    CommandCounts commands;
+    uint64_t refused_writes = 0;
+  };
+
   void adopt_options();
+  bool redirect(uint64_t client, std::optional<std::string> key);
+  void post_redirected();
+  void limit_tracking();
+  void count_tracking();
   void collect();
   void publish_misses();
-  void sample_rates(Instant now);
+  void sample_rate(Instant now);
+  void record_interval(Duration length);
+  IntervalCounts take_interval();
 
   ServerState& server_;
   Node& node_;
@@ -138,13 +151,17 @@ class Front {
   Channels channels_;
   Watchers watchers_;
   const std::unique_ptr<Tracking> tracking_;
+  SharedTotal::Part tracked_keys_;
+  SharedTotal::Part tracked_bytes_;
+  // This turn's invalidations for clients of other fronts. No key: all keys.
+  std::vector<std::pair<uint64_t, std::optional<std::string>>> redirected_;
   AbsentKeys absent_keys_;
   QuorumCheck quorum_;
   OutputBudget output_budget_;
 
   FrontStats stats_;
   CommandStats command_stats_;
-  RateHistory rate_history_;
+  IntervalCounts counted_;  // the totals at the last take_interval()
   struct Sample {
     Instant at;
     uint64_t commands = 0;

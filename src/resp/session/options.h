@@ -89,14 +89,14 @@ struct FrontOptions {
 
   // The node's users. If null, the front creates its own, without this node's passwords.
   std::shared_ptr<access::Users> users;
-  // Called about once a second, on the front's thread, with the server's current load.
+  // Called about once a second, on one front's thread, with the server's current load.
   std::function<void(uint64_t commands_per_second, size_t clients)> on_sweep;
   // For CONFIG; null: there is no such program.
   std::shared_ptr<ProgramOptions> program;
 
   // Values from CONFIG SET that CONFIG GET must show as they were given, by name.
   std::map<std::string, std::string, std::less<>> settings;
-  // Of each front, for CLIENT TRACKING; empty: the default.
+  // For CLIENT TRACKING; empty: the default.
   std::optional<size_t> tracked_keys_max;
 
   // Later clients count up from it.

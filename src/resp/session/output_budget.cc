@@ -18,8 +18,7 @@ OutputBudget::OutputBudget(ServerState& server, const FrontOptions& options,
       all_(server.totals().unread_bytes) {}
 
 size_t OutputBudget::allowance() const {
-  const size_t limit = options_.all_unread_bytes_max;
-  return std::max(limit - std::min(limit, all_.others()), limit / server_.front_count());
+  return all_.allowance(options_.all_unread_bytes_max, server_.front_count());
 }
 
 // A client that reads shrinks its output without an event for this front.

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -57,7 +58,12 @@ class OutputBudget {
     account.bytes = bytes;
   }
   void begin_turn() { all_.refresh(); }
-  void end_turn() { all_.publish(unread_bytes()); }
+  // Rounded down to about a thousandth of the limit. So the replies of an ordinary turn, which the
+  // kernel is about to take, cause no write to memory that the threads share.
+  void end_turn() {
+    const size_t step = std::bit_floor((options_.all_unread_bytes_max >> 10U) | 1U);
+    all_.publish(unread_bytes() & ~(step - 1));
+  }
   // Closes connections until the limit holds, and returns how many.
   uint64_t evict();
   // For connections that client-output-buffer-limit has closed.

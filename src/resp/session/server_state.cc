@@ -8,7 +8,6 @@
 #include "resp/exec/script_runner.h"
 #include "resp/registry/access_request.h"
 #include "resp/registry/bootstrap.h"
-#include "resp/session/front.h"
 #include "resp/stats/process_memory.h"
 
 namespace ram::resp {
@@ -33,6 +32,8 @@ ServerState::ServerState(Node& node, const Clock& clock, Log& log, FrontOptions 
       resident_at_start_(resident_bytes()),
       memory_(std::make_shared<MemoryFigures>(options.memory_bytes_max)),
       acl_log_(log),
+      refused_write_log_(log),
+      master_names_(options.master_name),
       next_client_id_(options.first_client_id),
       options_(std::make_shared<const FrontOptions>(std::move(options))),
       scripts_(std::make_unique<ScriptRunner>(node, clock, log)) {}
@@ -63,26 +64,6 @@ std::vector<std::pair<std::string, std::string>> ServerState::program_options() 
 
 // ---- fronts and clients ----
 
-void ServerState::add_front(FrontInbox& front) {
-  const std::lock_guard lock(mutex_);
-  fronts_.push_back(&front);
-  front_count_ = fronts_.size();
-}
-
-void ServerState::remove_front(FrontInbox& front) {
-  {
-    const std::lock_guard lock(mutex_);
-    std::erase(fronts_, &front);
-    front_count_ = fronts_.size();
-  }
-  front.clear();  // without the lock, because dropping a task may complete a question
-}
-
-bool ServerState::is_oldest(const FrontInbox& front) const {
-  const std::lock_guard lock(mutex_);
-  return fronts_.front() == &front;
-}
-
 void ServerState::add_client(uint64_t id, FrontInbox& front) {
   const std::lock_guard lock(mutex_);
   clients_.emplace(id, &front);
@@ -103,21 +84,9 @@ size_t ServerState::client_count() const {
   return clients_.size();
 }
 
-bool ServerState::post_to_client(uint64_t id, std::function<void(Front&, Connection&)> task) {
+void ServerState::with_inbox_of(uint64_t id, FunctionRef<void(FrontInbox&)> post) {
   const std::lock_guard lock(mutex_);
-  const auto found = clients_.find(id);
-  if (found == clients_.end()) return false;
-  found->second->post([id, task = std::move(task)](Front& front) {
-    if (Connection* const connection = front.find(id)) task(front, *connection);
-  });
-  return true;
-}
-
-void ServerState::post_to_other_fronts(const Front* self, const FrontInbox::Task& task) {
-  const std::lock_guard lock(mutex_);
-  for (FrontInbox* const front : fronts_) {
-    if (!front->belongs_to(self)) front->post(task);
-  }
+  if (const auto found = clients_.find(id); found != clients_.end()) post(*found->second);
 }
 
 // ---- the node ----

@@ -1,9 +1,5 @@
 // What the Redis server has once per process, however many fronts (front.h) serve its clients.
 //
-// A front never touches another front or its connections. It posts a task, which the other front
-// runs at the start of its next turn, before it parses any request. So a client that has seen the
-// reply to CONFIG SET finds the new setting on every front.
-//
 // Thread-safe.
 #pragma once
 
@@ -22,16 +18,19 @@
 #include "base/function_ref.h"
 #include "base/log.h"
 #include "ram/node.h"
-#include "resp/session/front_inbox.h"
+#include "resp/push/master_names.h"
+#include "resp/push/topic_counts.h"
+#include "resp/session/front_group.h"
 #include "resp/session/memory_figures.h"
 #include "resp/session/options.h"
 #include "resp/session/shared_total.h"
 #include "resp/stats/acl_log.h"
+#include "resp/stats/rate_history.h"
+#include "resp/stats/refused_write_log.h"
 #include "resp/stats/slow_log.h"
 
 namespace ram::resp {
 
-class Connection;
 class ScriptRunner;
 
 class ServerState {
@@ -42,6 +41,8 @@ class ServerState {
     SharedTotal waiting_commands;
     SharedTotal writing_bytes;
     SharedTotal commands_per_second;
+    SharedTotal tracked_keys;
+    SharedTotal tracked_bytes;
   };
   // The right to run the node's one dump, for as long as a copy exists. It holds the client's id.
   using DumpPermit = std::shared_ptr<const uint64_t>;
@@ -60,7 +61,12 @@ class ServerState {
   ScriptRunner& scripts() { return *scripts_; }
   SlowLog& slow_log() { return slow_log_; }
   AclLog& acl_log() { return acl_log_; }
+  RateHistory& rate_history() { return rate_history_; }
+  RefusedWriteLog& refused_write_log() { return refused_write_log_; }
   Totals& totals() { return totals_; }
+  TopicCounts& topic_counts() { return topic_counts_; }
+  MasterNames& master_names() { return master_names_; }
+  std::atomic<size_t>& watch_bytes() { return watch_bytes_; }
 
   // ---- configuration ----
 
@@ -74,12 +80,8 @@ class ServerState {
 
   // ---- fronts and clients ----
 
-  void add_front(FrontInbox& front);
-  // Drops the tasks that the front has not run.
-  void remove_front(FrontInbox& front);
-  size_t front_count() const { return front_count_.load(std::memory_order_relaxed); }
-  // The oldest front does the periodic work of the process.
-  bool is_oldest(const FrontInbox& front) const;
+  const std::shared_ptr<FrontGroup>& fronts() const { return fronts_; }
+  size_t front_count() const { return fronts_->size(); }
 
   uint64_t next_client_id() { return next_client_id_++; }
   void add_client(uint64_t id, FrontInbox& front);
@@ -87,16 +89,8 @@ class ServerState {
   bool has_client(uint64_t id) const;
   size_t client_count() const;
 
-  // Runs `task` on the thread of client `id`, unless the client disconnects first. Returns false if
-  // there is no such client.
-  bool post_to_client(uint64_t id, std::function<void(Front&, Connection&)> task);
-  // Runs `task` on the thread of each front but `self`.
-  void post_to_other_fronts(const Front* self, const FrontInbox::Task& task);
-  // Runs `ask` on the thread of each front but `self`. Then calls `done` with the answers, once and
-  // from any thread; at once if there is no other front. A front that stops gives no answer.
-  template <class Answer>
-  void ask_other_fronts(const Front* self, std::function<Answer(Front&)> ask,
-                        std::function<void(std::vector<Answer>)> done);
+  // Calls `post` under a lock with the inbox of the front that has client `id`, if any has.
+  void with_inbox_of(uint64_t id, FunctionRef<void(FrontInbox&)> post);
 
   // ---- the node ----
 
@@ -118,6 +112,7 @@ class ServerState {
  private:
   bool look_up_serves() const;
 
+  Totals totals_;
   Node& node_;
   const Clock& clock_;
   Log& log_;
@@ -126,38 +121,22 @@ class ServerState {
   const uint64_t resident_at_start_;
   mutable std::atomic<bool> is_bootstrapped_ = false;  // serves() will always be true
   const std::shared_ptr<MemoryFigures> memory_;
+  const std::shared_ptr<FrontGroup> fronts_ = std::make_shared<FrontGroup>();
   SlowLog slow_log_;
   AclLog acl_log_;
-  Totals totals_;
+  RateHistory rate_history_;
+  RefusedWriteLog refused_write_log_;
+  TopicCounts topic_counts_;
+  MasterNames master_names_;
+  std::atomic<size_t> watch_bytes_ = 0;
   std::atomic<uint64_t> next_client_id_;
-  std::atomic<size_t> front_count_ = 0;
 
-  mutable std::mutex mutex_;  // for the next four
+  mutable std::mutex mutex_;  // for the next three
   std::shared_ptr<const FrontOptions> options_;
-  std::vector<FrontInbox*> fronts_;
   std::map<uint64_t, FrontInbox*> clients_;
   std::weak_ptr<const uint64_t> dump_;
 
   const std::unique_ptr<ScriptRunner> scripts_;  // last, because its threads use the rest
 };
-
-template <class Answer>
-void ServerState::ask_other_fronts(const Front* self, std::function<Answer(Front&)> ask,
-                                   std::function<void(std::vector<Answer>)> done) {
-  // Shared by the tasks, and complete when the last of them has run or was dropped.
-  struct Answers {
-    ~Answers() { done(std::move(all)); }
-    std::function<void(std::vector<Answer>)> done;
-    std::mutex mutex;
-    std::vector<Answer> all;
-  };
-  const auto answers = std::make_shared<Answers>();
-  answers->done = std::move(done);
-  post_to_other_fronts(self, [answers, ask = std::move(ask)](Front& front) {
-    Answer answer = ask(front);
-    const std::lock_guard lock(answers->mutex);
-    answers->all.push_back(std::move(answer));
-  });
-}
 
 }  // namespace ram::resp

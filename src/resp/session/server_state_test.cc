@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 #include <thread>
+#include <vector>
 
 #include "resp/testing/test_support.h"
 
@@ -28,7 +29,7 @@ class TwoFronts : public FrontTest {
 
   void turn_fronts() override {
     front_->turn();
-    if (second_ != nullptr) second_->turn();
+    if (second_ != nullptr && !second_is_busy_) second_->turn();
   }
   std::string here(const std::string& line) { return ask(*here_, line + "\r\n"); }
   std::string there(const std::string& line) { return ask(*there_, line + "\r\n"); }
@@ -40,6 +41,7 @@ class TwoFronts : public FrontTest {
   }
 
   std::unique_ptr<Front> second_;
+  bool second_is_busy_ = false;
   TestClient* here_ = nullptr;
   TestClient* there_ = nullptr;
 };
@@ -113,6 +115,76 @@ TEST_F(TwoFronts, AclLogAndKeyMissesReachTheOther) {
   there("SUBSCRIBE __keyevent@0__:keymiss");
   here("GET absent");
   EXPECT_TRUE(has(there_->replies(), "absent"));
+}
+
+TEST_F(TwoFronts, AChangeOfRightsIsAnsweredWhenBothHaveFinishedATurn) {
+  second_is_busy_ = true;
+  EXPECT_EQ(here("ACL SETUSER u on"), "");
+  second_->turn();
+  EXPECT_EQ(here(""), "");
+  second_is_busy_ = false;
+  EXPECT_EQ(here(""), "+OK\r\n");
+}
+
+TEST_F(TwoFronts, ARedirectedInvalidationLeavesAfterTheRepliesOfItsTurn) {
+  there("SUBSCRIBE __redis__:invalidate");
+  here("CLIENT TRACKING ON REDIRECT " + id_of(*there_) + "\r\nGET k");
+  here_->type("SET k 1\r\n");
+  while (here_->replies().empty()) {
+    fake_node().run_all();
+    front_->turn();
+  }
+  second_->turn();
+  EXPECT_EQ(there_->replies(), "");
+  settle();
+  EXPECT_TRUE(has(there_->replies(), "$1\r\nk\r\n"));
+}
+
+TEST_F(TwoFronts, AFrontThatFallsBehindFlushesCachesAndClosesKeyMissSubscribers) {
+  TestClient& misses = connect_to(*second_);
+  TestClient& news = connect_to(*second_);
+  here("CONFIG SET notify-keyspace-events Em client-output-buffer-limit \"pubsub 0 0 0\"");
+  ask(misses, "PSUBSCRIBE __k*miss\r\n");
+  ask(news, "PSUBSCRIBE news*\r\n");
+  there("SUBSCRIBE __redis__:invalidate");
+  here("CLIENT TRACKING ON REDIRECT " + id_of(*there_));
+  second_is_busy_ = true;
+  const std::string key(kKeyBytesMax, 'k');
+  for (size_t bytes = 0; bytes <= FrontInbox::kBytesMax; bytes += key.size()) {
+    ask(*here_, request({"GET", key}));
+  }
+  here("GET k\r\nSET k 1");
+  second_is_busy_ = false;
+  settle();
+  EXPECT_EQ(there_->replies(), "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n$-1\r\n");
+  EXPECT_TRUE(misses.connection.closing());
+  EXPECT_FALSE(news.connection.closing());
+}
+
+TEST_F(TwoFronts, TheRateHistoryCountsBoth) {
+  here("PING");
+  there("PING\r\nPING");
+  clock_.pass(std::chrono::seconds(1));
+  second_->sweep();
+  front_->sweep();
+  settle();
+  const std::vector<RateSample> samples = server_->rate_history().samples();
+  ASSERT_EQ(samples.size(), 1U);
+  EXPECT_EQ(samples[0].calls_per_second, 3);
+}
+
+TEST_F(TwoFronts, ShareTheNamesOfTheSentinelMaster) {
+  here("SENTINEL MASTER first");
+  there("SENTINEL MASTER second");
+  EXPECT_EQ(server_->master_names().all(),
+            (std::vector<std::string>{"mymaster", "first", "second"}));
+}
+
+TEST_F(TwoFronts, OrdinaryRepliesAreNotPublishedToTheOther) {
+  here_->wire.reads = false;
+  here("SET k " + std::string(10'000, 'x') + "\r\nGET k");
+  ASSERT_GT(front_->output_budget().unread_bytes(), 10'000U);
+  EXPECT_EQ(server_->totals().unread_bytes.get(), 0U);
 }
 
 TEST_F(TwoFronts, OnlyOneClientDumps) {

@@ -4,6 +4,7 @@
 // So a limit on the sum may be exceeded by what the other fronts add in one turn.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstddef>
 
@@ -17,7 +18,7 @@ class SharedTotal {
   size_t get() const { return sum_.load(std::memory_order_relaxed); }
 
  private:
-  std::atomic<size_t> sum_ = 0;
+  alignas(128) std::atomic<size_t> sum_ = 0;  // shares no cache line with what reads need
 };
 
 // One front's thread only.
@@ -36,6 +37,10 @@ class SharedTotal::Part {
   void refresh() { others_ = total_.get() - published_; }
   // The part of the other fronts, as of the last refresh().
   size_t others() const { return others_; }
+  // What this front may hold of `limit`: all that the others leave, and at least an equal share.
+  size_t allowance(size_t limit, size_t fronts) const {
+    return std::max({limit - std::min(limit, others_), limit / fronts, size_t{1}});
+  }
 
  private:
   SharedTotal& total_;

@@ -95,7 +95,7 @@ TEST_F(CommandStatsOfAFront, AreRememberedSecondBySecond) {
     clock_.pass(std::chrono::seconds(1));
     front_->sweep();
     settle();
-    return front_->rate_history().samples().back();
+    return server_->rate_history().samples().back();
   };
   EXPECT_EQ(second("GET a\r\nGET a\r\nGET").calls_per_second, 2);
   EXPECT_EQ(second("").calls_per_second, 0);
@@ -105,7 +105,7 @@ TEST_F(CommandStatsOfAFront, AreRememberedSecondBySecond) {
   EXPECT_EQ(sample.failed_per_second, 1);
   EXPECT_GT(sample.p50, Duration());
   for (size_t i = 0; i < RateHistory::kSamples; ++i) second("");
-  const std::vector<RateSample> samples = front_->rate_history().samples();
+  const std::vector<RateSample> samples = server_->rate_history().samples();
   EXPECT_EQ(samples.size(), RateHistory::kSamples);
   EXPECT_TRUE(std::ranges::is_sorted(samples, {}, &RateSample::at));
 }

@@ -18,6 +18,11 @@ void FrontStats::count_error(std::string_view line) {
   }
 }
 
+uint64_t FrontStats::refused_writes() const {
+  const auto found = errors.find("OOM");
+  return found == errors.end() ? 0 : found->second;
+}
+
 FrontStats& FrontStats::operator+=(const FrontStats& more) {
   lookups += more.lookups;
   connections_received += more.connections_received;
@@ -45,7 +50,6 @@ FrontReport& FrontReport::operator+=(const FrontReport& more) {
   buffered_bytes += more.buffered_bytes;
   input_bytes_max = std::max(input_bytes_max, more.input_bytes_max);
   output_bytes_max = std::max(output_bytes_max, more.output_bytes_max);
-  for (size_t i = 0; i < topics.size(); ++i) topics[i] += more.topics[i];
   return *this;
 }
 

@@ -4,7 +4,6 @@
 // Values.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -34,6 +33,8 @@ struct FrontStats {
 
   // `line`: "ERR no such key".
   void count_error(std::string_view line);
+  // For lack of memory.
+  uint64_t refused_writes() const;
   FrontStats& operator+=(const FrontStats& more);
 };
 
@@ -53,7 +54,6 @@ struct FrontReport {
   uint64_t buffered_bytes = 0;  // input and output
   uint64_t input_bytes_max = 0;
   uint64_t output_bytes_max = 0;
-  std::array<uint64_t, 3> topics{};  // by ChannelKind; a sum counts a topic once for each front
 
   FrontReport& operator+=(const FrontReport& more);
 };

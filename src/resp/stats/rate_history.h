@@ -1,10 +1,11 @@
-// Request rates and latencies of one front in each of the last seconds, for the web page.
+// Request rates and latencies of a server in each of the last seconds, for the web page.
 //
-// Loop thread of the front only.
+// Thread-safe.
 #pragma once
 
 #include <cstddef>
-#include <cstdint>
+#include <deque>
+#include <mutex>
 #include <vector>
 
 #include "base/clock.h"
@@ -26,18 +27,14 @@ class RateHistory {
  public:
   static constexpr size_t kSamples = 300;
 
-  // Adds a sample. `since` is the time since the previous one, and must be positive.
-  void record(const CommandStats& stats, WallMs at, Duration since);
-  // Call it when the CommandStats were reset.
-  void reset();
+  // Adds the commands of an interval that ended at `at`. Requires: `length` is positive.
+  void record(const CommandCounts& counts, WallMs at, Duration length);
   // The oldest first.
   std::vector<RateSample> samples() const;
 
  private:
-  Latencies latencies_;  // of all commands until the last sample
-  uint64_t failed_ = 0;
-  std::vector<RateSample> samples_;  // a ring, once it is full
-  size_t next_ = 0;
+  mutable std::mutex mutex_;
+  std::deque<RateSample> samples_;
 };
 
 }  // namespace ram::resp

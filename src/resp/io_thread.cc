@@ -1,0 +1,184 @@
+#include "resp/io_thread.h"
+
+#include <pthread.h>
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "base/c_locale.h"
+#include "net/stream.h"
+#include "resp/session/front.h"
+
+namespace ram::resp {
+namespace {
+
+// Copying less than this is cheaper than handing over a block.
+constexpr size_t kCopyBytesMax = size_t{64} << 10;
+constexpr std::string_view kNotPlain =
+    "-ERR this port speaks TLS: redis-cli --tls, or a URL that begins with rediss://\r\n";
+constexpr Duration kDrainCheckEvery = std::chrono::milliseconds(5);
+// A client that vanished without a word is noticed after so long.
+constexpr Duration kDeadAfter = std::chrono::minutes(5);
+
+}  // namespace
+
+// A connection and its socket.
+class IoThread::Peer final : public Wire {
+ public:
+  Peer(IoThread& thread, Arrival arrival)
+      : thread_(thread),
+        id_(arrival.client.id),
+        with_tls_(arrival.tls != nullptr),
+        stream_(arrival.socket.attach(thread.loop_)),
+        wake_timer_(thread.loop_),
+        connection_(thread.front(), *this, std::move(arrival.client)) {
+    const FrontOptions& limits = thread.front().options();
+    stream_->set_dead_after(kDeadAfter);
+    stream_->start({.on_data =
+                        [this](std::string_view unread) {
+                          if (with_tls_ && !stream_->sealed()) {
+                            stream_->write(kNotPlain);
+                            stream_->finish(kRejectedPatience);
+                          }
+                          return unread.size();
+                        },
+                    .on_space = [this] { return connection_.space(); },
+                    .on_filled =
+                        [this](size_t bytes) {
+                          look_at_certificate();
+                          connection_.filled(bytes);
+                        },
+                    // A client that sends no more may still read its replies.
+                    .on_end = [this] { connection_.end(); },
+                    .on_drained = [this] { thread_.front().mark(connection_); },
+                    .on_closed =
+                        [this](std::string_view reason) {
+                          if (with_tls_ && !stream_->sealed() && stream_->bytes_received() > 0) {
+                            thread_.on_tls_failure_(stream_->peer(), reason);
+                          }
+                          connection_.kill();
+                          thread_.on_closed(id_);
+                        }},
+                   // Half of what it may always leave unread (output_budget.h).
+                   {.drained_below = std::min(limits.output_bytes_max, limits.turn_bytes_max) / 2},
+                   std::move(arrival.tls));
+  }
+
+  Connection& connection() { return connection_; }
+
+  void close_if_certificate_expired(WallMs now) {
+    const WallMs until = stream_->proof().certificate_until;
+    if (until == WallMs{} || now < until || connection_.gone()) return;
+    thread_.on_tls_failure_(stream_->peer(), "its certificate has expired");
+    connection_.kill();
+  }
+
+  void send(std::string& output) override {
+    if (output.size() < kCopyBytesMax) {
+      stream_->write(std::string_view(output));
+    } else {
+      stream_->write(std::move(output));
+    }
+    output.clear();
+  }
+  void share(const SharedBytes& output) override { stream_->write(output); }
+  size_t unsent_bytes() const override { return stream_->queued_bytes(); }
+  size_t unsent_shared_bytes() const override { return stream_->queued_shared_bytes(); }
+  uint64_t acknowledged_bytes() const override { return stream_->bytes_acknowledged(); }
+  void pause() override { stream_->pause(); }
+  void resume() override { stream_->resume(); }
+  void wake_within(Duration time) override {
+    const Instant at = thread_.loop_.now() + time;
+    if (at < wake_timer_.due())
+      wake_timer_.start(at, [this] { thread_.front().mark(connection_); });
+  }
+  void finish() override { stream_->finish(); }
+  void close() override {
+    stream_->close();
+    thread_.on_closed(id_);
+  }
+
+ private:
+  // The first request comes after the handshake, in which the client has proved its certificate.
+  void look_at_certificate() {
+    const std::string& name = stream_->proof().certificate_name;
+    if (!std::exchange(has_spoken_, true) && !name.empty()) connection_.login().certify(name);
+  }
+
+  IoThread& thread_;
+  const uint64_t id_;
+  const bool with_tls_;
+  bool has_spoken_ = false;
+  std::unique_ptr<net::Stream> stream_;
+  net::Timer wake_timer_;
+  Connection connection_;
+};
+
+IoThread::IoThread(size_t number, OnTlsFailure on_tls_failure)
+    : number_(number), on_tls_failure_(std::move(on_tls_failure)) {}
+
+IoThread::~IoThread() = default;
+
+void IoThread::start(ServerState& server) {
+  front_ = std::make_unique<Front>(server, [this] { loop_.wake(); });
+  loop_.on_pass([this] { pass(); });
+  sweep_timer_.start(kSweepEvery, [this] { sweep(); });
+  thread_ = std::thread([this] {
+    (void)pthread_setname_np(pthread_self(), ("ram-io-" + std::to_string(number_)).c_str());
+    const CLocale locale;
+    loop_.run();
+  });
+}
+
+void IoThread::join() {
+  loop_.stop();
+  thread_.join();
+  peers_.clear();
+  front_.reset();
+}
+
+void IoThread::add(Arrival arrival) {
+  connection_count_.fetch_add(1, std::memory_order_relaxed);
+  arrival.client.io_thread = number_;
+  // Shared only because a posted task must be copyable.
+  loop_.post([this, arrived = std::make_shared<Arrival>(std::move(arrival))] {
+    const uint64_t id = arrived->client.id;
+    peers_.emplace(id, std::make_unique<Peer>(*this, std::move(*arrived)));
+  });
+}
+
+void IoThread::pass() {
+  front_->turn();
+  for (const uint64_t id : closed_) {
+    connection_count_.fetch_sub(peers_.erase(id), std::memory_order_relaxed);
+  }
+  closed_.clear();
+}
+
+void IoThread::sweep() {
+  front_->sweep();
+  const WallMs now = loop_.clock().wall();
+  for (const auto& [id, peer] : peers_) peer->close_if_certificate_expired(now);
+  sweep_timer_.restart(kSweepEvery);
+}
+
+void IoThread::drain(Duration patience, std::function<void()> drained) {
+  loop_.post([this, patience, drained = std::move(drained)] {
+    front_->stop();
+    drain_timer_.start(Duration::zero(), [this, deadline = loop_.now() + patience, drained] {
+      check_drained(deadline, drained);
+    });
+  });
+}
+
+// It polls, because no event says that the kernel has taken the last reply.
+void IoThread::check_drained(Instant deadline, const std::function<void()>& drained) {
+  for (const auto& [id, peer] : peers_) {
+    if (peer->connection().gone() && peer->unsent_bytes() == 0) on_closed(id);
+  }
+  if (peers_.empty() || loop_.now() >= deadline) return drained();
+  drain_timer_.restart(kDrainCheckEvery);
+}
+
+}  // namespace ram::resp
