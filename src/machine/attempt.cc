@@ -82,7 +82,7 @@ Revision last_change(const store::Reading& reading, std::string_view table) {
 }
 
 Attempt::Attempt(const store::Reading& reading, const value::Now& now, AttemptFaults faults)
-    : reading_(&reading), faults_(faults) {
+    : reading_(&reading), hash_seed_(reading.store().hash_seed()), faults_(faults) {
   work_.reset(now);
 }
 
@@ -102,21 +102,28 @@ Attempt::Table& Attempt::look_at(std::string_view name) {
   return table;
 }
 
-value::Cell Attempt::cell_of(std::string_view table, std::string_view key) {
-  const store::Entry* const entry = find(*reading_, table, key);
+value::Cell Attempt::cell_of(std::string_view table, const store::Key& key) {
+  const store::Table* const stored = reading_->table(table);
+  const store::Entry* const entry = stored == nullptr ? nullptr : reading_->find(*stored, key);
   if (entry == nullptr) return {};
   return entry->is_tree() ? tree_cell(*entry, work_.keep(entry->tree())) : plain_cell(*entry);
 }
 
 Attempt::Item& Attempt::item_of(Table& table, std::string_view name, std::string_view key) {
-  const auto found = table.items.find(key);
-  if (found != table.items.end()) return found->second;
+  const store::Key wanted = hashed(key);
+  if (Item* const found = table.items.find(wanted)) return *found;
   RAM_CHECK(reading_ != nullptr);
-  Item& item = table.items[std::string(key)];
-  item.cell = cell_of(name, key);
+  Item& item = table.items.add(wanted);
+  item.cell = cell_of(name, wanted);
   item.base = item.cell.revision();
   item.base_end = item.cell.end();
   return item;
+}
+
+const Attempt::Item& Attempt::known_item(std::string_view name, std::string_view key) const {
+  const Item* const item = tables_.find(name)->second.items.find(hashed(key));
+  RAM_CHECK(item != nullptr);
+  return *item;
 }
 
 void Attempt::refresh(const Table& table, Item& item) {
@@ -135,11 +142,11 @@ const value::Cell& Attempt::look(std::string_view name, std::string_view key) {
 }
 
 Asked Attempt::asked(std::string_view name, std::string_view key) const {
-  return tables_.find(name)->second.items.find(key)->second.asked;
+  return known_item(name, key).asked;
 }
 
 void Attempt::note_ttl_read(std::string_view name, std::string_view key) {
-  note_ttl_read(tables_.find(name)->second.items.find(key)->second);
+  note_ttl_read(known_item(name, key));
 }
 
 // A deadline that the log has yet to work out says nothing of now().
@@ -178,16 +185,16 @@ uint64_t Attempt::scan(std::string_view name, uint64_t cursor, size_t count,
   const store::Table* const stored = is_cleared(table) ? nullptr : reading_->table(name);
   if (stored != nullptr) {
     cursor = reading_->scan(*stored, cursor, count, [&](const store::Entry& entry) {
-      const auto item = table.items.find(entry.key());
-      if (item == table.items.end()) {
+      const Item* const item = table.items.find(hashed(entry.key()));
+      if (item == nullptr) {
         each(entry.key(), entry.is_tree() ? tree_cell(entry, entry.tree()) : plain_cell(entry));
-      } else if (item->second.cell.exists()) {
-        each(entry.key(), item->second.cell);
+      } else if (item->cell.exists()) {
+        each(entry.key(), item->cell);
       }
     });
     if (cursor != 0) return cursor;
   }
-  for (const auto& [key, item] : table.items) {
+  for (const auto& [key, item] : table.items.sorted()) {
     const bool was_there = stored != nullptr && item.base;
     if (!is_void(table, item) && item.cell.exists() && !was_there) each(key, item.cell);
   }
@@ -250,7 +257,7 @@ Revision Attempt::found(const Condition& condition, About about) {
   const value::Cell& cell = look(condition.table, condition.key);
   if (cell.exists()) return cell.revision() ? cell.revision() : kNoRevision;
   if (about == About::kEntry) return {};
-  const Item& item = table_of(condition.table).items.find(condition.key)->second;
+  const Item& item = known_item(condition.table, condition.key);
   const bool was_there = item.base || item.is_written;
   return was_there ? kNoRevision : last_change(*reading_, condition.table, condition.key);
 }
@@ -387,7 +394,7 @@ void Attempt::undo() {
   for (auto& [name, table] : tables_) {
     table.cleared_at = 0;
     for (auto& [key, item] : table.items) {
-      item.cell = cell_of(name, key);
+      item.cell = cell_of(name, hashed(key));
       item.is_based = true;
       item.is_written = false;
       item.at = 0;

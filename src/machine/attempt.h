@@ -28,6 +28,7 @@
 #include "base/function_ref.h"
 #include "base/headroom_buffer.h"
 #include "base/ids.h"
+#include "machine/attempt_items.h"
 #include "machine/key_order.h"
 #include "store/reading.h"
 #include "value/answer.h"
@@ -163,7 +164,7 @@ class Attempt {
     }
   };
   struct Table {
-    std::map<std::string, Item, std::less<>> items;
+    AttemptItems<Item> items;
     std::vector<RangeGuard> ranges;
     uint64_t cleared_at = 0;  // 0: it was not
     bool is_system = false;   // what clears all leaves it
@@ -189,6 +190,9 @@ class Attempt {
   Table& table_of(std::string_view name);
   Table& look_at(std::string_view name);
   Item& item_of(Table& table, std::string_view name, std::string_view key);
+  // Requires: the key was looked at.
+  const Item& known_item(std::string_view name, std::string_view key) const;
+  store::Key hashed(std::string_view key) const { return {key, store::hash_of(key, hash_seed_)}; }
   std::optional<KeyOrder> order_of(std::string_view name);
   void guard_range(std::string_view name, const KeyOrder& order, KeyBounds bounds);
   // What a clear before has left of it: nothing.
@@ -210,7 +214,7 @@ class Attempt {
   value::Outcome room(size_t answered) const;
   value::Outcome operate_on(Item& item, const value::Operation& operation,
                             value::AnswerWriter& answers, value::Operation& edit, bool& is_edit);
-  value::Cell cell_of(std::string_view table, std::string_view key);
+  value::Cell cell_of(std::string_view table, const store::Key& key);
   void begin_step(uint32_t) {
     step_ = point();
     work_.save();
@@ -220,6 +224,7 @@ class Attempt {
   void back_to(const Point& point);
 
   const store::Reading* reading_;
+  const uint64_t hash_seed_;  // of its store
   const AttemptFaults faults_;
   value::Work work_;
   std::deque<HeadroomBuffer> transactions_;  // that were run: edits and cells are views of them

@@ -39,11 +39,11 @@ bool Attempt::is_ordered(std::string_view name) {
 std::optional<uint64_t> Attempt::count(std::string_view name, const KeyBounds& bounds) {
   const std::optional<KeyOrder> order = order_of(name);
   if (!order) return std::nullopt;
-  const Table& table = table_of(name);
+  Table& table = table_of(name);
   const bool has_stored = !is_cleared(table);
   guard_range(name, *order, has_stored ? bounds : kNoKeys);
   uint64_t count = has_stored ? order->count(bounds) : 0;
-  for (auto [next, end] = part_of(table.items, bounds); next != end; ++next) {
+  for (auto [next, end] = part_of(table.items.sorted(), bounds); next != end; ++next) {
     const Item& item = next->second;
     if (is_void(table, item)) continue;
     if (item.cell.exists()) ++count;
@@ -56,7 +56,7 @@ bool Attempt::range(std::string_view name, const KeyBounds& bounds, Direction di
                     FunctionRef<bool(std::string_view key, const value::Cell& cell)> each) {
   const std::optional<KeyOrder> order = order_of(name);
   if (!order) return false;
-  const Table& table = table_of(name);
+  Table& table = table_of(name);
   const bool is_forward = direction == Direction::kForward;
   std::optional<std::string_view> stopped_at;
   const auto visit = [&](std::string_view key, const value::Cell& cell) {
@@ -64,7 +64,7 @@ bool Attempt::range(std::string_view name, const KeyBounds& bounds, Direction di
   };
   // The attempt's own items take the place of stored rows. This visits those up to `key`, or all
   // that are left, and returns whether one of them was `key`.
-  auto own = part_of(table.items, bounds);
+  auto own = part_of(table.items.sorted(), bounds);
   const auto visit_own = [&](std::optional<std::string_view> key) {
     while (own.first != own.second && !stopped_at) {
       const auto& [its_key, item] = is_forward ? *own.first : *std::prev(own.second);
@@ -78,7 +78,7 @@ bool Attempt::range(std::string_view name, const KeyBounds& bounds, Direction di
 
   const KeyBounds stored = is_cleared(table) ? kNoKeys : bounds;
   order->for_each(stored, direction, [&](std::string_view key) {
-    if (!visit_own(key) && !stopped_at) visit(key, cell_of(name, key));
+    if (!visit_own(key) && !stopped_at) visit(key, cell_of(name, hashed(key)));
     return !stopped_at;
   });
   visit_own(std::nullopt);
