@@ -1,13 +1,10 @@
 #include "script/budget.h"
 
 #include <algorithm>
-#include <cstdlib>
 
 namespace ram::script {
 namespace {
 
-// Some ten microseconds.
-constexpr size_t kWorkBetweenLooks = 65'536;
 // A few microseconds, if each takes as long as most do.
 constexpr size_t kInstructionsMax = 1'000;
 // A table is searched so many times faster than a string of its bytes is compared, at worst.
@@ -51,10 +48,10 @@ void* Budget::allocate(void* block, size_t size, size_t wanted) {
   if (wanted < size) give_back(size - wanted);
   if (size > kLongBytes) long_blocks_.erase({size, block});
   if (wanted == 0) {
-    std::free(block);
+    blocks_.release(block, size);
     return nullptr;
   }
-  void* const moved = std::realloc(block, wanted);
+  void* const moved = blocks_.resize(block, wanted);
   if (moved == nullptr && wanted > size) end_for_memory();
   if (size == 0 && wanted > kLongBytes && moved != nullptr) long_blocks_.emplace(wanted, moved);
   return moved == nullptr && wanted <= size ? block : moved;

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "script/block_cache.h"
 
 namespace ram::script {
 
@@ -34,6 +35,8 @@ class Budget {
     left_ = 0;
     note_collection();
   }
+  // Call it after begin() if the deadline has not passed, to spare the first look.
+  void note_in_time() { left_ = kWorkBetweenLooks; }
   End end() const { return end_; }
   Instant deadline() const { return deadline_; }
   void set_deadline(Instant deadline) { deadline_ = deadline; }
@@ -70,6 +73,9 @@ class Budget {
   void* allocate(void* block, size_t size, size_t wanted);
 
  private:
+  // Some ten microseconds.
+  static constexpr size_t kWorkBetweenLooks = 65'536;
+
   const Clock& clock_;
   const size_t bytes_max_;
   Instant deadline_ = kNever;
@@ -80,6 +86,7 @@ class Budget {
   size_t collect_above_ = 0;
   // The long blocks that may be strings, by size: a list grows, a string never does.
   std::set<std::pair<size_t, const void*>> long_blocks_;
+  BlockCache blocks_;
 };
 
 }  // namespace ram::script

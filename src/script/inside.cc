@@ -36,6 +36,17 @@ void convert_to_number(lua_State* lua, int index) {
   lua_replace(lua, index);
 }
 
+void keep_names(lua_State* lua) {
+  for (size_t i = 0; i < kNameTexts.size(); ++i) {
+    lua_pushstring(lua, kNameTexts[i]);
+    inside_of(lua).names[i] = luaL_ref(lua, LUA_REGISTRYINDEX);
+  }
+}
+
+void push_name(lua_State* lua, Name name) {
+  lua_rawgeti(lua, LUA_REGISTRYINDEX, inside_of(lua).names[static_cast<size_t>(name)]);
+}
+
 std::string_view string_at(lua_State* lua, int index) {
   size_t size = 0;
   const char* const bytes = lua_tolstring(lua, index, &size);
@@ -60,7 +71,10 @@ void Output::push() const {
 
 void Output::grow(size_t more) {
   constexpr size_t kFirst = 256;
-  const size_t wanted = std::max({kFirst, 2 * taken_, bytes_.size() + more});
+  const size_t needed = bytes_.size() + more;
+  // The shortest fit into the string itself.
+  const size_t wanted =
+      needed <= bytes_.capacity() ? bytes_.capacity() : std::max({kFirst, 2 * taken_, needed});
   if (!inside_of(lua_).budget.take(wanted - taken_)) end(lua_);
   taken_ = wanted;
   bytes_.reserve(wanted);

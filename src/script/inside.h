@@ -4,6 +4,7 @@
 // Functions that take a lua_State may leave by an error of the script's. The thread that runs it.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -32,6 +33,11 @@ struct JsonOptions {
   bool decodes_invalid = true;
 };
 
+// The strings that nearly every run needs. They are kept, so that Lua need not hash them each time.
+enum class Name : uint8_t { kKeys, kArgv, kErr, kOk, kDouble, kBigNumber, kVerbatim, kMap, kSet };
+inline constexpr std::array kNameTexts = {
+    "KEYS", "ARGV", "err", "ok", "double", "big_number", "verbatim_string", "map", "set"};
+
 struct Inside {
   // What scripts may only read is an empty table to them, which shows another.
   struct Shown {
@@ -50,11 +56,19 @@ struct Inside {
   uint64_t chance = 0;  // of math.random
   const std::string_view redis_version;
   std::vector<Shown> shown;
-  Registration* registration = nullptr;  // while a library loads
+  Registration* registration = nullptr;        // while a library loads
+  std::array<int, kNameTexts.size()> names{};  // in the registry, by Name
+  // Of the last command. They are kept for their memory.
+  std::vector<std::string_view> words;
+  std::string reply;
 };
 
 // `lua` was made with an Inside for its allocator.
 Inside& inside_of(lua_State* lua);
+
+// Call it once for each state, before push_name().
+void keep_names(lua_State* lua);
+void push_name(lua_State* lua, Name name);
 
 // The string there, valid while it is on the stack. Requires: it is one, or a number.
 std::string_view string_at(lua_State* lua, int index);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <lua.hpp>
+#include <unordered_map>
 #include <utility>
 
 #include "base/check.h"
@@ -102,8 +103,9 @@ struct Interpreter::State {
   // In the registry.
   int globals = LUA_NOREF;
   int describe = LUA_NOREF;
-  int compiled = LUA_NOREF;  // by SHA-1: scripts, and the callbacks of libraries
-  size_t compiled_count = 0;
+  int perform = LUA_NOREF;
+  std::unordered_map<std::string, int>
+      compiled;  // by SHA-1: scripts, and the callbacks of libraries
 };
 
 // What is done in a protected call, where Lua's errors end.
@@ -118,12 +120,21 @@ struct Interpreter::Task {
   Duration setup_time{};
   bool has_compiled = false;
 
+  // Returns false if Lua has raised an error, which is then on the stack.
+  bool call(lua_State* lua) {
+    // lua_cpcall() makes a new closure each time.
+    if (state->perform == LUA_NOREF) return lua_cpcall(lua, perform, this) == 0;
+    lua_rawgeti(lua, LUA_REGISTRYINDEX, state->perform);
+    lua_pushlightuserdata(lua, this);
+    return lua_pcall(lua, 1, 0, 0) == 0;
+  }
+
+ private:
   static int perform(lua_State* lua) {
     static_cast<Task*>(lua_touserdata(lua, 1))->perform_in(lua);
     return 0;
   }
 
- private:
   void perform_in(lua_State* lua) {
     if (state->globals == LUA_NOREF) set_up([&] { open(lua); });
     lua_rawgeti(lua, LUA_REGISTRYINDEX, state->describe);
@@ -165,10 +176,12 @@ struct Interpreter::Task {
   // A function gets them as its parameters instead.
   void set_keys_and_arguments(lua_State* lua, bool are_globals) const {
     lua_rawgeti(lua, LUA_REGISTRYINDEX, state->globals);
+    push_name(lua, Name::kKeys);
     are_globals ? push_array(lua, run->keys) : lua_pushnil(lua);
-    lua_setfield(lua, -2, "KEYS");
+    lua_rawset(lua, -3);
+    push_name(lua, Name::kArgv);
     are_globals ? push_array(lua, run->arguments) : lua_pushnil(lua);
-    lua_setfield(lua, -2, "ARGV");
+    lua_rawset(lua, -3);
     lua_pop(lua, 1);
   }
 
@@ -186,12 +199,13 @@ struct Interpreter::Task {
   }
 
   void open(lua_State* lua) const {
+    keep_names(lua);
     open_sandbox(lua);
     state->globals = luaL_ref(lua, LUA_REGISTRYINDEX);
     lua_pushcfunction(lua, describe_error);
     state->describe = luaL_ref(lua, LUA_REGISTRYINDEX);
-    lua_newtable(lua);
-    state->compiled = luaL_ref(lua, LUA_REGISTRYINDEX);
+    lua_pushcfunction(lua, perform);
+    state->perform = luaL_ref(lua, LUA_REGISTRYINDEX);
   }
 
   bool compile_script(lua_State* lua) const {
@@ -208,24 +222,22 @@ struct Interpreter::Task {
 
   // Pushes the script, or the callbacks of the library. False: an error line instead.
   bool push_compiled(lua_State* lua, bool is_library) {
-    const auto push_sha = [&] { lua_pushlstring(lua, program.sha.data(), program.sha.size()); };
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, state->compiled);
-    push_sha();
-    lua_rawget(lua, -2);
-    if (!lua_isnil(lua, -1) && registration == nullptr) return true;
-    lua_pop(lua, 1);
+    std::unordered_map<std::string, int>& compiled = state->compiled;
+    const auto known = compiled.find(program.sha);
+    if (known != compiled.end() && registration == nullptr) {
+      lua_rawgeti(lua, LUA_REGISTRYINDEX, known->second);
+      return true;
+    }
     set_up([&] { has_compiled = is_library ? compile_library(lua) : compile_script(lua); });
     if (!has_compiled) return false;
-    if (++state->compiled_count > kCompiledMax) {
-      state->compiled_count = 1;
-      lua_newtable(lua);
-      lua_pushvalue(lua, -1);
-      lua_rawseti(lua, LUA_REGISTRYINDEX, state->compiled);
-      lua_replace(lua, -3);
+    if (compiled.size() >= kCompiledMax) {
+      for (const auto& [sha, reference] : compiled) luaL_unref(lua, LUA_REGISTRYINDEX, reference);
+      compiled.clear();
     }
-    push_sha();
-    lua_pushvalue(lua, -2);
-    lua_rawset(lua, -4);
+    int& reference = compiled.try_emplace(program.sha, LUA_NOREF).first->second;
+    luaL_unref(lua, LUA_REGISTRYINDEX, reference);
+    lua_pushvalue(lua, -1);
+    reference = luaL_ref(lua, LUA_REGISTRYINDEX);
     return true;
   }
 };
@@ -257,6 +269,7 @@ Ending Interpreter::perform(Task& task, Instant deadline, const std::atomic<bool
   if (state_ == nullptr) state_ = std::make_unique<State>(clock_, limits_);
   Inside& inside = state_->inside;
   inside.budget.begin(deadline, stop);
+  if (task.run != nullptr && task.run->is_in_time) inside.budget.note_in_time();
   if (state_->lua == nullptr) state_->lua = lua_newstate(allocate, &inside);
   lua_State* const lua = state_->lua;
   if (lua != nullptr) {
@@ -268,7 +281,7 @@ Ending Interpreter::perform(Task& task, Instant deadline, const std::atomic<bool
     task.clock = &clock_;
     watch_instructions(lua);
     const size_t before = task.reply.size();
-    if (lua_cpcall(lua, Task::perform, &task) != 0 && inside.budget.end() == Budget::End::kNone) {
+    if (!task.call(lua) && inside.budget.end() == Budget::End::kNone) {
       // Too much for Lua's own limits, as the depth of its stack.
       task.reply.resize(before);
       task.reply += "-ERR " + std::string(string_at(lua, -1)) + "\r\n";

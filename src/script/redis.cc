@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "script/inside.h"
@@ -30,7 +31,7 @@ bool take_words(lua_State* lua, std::vector<std::string_view>& words) {
     push_error(lua, "ERR Please specify at least one argument for this redis lib call");
     return false;
   }
-  words.reserve(static_cast<size_t>(count));
+  words.clear();
   for (int i = 1; i <= count; ++i) {
     const int type = lua_type(lua, i);
     if (type == LUA_TNUMBER) {
@@ -54,17 +55,20 @@ bool take_words(lua_State* lua, std::vector<std::string_view>& words) {
 
 // Leaves the reply on the stack. Returns whether it is an error.
 bool call_command(lua_State* lua) {
-  std::vector<std::string_view> words;
-  if (!take_words(lua, words)) return true;
+  constexpr size_t kReplyBytesKept = size_t{64} << 10;
   Inside& inside = inside_of(lua);
-  std::string reply;
+  if (!take_words(lua, inside.words)) return true;
+  std::string reply = std::move(inside.reply);
+  reply.clear();
   // A failed allocation could leave the transaction half changed, so Lua must not catch it.
-  [&]() noexcept { inside.run->host.call(words, inside.version, reply); }();
+  [&]() noexcept { inside.run->host.call(inside.words, inside.version, reply); }();
   lua_settop(lua, 0);  // the arguments may fill the stack
   // It may have taken long.
   if (!inside.budget.look()) end(lua);
   push_reply(lua, reply);
-  return reply.front() == '-';
+  const bool is_error = reply.front() == '-';
+  if (reply.capacity() <= kReplyBytesKept) inside.reply = std::move(reply);
+  return is_error;
 }
 
 int call(lua_State* lua) {

@@ -27,7 +27,7 @@ class Reader {
     const std::string_view line = next_line();
     switch (type) {
       case '+':
-        return field("ok", line);
+        return field(Name::kOk, line);
       case '-':
         return push_error(lua_, line);
       case ':':
@@ -49,7 +49,7 @@ class Reader {
         lua_pushnumber(lua_, std::strtod(std::string(line).c_str(), nullptr));
         return lua_setfield(lua_, -2, "double");
       case '(':
-        return field("big_number", line);
+        return field(Name::kBigNumber, line);
       case '=':
         return text(take(size(line)));
       default:
@@ -84,10 +84,11 @@ class Reader {
   }
 
   void push(std::string_view bytes) { lua_pushlstring(lua_, bytes.data(), bytes.size()); }
-  void field(const char* name, std::string_view value) {
+  void field(Name name, std::string_view value) {
     lua_createtable(lua_, 0, 1);
+    push_name(lua_, name);
     push(value);
-    lua_setfield(lua_, -2, name);
+    lua_rawset(lua_, -3);
   }
   void array(size_t count) {
     lua_createtable(lua_, static_cast<int>(std::min<size_t>(count, 1'024)), 0);
@@ -120,7 +121,9 @@ class Reader {
   void text(std::string_view bytes) {
     RAM_CHECK(bytes.size() >= 4);
     lua_createtable(lua_, 0, 1);
-    field("string", bytes.substr(4));
+    lua_createtable(lua_, 0, 1);
+    push(bytes.substr(4));
+    lua_setfield(lua_, -2, "string");
     push(bytes.substr(0, 3));
     lua_setfield(lua_, -2, "format");
     lua_setfield(lua_, -2, "verbatim_string");
@@ -192,8 +195,12 @@ class Writer {
   }
 
   // Whether the table has `name`, of that type; then that is on the stack.
-  bool has(const char* name, int type) {
-    lua_pushstring(lua_, name);
+  bool has(Name name, int type) {
+    push_name(lua_, name);
+    return has_pushed(type);
+  }
+  // The same for the name on the stack.
+  bool has_pushed(int type) {
     lua_rawget(lua_, -2);
     if (lua_type(lua_, -1) == type) return true;
     lua_pop(lua_, 1);
@@ -202,23 +209,23 @@ class Writer {
 
   // What a table means by the name of its one field. False: it is a list.
   bool named() {
-    if (has("err", LUA_TSTRING)) {
+    if (has(Name::kErr, LUA_TSTRING)) {
       spend(lua_, lua_objlen(lua_, -1));  // ends of lines are read, and not written
       write_error(string_at(lua_, -1), output_);
-    } else if (has("ok", LUA_TSTRING)) {
+    } else if (has(Name::kOk, LUA_TSTRING)) {
       clean_line('+');
-    } else if (has("double", LUA_TNUMBER)) {
+    } else if (has(Name::kDouble, LUA_TNUMBER)) {
       real(lua_tonumber(lua_, -1));
-    } else if (has("big_number", LUA_TSTRING)) {
+    } else if (has(Name::kBigNumber, LUA_TSTRING)) {
       version_ == 2 ? bulk(string_at(lua_, -1)) : clean_line('(');
-    } else if (has("verbatim_string", LUA_TTABLE)) {
+    } else if (has(Name::kVerbatim, LUA_TTABLE)) {
       if (!verbatim()) {
         lua_pop(lua_, 1);
         return false;
       }
-    } else if (has("map", LUA_TTABLE)) {
+    } else if (has(Name::kMap, LUA_TTABLE)) {
       members('%', true);
-    } else if (has("set", LUA_TTABLE)) {
+    } else if (has(Name::kSet, LUA_TTABLE)) {
       members('~', false);
     } else {
       return false;
@@ -245,7 +252,8 @@ class Writer {
 
   // False: it is not whole.
   bool verbatim() {
-    if (!has("format", LUA_TSTRING)) return false;
+    lua_pushliteral(lua_, "format");
+    if (!has_pushed(LUA_TSTRING)) return false;
     lua_pushliteral(lua_, "string");
     lua_rawget(lua_, -3);
     const bool is_whole = lua_type(lua_, -1) == LUA_TSTRING;
