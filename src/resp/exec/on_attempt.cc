@@ -117,20 +117,24 @@ void note_looks(const Command& command, const ReadCall& call, std::vector<Looked
 std::string reply_on_attempt(const Command& command, UpdateCall& call, Version version) {
   std::string encoded;
   Reply reply(encoded, version);
+  reply_on_attempt(command, call, reply);
+  return encoded;
+}
+
+void reply_on_attempt(const Command& command, UpdateCall& call, Reply& reply) {
   // A command with kOwns reports by itself that it has no owner.
   const Command& meant = command_meant(command, call.words);
   if (meant.has(kRepliesRevision) && !meant.has(kOwns)) {
     reply.error("ERR " + to_upper(meant.name) +
                 " cannot run in a script or in RAM.ONCE, where its revision is not known");
-    return encoded;
+    return;
   }
   Progress progress;
   Written written;
   while (!run_on_attempt(command, call, {}, progress, written, reply) && !call.needs_worker) {
   }
   RAM_CHECK(written.answer == nullptr);
-  for (const std::string& piece : progress.pieces) encoded += piece;
-  return encoded;
+  for (const std::string& piece : progress.pieces) reply.raw(piece);
 }
 
 }  // namespace ram::resp

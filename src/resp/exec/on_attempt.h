@@ -51,5 +51,7 @@ void note_looks(const Command& command, const ReadCall& call, std::vector<Looked
 // The whole reply, for a script or RAM.ONCE. A command whose reply would have to wait for the
 // revision is refused. The reply is empty if the command has set call.needs_worker.
 std::string reply_on_attempt(const Command& command, UpdateCall& call, Version version);
+// The same, appended to `reply`.
+void reply_on_attempt(const Command& command, UpdateCall& call, Reply& reply);
 
 }  // namespace ram::resp

@@ -67,9 +67,9 @@ void ScriptHost::begin(Attempt& attempt, ScriptJob& job, bool may_look_at_all,
 }
 
 void ScriptHost::begin_script(std::string_view table, Words keys, bool may_write) {
-  table_ = table;
+  if (table_ != table) table_ = table;
   keys_ = keys;
-  now_us_ = clock_.wall_us();
+  now_us_.reset();
   may_write_ = may_write;
 }
 
@@ -125,7 +125,7 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
                   .names_events = job_->names_events,
                   .looked = job_->asks_for_looks ? &job_->replies.looked : nullptr,
                   .user = job_->user_name};
-  reply += reply_on_attempt(*command, call, to.version());
+  reply_on_attempt(*command, call, to);
   job_->replies.lookups += call.lookups;
   is_too_much_ = !call.over_limit.empty();
 }
@@ -141,7 +141,8 @@ bool ScriptHost::has_named_keys_of(const Command& command, Words words) const {
 
 void ScriptHost::run_control(const Command& command, Words words, Reply& reply) {
   if (command.has(kNamesTable) && table_ != words[1]) job_->strays = true;
-  ScriptCall call(words, table_, *job_, reply.version(), now_us_);
+  if (!now_us_) now_us_ = clock_.wall_us();
+  ScriptCall call(words, table_, *job_, reply.version(), *now_us_);
   std::get<ControlHandler>(command.handler)(call, reply);
   auto& deferred = call.deferred();
   if (!deferred.valid()) return;

@@ -57,7 +57,7 @@ class ScriptHost final : public script::Host {
   ScriptJob* job_ = nullptr;
   std::string table_;
   Words keys_;
-  int64_t now_us_ = 0;  // for TIME, which is constant during a script
+  std::optional<int64_t> now_us_;  // for TIME, which is constant during a script
   bool may_write_ = false;
   size_t bytes_ = 0;
   // For the current job.
