@@ -8,7 +8,7 @@ import sys
 import tempfile
 import urllib.error
 import urllib.request
-from typing import Iterable
+from typing import Iterable, Sequence
 
 import debian
 from servers import nodes
@@ -21,26 +21,32 @@ class Etcd(System):
 
     CALLS = {READ: "Range", WRITE: "Put"}
 
-    def __init__(self, programs: debian.Programs, directory: pathlib.Path) -> None:
+    def __init__(self, programs: debian.Programs, directory: pathlib.Path,
+                 peer_ports: Sequence[int] = (), dialled_ports: Sequence[int] = ()) -> None:
+        """The members listen for each other at `peer_ports`, and connect to `dialled_ports`."""
         super().__init__()
         self.title = f"etcd {programs.version('etcd')}"
         self._programs, self._directory = programs, directory
         # The one place for that which every Linux has.
         self._memory = tempfile.TemporaryDirectory(dir="/dev/shm", prefix="ram-compare-")
-        ports = nodes.free_ports(6)
-        members = [(f"e{port}", f"http://127.0.0.1:{port}", f"http://127.0.0.1:{peer}")
-                   for port, peer in zip(ports[:3], ports[3:])]
-        for name, client, peer in members:
-            self._start(programs.path("etcd"), "--name", name, "--log-level", "error",
-                        "--data-dir", f"{self._memory.name}/{name}",
-                        "--listen-client-urls", client, "--advertise-client-urls", client,
-                        "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                        "--initial-cluster", ",".join(f"{one}={at}" for one, _, at in members),
+        ports = nodes.free_ports(3)
+        peer_ports = peer_ports or nodes.free_ports(3)
+        dialled = [_url(port) for port in dialled_ports or peer_ports]
+        for number, port in enumerate(ports):
+            self._start(programs.path("etcd"), "--name", f"e{number}", "--log-level", "error",
+                        "--data-dir", f"{self._memory.name}/{number}",
+                        "--listen-client-urls", _url(port), "--advertise-client-urls", _url(port),
+                        "--listen-peer-urls", _url(peer_ports[number]),
+                        "--initial-advertise-peer-urls", dialled[number], "--initial-cluster",
+                        ",".join(f"e{each}={url}" for each, url in enumerate(dialled)),
                         environment=programs.environment, log=directory / "etcd.log")
-        urls = [client for _, client, _ in members]
-        nodes.wait_until(lambda: sum(_metric(url, "etcd_server_is_leader") for url in urls) == 1,
-                         "the members of etcd have a leader")
-        self._urls = sorted(urls, key=lambda url: _metric(url, "etcd_server_is_leader"))
+
+        def leads(port: int) -> float:
+            return _metric(_url(port), "etcd_server_is_leader")
+
+        nodes.wait_until(lambda: sum(map(leads, ports)) == 1, "the members of etcd have a leader")
+        self.ports = sorted(ports, key=leads)  # the leader's is the last
+        self._urls = [_url(port) for port in self.ports]
 
     def can(self, load: Load) -> bool:
         return load.asks in self.CALLS
@@ -74,7 +80,7 @@ class Etcd(System):
         if load.asks == WRITE:
             fields.append(b"v" * value_bytes)
         body = self._directory / f"call-{number}"
-        body.write_bytes(_call_bytes(fields))
+        body.write_bytes(call_bytes(fields))
         return subprocess.Popen(
             [self._programs.path("h2load"), *options, "-d", str(body), "-H",
              "content-type: application/grpc", "-H", "te: trailers",
@@ -86,11 +92,15 @@ class Etcd(System):
         self._memory.cleanup()
 
 
-def _call_bytes(fields: Iterable[bytes]) -> bytes:
+def call_bytes(fields: Iterable[bytes]) -> bytes:
     """A gRPC call whose message has these texts as its fields 1, 2, ..."""
     message = b"".join(bytes([number << 3 | 2, len(text)]) + text  # shorter than 128 bytes
                        for number, text in enumerate(fields, start=1))
     return b"\0" + struct.pack(">I", len(message)) + message
+
+
+def _url(port: int) -> str:
+    return f"http://127.0.0.1:{port}"
 
 
 def _metric(url: str, name: str) -> float:

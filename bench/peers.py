@@ -13,7 +13,7 @@ import servers
 from etcd import Etcd
 from memcached import Memcached
 from servers import nodes
-from system import Load, Meter, Program, Run, System, told
+from system import WRITE, Load, Meter, Program, Run, System, told
 
 DOWNLOADS = servers.ROOT / "build" / "compare"
 # A primary with two replicas. With "-io", the primary has I/O threads.
@@ -49,12 +49,17 @@ class RedisProtocol(System):
         return meter.run(found["answers"], found["seconds"], commonest["p50_us"])
 
 
+def ram_title(binary: str) -> str:
+    said = subprocess.run([binary, "version"], capture_output=True, text=True, check=True).stdout
+    version = re.search(r"\d+\.\d+\.\d+", said)
+    return f"ram {version[0] if version else '?'}"
+
+
 class Ram(RedisProtocol):
     def __init__(self, binary: str, all_nodes: Any, size: int = 3,
                  flags: Sequence[str] = ()) -> None:
         super().__init__()
-        version = subprocess.run([binary, "version"], capture_output=True, text=True, check=True)
-        self.title = "ram " + (re.findall(r"\d+\.\d+\.\d+", version.stdout) or ["?"])[0]
+        self.title = ram_title(binary)
         self._cluster = all_nodes.cluster(size, flags, program=binary)
         self._find_leader()
 
@@ -66,6 +71,10 @@ class Ram(RedisProtocol):
     def ask(self, load: Load, seconds: float, records: int) -> Run:
         self._find_leader()  # a stall of the machine may have caused an election
         return super().ask(load, seconds, records)
+
+    def fill_log(self, records: int) -> None:
+        """With 100,000 records the log reaches its limit, and from then on reuses its memory."""
+        self.ask(Load("", WRITE, pipeline=64, at_leader=True, requests=12 * records), 0, records)
 
 
 class Hollow(RedisProtocol):

@@ -1,46 +1,77 @@
-"""A picture of bars, as SVG: for pages that are light, and for those that are dark."""
+"""A bar chart as SVG, for light and dark pages."""
 
+import dataclasses
 import html
-from typing import Sequence
+from typing import Mapping, Sequence
 
-WIDTH, LABEL, VALUE = 760, 235, 90
-ROW, HEAD, GAP = 18, 30, 12
+WIDTH, MARGIN, LABELS = 860, 14, 196
+VALUE = 48  # the room for a number after the longest bar
+BAR, ROW, HEADING = 12, 32, 26
+NOTE = "Shorter is better. Each column has its own scale."
 STYLE = """
-text { font: 12px system-ui, sans-serif; fill: #1f2328 }
-.head { font-weight: 600 }
+text { font: 13px system-ui, sans-serif; fill: #1f2328 }
+.title { font-size: 15px; font-weight: 600 }
+.heading { font-weight: 600 }
+.value { font-size: 11px }
 .page { fill: #ffffff }
-.first { fill: #0969da }
-.other { fill: #afb8c1 }
+.rule { stroke: #d1d9e0 }
+.ours { fill: #0969da }
+.other { fill: #6e7781 }
+.first { opacity: 0.45 }
 @media (prefers-color-scheme: dark) {
   text { fill: #e6edf3 }
   .page { fill: #0d1117 }
-  .first { fill: #4493f8 }
-  .other { fill: #545d68 }
+  .rule { stroke: #3d444d }
+  .ours { fill: #4493f8 }
+  .other { fill: #9198a1 }
 }"""
 
 
-def bars(title: str, groups: Sequence[tuple[str, Sequence[tuple[str, float, str]]]]) -> str:
-    """Of each group its bars, (name, length, text); the longest fills the width. The first is the
-    one that is looked for."""
-    parts: list[str] = []
-    y = HEAD
+@dataclasses.dataclass(frozen=True)
+class Row:
+    label: str
+    is_ours: bool
+    pairs: Sequence[tuple[float, float]]  # one for each column
 
-    def text(x: int, kind: str, words: str) -> None:
-        parts.append(f'<text class="{kind}" x="{x}" y="{y}">{html.escape(words)}</text>')
 
-    text(GAP, "head", title)
-    for name, rows in groups:
-        y += HEAD
-        text(GAP, "head", name)
-        longest = max(length for _, length, _ in rows)
-        for number, (label, length, value) in enumerate(rows):
+def _text(x: float, y: float, kind: str, words: str) -> str:
+    return f'<text class="{kind}" x="{x:.0f}" y="{y:.0f}">{html.escape(words)}</text>'
+
+
+def _bar(x: float, y: float, kind: str, width: float) -> str:
+    return (f'<rect class="{kind}" x="{x:.0f}" y="{y:.0f}" width="{max(width, 2):.1f}" '
+            f'height="{BAR - 1}"/>')
+
+
+def paired_bars(title: str, legend: tuple[str, str], columns: Sequence[str],
+                groups: Mapping[str, Sequence[Row]]) -> str:
+    """Each row has two bars in each column, which `legend` names. A column has its own linear
+    scale."""
+    column_width = (WIDTH - LABELS - MARGIN) / len(columns)
+    lefts = [LABELS + number * column_width for number in range(len(columns))]
+    longest = [max(max(row.pairs[number]) for rows in groups.values() for row in rows)
+               for number in range(len(columns))]
+    shades = (" first", "")
+    parts = [_text(MARGIN, 26, "title", title)]
+    for x, shade, words in zip((MARGIN, MARGIN + 210), shades, legend):
+        parts += [_bar(x, 39, "other" + shade, 18), _text(x + 24, 49, "label", words)]
+    parts.append(_text(MARGIN + 440, 49, "label", NOTE))
+    parts += [_text(left, 78, "heading", name) for left, name in zip(lefts, columns)]
+    y = 86
+    for name, rows in groups.items():
+        parts += [f'<path class="rule" d="M{MARGIN} {y}.5H{WIDTH - MARGIN}"/>',
+                  _text(MARGIN, y + 18, "heading", name)]
+        y += HEADING
+        for row in rows:
+            parts.append(_text(MARGIN, y + BAR + 4, "label", row.label))
+            for left, most, pair in zip(lefts, longest, row.pairs):
+                for top, shade, value in zip((y, y + BAR), shades, pair):
+                    width = (column_width - VALUE) * value / most
+                    parts += [_bar(left, top, ("ours" if row.is_ours else "other") + shade, width),
+                              _text(left + max(width, 2) + 4, top + BAR - 2, "value",
+                                    f"{value:.2f}" if value < 1 else f"{value:.1f}")]
             y += ROW
-            width = max(1, round((WIDTH - LABEL - VALUE) * length / longest))
-            text(GAP, "label", label)
-            parts.append(f'<rect class="{"other" if number else "first"}" x="{LABEL}" '
-                         f'y="{y - 11}" width="{width}" height="14" rx="2"/>')
-            text(LABEL + width + 6, "value", value)
-    height = y + GAP
+    height = y + 4
     return (f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" '
             f'width="{WIDTH}" height="{height}" role="img">\n'
             f"<title>{html.escape(title)}</title>\n<style>{STYLE}\n</style>\n"

@@ -58,22 +58,30 @@ def _forward(targets: dict[socket.socket, int], delay: float) -> None:
 
 
 @contextlib.contextmanager
+def delayed(ports: Sequence[int], round_trip: float) -> Iterator[list[int]]:
+    """For each loopback port, one that reaches it with `round_trip` seconds added."""
+    if round_trip == 0:
+        yield list(ports)
+        return
+    with contextlib.ExitStack() as stack:
+        targets = {stack.enter_context(socket.create_server(("127.0.0.1", 0))): port
+                   for port in ports}
+        proxy = multiprocessing.get_context("fork").Process(
+            target=_forward, args=(targets, round_trip / 2), daemon=True)
+        proxy.start()
+        stack.callback(proxy.join)
+        stack.callback(proxy.kill)
+        yield [listener.getsockname()[1] for listener in targets]
+
+
+@contextlib.contextmanager
 def distant_cluster(round_trip: float, program: str = nodes.BINARY,
                     flags: Sequence[str] = ()) -> Iterator[list[nodes.Node]]:
     """Three nodes on loopback, `round_trip` seconds apart. The leader comes first."""
     with contextlib.ExitStack() as stack:
         ports = nodes.free_ports(6)
         clients, peers = ports[:3], ports[3:]
-        dialled = peers
-        if round_trip > 0:
-            targets = {stack.enter_context(socket.create_server(("127.0.0.1", 0))): port
-                       for port in peers}
-            dialled = [listener.getsockname()[1] for listener in targets]
-            proxy = multiprocessing.get_context("fork").Process(
-                target=_forward, args=(targets, round_trip / 2), daemon=True)
-            proxy.start()
-            stack.callback(proxy.join)
-            stack.callback(proxy.kill)
+        dialled = stack.enter_context(delayed(peers, round_trip))
         started = stack.enter_context(nodes.Nodes())
         join = [f"127.0.0.1:{port}" for port in dialled]
         for i, address in enumerate(join):

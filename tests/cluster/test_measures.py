@@ -1,5 +1,6 @@
 """The scripts of bench/ measure: with so little of everything here that it takes seconds."""
 
+import contextlib
 import importlib.machinery
 import importlib.util
 import pathlib
@@ -7,6 +8,7 @@ import sys
 import tempfile
 import types
 import unittest
+import xml.dom.minidom
 
 import nodes
 import resp
@@ -18,7 +20,7 @@ import peers  # noqa: E402
 import servers  # noqa: E402
 import workloads  # noqa: E402
 from runs import Runs  # noqa: E402
-from system import WRITE, Load  # noqa: E402
+from system import READ, WRITE, Load  # noqa: E402
 
 
 def script(name):
@@ -56,6 +58,48 @@ class Measures(unittest.TestCase):
         table = compare_tables.against_best_peer(runs, [row], systems[0], systems[1:])
         self.assertEqual(table.splitlines()[2], "| GET, pipeline 16 | CPU µs | 2 (1–3) | b | "
                                                 "4 (4–4) | 0.50 (0.25–0.75) | 0.6, met |")
+
+    def test_distance_delays_writes_by_their_round_trips_and_draws_every_figure(self):
+        distance = script("distance")
+        distance.KEYS[:] = distance.KEYS[:10]
+        distance.ROUND_TRIPS_MS = (10,)
+        runs = Runs("round_trip_ms", "operation", "system", "site")
+        with contextlib.ExitStack() as stack:
+            ram = distance.start_ram(stack, 0.010)
+            distance.measure(runs, 10, [ram], rounds=1, seconds=0.1)
+        for site, round_trips in zip(distance.SITES, (1, 2, 2)):
+            self.assertGreater(runs.median("p50_ms", "10", "write", ram.title, site),
+                               10 * round_trips)
+        self.assertEqual(len(distance.table(runs, [ram.title]).splitlines()), 2 + 3)
+        for site in distance.SITES:  # only Redis has this operation
+            runs.add(1, ("10", distance.WAITING_WRITE, ram.title, site), p50_ms=1)
+        drawn = xml.dom.minidom.parseString(distance.chart(runs, [ram.title] * 3))
+        # The page, the legend, and two bars in each row.
+        self.assertEqual(len(drawn.getElementsByTagName("rect")), 1 + 2 + 2 * 10)
+
+    def test_io_threads_has_a_row_for_each_load(self):
+        io_threads = script("io_threads")
+        io_threads.COSTLY_RECORDS = 2
+        runs = io_threads.measure(rounds=1, seconds=0.01, records=100)
+        self.assertRegex(io_threads.row(runs, io_threads.COSTLY[0])[4], "^1.5, (met|missed)$")
+        self.assertEqual(io_threads.row(runs, io_threads.CHEAP[0])[4], "")
+
+    def test_estimate_charges_reads_to_the_io_threads(self):
+        estimate = script("estimate")
+        with nodes.Nodes() as all_nodes:
+            cluster = estimate.start(3, all_nodes, 100)
+            reads = estimate.measure_run(cluster, Load("", READ, requests=5000), 0, 100)
+        self.assertGreater(reads["io_us"], reads["leader_us"] + 2 * reads["follower_us"])
+
+    def test_estimate_multiplies_reads_and_bounds_writes_by_the_busiest_thread(self):
+        estimate = script("estimate")
+        runs = Runs("workload", "nodes")
+        for load in estimate.LOADS:
+            runs.add(1, (load.title, "9"), io_us=7, leader_us=2, follower_us=1, leader_bytes=1000)
+        rows = estimate.estimates(runs, [9]).splitlines()
+        self.assertEqual(rows[2], "| GET, pipeline 1 | 9 | 18 million | the I/O threads | 140 |")
+        self.assertEqual(rows[4],
+                         "| SET, pipeline 1 | 9 | 0.5 million | the leader's node thread | 4 |")
 
     def test_growth_has_a_figure_for_each_column(self):
         growth = script("growth")
