@@ -4,7 +4,6 @@
 #include <cstring>
 #include <optional>
 
-#include "base/check.h"
 #include "resp/protocol/numbers.h"
 
 namespace ram::resp {
@@ -52,71 +51,35 @@ std::string shown(char c) {
   return "?";
 }
 
-// A few digits and the end of their line, as nearly all numbers are. Returns how many bytes these
-// take; 0: `line` is something else.
-size_t read_usual_number(std::string_view line, int64_t& number) {
-  constexpr size_t kDigitsMax = 9;
-  const size_t most = std::min(line.size(), kDigitsMax);
-  size_t digits = 0;
-  int64_t read = 0;
-  for (; digits < most && line[digits] >= '0' && line[digits] <= '9'; ++digits) {
-    read = read * 10 + (line[digits] - '0');
-  }
-  if (digits == 0 || line.front() == '0' || line.size() < digits + 2) return 0;
-  if (line[digits] != '\r' || line[digits + 1] != '\n') return 0;
-  number = read;
-  return digits + 2;
+bool has_crlf_at(std::string_view input, size_t at) {
+  return at + 2 <= input.size() && std::memcmp(input.data() + at, "\r\n", 2) == 0;
 }
 
 }  // namespace
 
-void Parser::accept() {
-  RAM_CHECK(state_ == State::kDone);
-  state_ = State::kStart;
-  at_ = 0;
-  words_.clear();
-  // A request of a million words leaves no million words behind.
-  if (words_.capacity() > 4096) words_.shrink_to_fit();
-}
-
-Parser::Progress Parser::next(std::span<char> input) {
+// Flattened, with the errors and the inline form out of line: tests/cost, "parse a SET".
+[[gnu::flatten]] Parser::Progress Parser::next(std::span<char> input) {
   const std::string_view seen(input.data(), input.size());
-  for (;;) {
-    Progress progress = Progress::kIncomplete;
-    switch (state_) {
-      case State::kStart:
-        progress = step_start(seen);
-        break;
-      case State::kInline:
-        progress = step_inline(input);
-        break;
-      case State::kCount:
-        progress = step_count(seen);
-        break;
-      case State::kBulkSize:
-        progress = step_bulk_size(seen);
-        break;
-      case State::kBulk:
-        progress = step_bulk(seen);
-        break;
-      case State::kDone:
-        return Progress::kRequest;
-      case State::kMalformed:
-        return Progress::kMalformed;
-    }
-    // A step that returns kRequest moved to another state.
-    if (progress != Progress::kRequest) return progress;
+  if (state_ == State::kStart) {
+    if (seen.empty()) return Progress::kIncomplete;
+    scanned_ = 0;
+    state_ = seen.front() == '*' ? State::kCount : State::kInline;
   }
-}
-
-Parser::Progress Parser::step_start(std::string_view input) {
-  if (input.empty()) return Progress::kIncomplete;
-  scanned_ = 0;
-  state_ = input.front() == '*' ? State::kCount : State::kInline;
+  if (state_ == State::kMalformed) return Progress::kMalformed;
+  if (state_ == State::kInline) return step_inline(input);
+  if (state_ == State::kCount) {
+    if (const Progress step = step_count(seen); step != Progress::kRequest) return step;
+  }
+  while (state_ != State::kDone) {
+    if (state_ == State::kBulkSize) {
+      if (const Progress step = step_bulk_size(seen); step != Progress::kRequest) return step;
+    }
+    if (const Progress step = step_bulk(seen); step != Progress::kRequest) return step;
+  }
   return Progress::kRequest;
 }
 
-Parser::Progress Parser::step_inline(std::span<char> input) {
+[[gnu::noinline]] Parser::Progress Parser::step_inline(std::span<char> input) {
   if (is_peer(std::string_view(input.data(), input.size()))) {
     return malformed("this port is for clients; nodes reach each other at --cluster-listen");
   }
@@ -184,12 +147,30 @@ bool Parser::split_words(std::span<char> line, size_t offset) {
   }
 }
 
+// Nearly all numbers are a few digits, and have arrived with the end of their line.
 Parser::Progress Parser::read_number(std::string_view input, const char* what, int64_t& number) {
-  const std::string_view line = input.substr(at_ + 1, kNumberBytesMax + 2);
-  if (const size_t bytes = read_usual_number(line, number)) {
-    at_ += 1 + bytes;
-    return Progress::kRequest;
+  constexpr size_t kDigitsMax = 9;
+  const size_t first = at_ + 1;
+  const size_t most = std::min(input.size(), first + kDigitsMax);
+  size_t end = first;
+  int64_t read = 0;
+  for (; end < most && input[end] >= '0' && input[end] <= '9'; ++end) {
+    read = read * 10 + (input[end] - '0');
   }
+  if (end == first || input[first] == '0' || !has_crlf_at(input, end)) [[unlikely]] {
+    int64_t any = 0;
+    const Progress progress = read_any_number(input, what, any);
+    number = any;
+    return progress;
+  }
+  number = read;
+  at_ = end + 2;
+  return Progress::kRequest;
+}
+
+[[gnu::noinline]] Parser::Progress Parser::read_any_number(std::string_view input, const char* what,
+                                                           int64_t& number) {
+  const std::string_view line = input.substr(at_ + 1, kNumberBytesMax + 2);
   const size_t digits = line.find('\r');
   if (digits == std::string_view::npos) {
     if (line.size() > kNumberBytesMax) return malformed(std::string("invalid ") + what);
@@ -212,34 +193,23 @@ Parser::Progress Parser::step_count(std::string_view input) {
   int64_t count = 0;
   const Progress progress = read_number(input, "multibulk length", count);
   if (progress != Progress::kRequest) return progress;
-  if (count > static_cast<int64_t>(limits_.arguments_max)) {
-    if (limits_.is_unauthenticated) return malformed("unauthenticated multibulk length");
-    return malformed("invalid multibulk length: at most " + std::to_string(limits_.arguments_max) +
-                     " arguments");
-  }
+  if (count > static_cast<int64_t>(limits_.arguments_max)) return refuse_count();
+  // Trust no count: words_ grows only with the words that arrive.
   words_left_ = count > 0 ? static_cast<size_t>(count) : 0;
-  // Trust no count: room is made for a few words, the rest must be sent first.
-  words_.reserve(std::min<size_t>(words_left_, 64));
   state_ = words_left_ > 0 ? State::kBulkSize : State::kDone;
   return Progress::kRequest;
 }
 
 Parser::Progress Parser::step_bulk_size(std::string_view input) {
   if (at_ >= input.size()) return Progress::kIncomplete;
-  if (input[at_] != '$') return malformed("expected '$', got '" + shown(input[at_]) + "'");
+  if (input[at_] != '$') return refuse_bulk_type(input[at_]);
   int64_t bytes = 0;
   const Progress progress = read_number(input, "bulk length", bytes);
   if (progress != Progress::kRequest) return progress;
-  if (bytes < 0) return malformed("invalid bulk length");
-  if (bytes > static_cast<int64_t>(limits_.bulk_bytes_max)) {
-    if (limits_.is_unauthenticated) return malformed("unauthenticated bulk length");
-    return malformed("invalid bulk length: at most " + std::to_string(limits_.bulk_bytes_max) +
-                     " bytes");
-  }
   bulk_bytes_ = static_cast<size_t>(bytes);
-  if (at_ + bulk_bytes_ + 2 > limits_.request_bytes_max) {
-    return malformed("a request is at most " + std::to_string(limits_.request_bytes_max) +
-                     " bytes");
+  if (bytes < 0 || bulk_bytes_ > limits_.bulk_bytes_max ||
+      at_ + bulk_bytes_ + 2 > limits_.request_bytes_max) {
+    return refuse_bulk_size(bytes);
   }
   state_ = State::kBulk;
   return Progress::kRequest;
@@ -247,17 +217,38 @@ Parser::Progress Parser::step_bulk_size(std::string_view input) {
 
 Parser::Progress Parser::step_bulk(std::string_view input) {
   if (input.size() - at_ < bulk_bytes_ + 2) return Progress::kIncomplete;
-  if (input.substr(at_ + bulk_bytes_, 2) != "\r\n") {
-    return malformed("a bulk does not end with CRLF");
-  }
+  if (!has_crlf_at(input, at_ + bulk_bytes_)) return malformed("a bulk does not end with CRLF");
   words_.push_back({static_cast<uint32_t>(at_), static_cast<uint32_t>(bulk_bytes_)});
   at_ += bulk_bytes_ + 2;
   state_ = --words_left_ > 0 ? State::kBulkSize : State::kDone;
   return Progress::kRequest;
 }
 
-Parser::Progress Parser::malformed(std::string why) {
-  error_ = "Protocol error: " + std::move(why);
+// ---- errors ----
+
+[[gnu::cold, gnu::noinline]] Parser::Progress Parser::refuse_count() {
+  if (limits_.is_unauthenticated) return malformed("unauthenticated multibulk length");
+  return malformed("invalid multibulk length: at most " + std::to_string(limits_.arguments_max) +
+                   " arguments");
+}
+
+[[gnu::cold, gnu::noinline]] Parser::Progress Parser::refuse_bulk_type(char type) {
+  return malformed("expected '$', got '" + shown(type) + "'");
+}
+
+[[gnu::cold, gnu::noinline]] Parser::Progress Parser::refuse_bulk_size(int64_t bytes) {
+  if (bytes < 0) return malformed("invalid bulk length");
+  if (static_cast<size_t>(bytes) <= limits_.bulk_bytes_max) {
+    return malformed("a request is at most " + std::to_string(limits_.request_bytes_max) +
+                     " bytes");
+  }
+  if (limits_.is_unauthenticated) return malformed("unauthenticated bulk length");
+  return malformed("invalid bulk length: at most " + std::to_string(limits_.bulk_bytes_max) +
+                   " bytes");
+}
+
+[[gnu::cold, gnu::noinline]] Parser::Progress Parser::malformed(std::string_view why) {
+  error_.assign("Protocol error: ").append(why);
   state_ = State::kMalformed;
   words_.clear();
   return Progress::kMalformed;

@@ -23,6 +23,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/check.h"
 #include "base/limits.h"
 
 namespace ram::resp {
@@ -68,7 +69,14 @@ class Parser {
   // After kRequest, until accept().
   std::span<const Span> words() const { return words_; }
   size_t size() const { return at_; }
-  void accept();
+  void accept() {
+    RAM_CHECK(state_ == State::kDone);
+    state_ = State::kStart;
+    at_ = 0;
+    words_.clear();
+    // A request of a million words leaves no million words behind.
+    if (words_.capacity() > 4096) words_.shrink_to_fit();
+  }
 
   // After kMalformed: a line without its end, "Protocol error: ...".
   const std::string& error() const { return error_; }
@@ -76,15 +84,19 @@ class Parser {
  private:
   enum class State : uint8_t { kStart, kInline, kCount, kBulkSize, kBulk, kDone, kMalformed };
 
-  Progress step_start(std::string_view input);
+  // A step that returns kRequest has moved to another state.
   Progress step_inline(std::span<char> input);
   Progress step_count(std::string_view input);
   Progress step_bulk_size(std::string_view input);
   Progress step_bulk(std::string_view input);
-  // Reads "<digits>CRLF" at at_ + 1 and moves behind it.
+  // Both read "<digits>CRLF" at at_ + 1 and move behind it.
   Progress read_number(std::string_view input, const char* what, int64_t& number);
+  Progress read_any_number(std::string_view input, const char* what, int64_t& number);
   bool split_words(std::span<char> line, size_t offset);
-  Progress malformed(std::string why);
+  Progress refuse_count();
+  Progress refuse_bulk_type(char type);
+  Progress refuse_bulk_size(int64_t bytes);
+  Progress malformed(std::string_view why);
 
   Limits limits_;
   State state_ = State::kStart;
