@@ -51,6 +51,27 @@ void Reply::error(const Status& status) {
   error(error_line(status));
 }
 
+[[gnu::flatten]] void Reply::bulk(std::string_view bytes) {
+  const size_t size = bytes.size();
+  if (size >= 1000) {
+    header('$', static_cast<int64_t>(size));
+    out_.append(bytes);
+    return crlf();
+  }
+  // For a short string, zeroing its room costs less than two more appends.
+  const size_t digits = size < 10 ? 1 : size < 100 ? 2 : 3;
+  const size_t begin = out_.size();
+  out_.append(digits + size + 5, '\0');
+  char* at = out_.data() + begin;
+  *at++ = '$';
+  if (size >= 100) *at++ = static_cast<char>('0' + size / 100);
+  if (size >= 10) *at++ = static_cast<char>('0' + size / 10 % 10);
+  *at++ = static_cast<char>('0' + size % 10);
+  at = std::copy_n("\r\n", 2, at);
+  std::copy_n("\r\n", 2, at + size);
+  std::copy_n(bytes.data(), size, at);
+}
+
 void Reply::text(std::string_view lines) {
   if (version_ == Version::k2) return bulk(lines);
   header('=', static_cast<int64_t>(lines.size() + 4));

@@ -28,7 +28,7 @@ class Reply {
     out_.append(line);
     crlf();
   }
-  void ok() { simple("OK"); }
+  void ok() { out_.append("+OK\r\n"); }
 
   // `line` begins with the error word: "ERR no such thing". What clients sent may be part of it: CR
   // and LF become blanks.
@@ -42,11 +42,7 @@ class Reply {
     integer(static_cast<int64_t>(number > kIntegerMax ? kIntegerMax : number));
   }
 
-  void bulk(std::string_view bytes) {
-    header('$', static_cast<int64_t>(bytes.size()));
-    out_.append(bytes);
-    crlf();
-  }
+  void bulk(std::string_view bytes);
   // Text for people: INFO. RESP3 says so.
   void text(std::string_view lines);
 

@@ -26,6 +26,15 @@ void expect(Write write, std::string_view both) {
   expect(write, both, both);
 }
 
+TEST(Reply, ABulkOfAnyLengthFollowsWhatWasWrittenBefore) {
+  for (size_t size = 0; size <= 1100; ++size) {
+    const std::string bytes(size, 'x');
+    std::string out = "+OK\r\n";
+    Reply(out, Version::k2).bulk(bytes);
+    ASSERT_EQ(out, "+OK\r\n$" + std::to_string(size) + "\r\n" + bytes + "\r\n");
+  }
+}
+
 TEST(Reply, WritesWhatBothVersionsShare) {
   expect([](Reply& r) { r.ok(); }, "+OK\r\n");
   expect([](Reply& r) { r.simple("PONG"); }, "+PONG\r\n");
