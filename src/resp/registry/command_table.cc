@@ -2,14 +2,11 @@
 
 #include <algorithm>
 #include <array>
-#include <bit>
-#include <cstring>
 #include <utility>
 #include <vector>
 
 #include "base/ascii.h"
 #include "base/check.h"
-#include "base/random.h"
 #include "resp/registry/missing_commands.h"
 
 namespace ram::resp {
@@ -20,43 +17,65 @@ constexpr size_t kNameBytesMax = 32;
 // All rows, and an open-addressed index by name: the look-up is on every command's way.
 class Index {
  public:
-  Index() {
+  [[gnu::noinline]] Index() {
     for (const Family& family : all_families()) {
       for (const Command& row : family.rows) rows_.emplace_back(row).group = family.group;
     }
     std::stable_sort(rows_.begin(), rows_.end(), [](const Command& a, const Command& b) {
       return std::pair(a.group, a.name) < std::pair(b.group, b.name);
     });
-    slots_.resize(std::bit_ceil(4 * rows_.size()));
+    RAM_CHECK(rows_.size() <= kSlots / 2);
     for (const Command& row : rows_) {
       RAM_CHECK(row.name.size() <= kNameBytesMax && find(row.name) == nullptr);
-      size_t slot = hash(row.name) & (slots_.size() - 1);
-      while (slots_[slot] != nullptr) slot = (slot + 1) & (slots_.size() - 1);
-      slots_[slot] = &row;
+      const uint64_t head = head_of(row.name);
+      size_t slot = first_slot(head, row.name);
+      while (slots_[slot].row != nullptr) slot = (slot + 1) % kSlots;
+      slots_[slot] = {.head = head, .row = &row, .is_subcommand = row.is_subcommand()};
     }
   }
 
   std::span<const Command> rows() const { return rows_; }
 
-  // `name` in lower case.
-  const Command* find(std::string_view name) const {
-    for (size_t slot = hash(name) & (slots_.size() - 1); slots_[slot] != nullptr;
-         slot = (slot + 1) & (slots_.size() - 1)) {
-      if (slots_[slot]->name == name) return slots_[slot];
+  enum class Names : uint8_t { kAll, kWithoutSubcommands };
+  // Ignores case.
+  const Command* find(std::string_view name, Names names = Names::kAll) const {
+    if (name.empty()) return nullptr;
+    const uint64_t head = head_of(name);
+    for (size_t slot = first_slot(head, name); slots_[slot].row != nullptr;
+         slot = (slot + 1) % kSlots) {
+      const Slot& at = slots_[slot];
+      if (at.head != head || at.row->name.size() != name.size()) continue;
+      if (name.size() > kHeadBytes && !is_word(name, at.row->name)) continue;
+      return at.is_subcommand && names == Names::kWithoutSubcommands ? nullptr : at.row;
     }
     return nullptr;
   }
 
  private:
-  static uint64_t hash(std::string_view name) {
+  struct Slot {
     uint64_t head = 0;
-    std::memcpy(&head, name.data(), std::min(name.size(), sizeof head));
-    const uint64_t tail = name.empty() ? 0 : static_cast<unsigned char>(name.back());
-    return mix64(head ^ (tail << 40U) ^ name.size());
+    const Command* row = nullptr;
+    bool is_subcommand = false;
+  };
+  static constexpr size_t kHeadBytes = sizeof(uint64_t);
+  static constexpr unsigned kSlotBits = 11;
+  static constexpr size_t kSlots = size_t{1} << kSlotBits;
+
+  // The first bytes of a name in lower case. For most commands that is the whole name.
+  static uint64_t head_of(std::string_view name) {
+    uint64_t head = 0;
+    for (const char c : name.substr(0, kHeadBytes)) {
+      head = head << 8U | static_cast<unsigned char>(to_lower(c));
+    }
+    return head;
+  }
+  static size_t first_slot(uint64_t head, std::string_view name) {
+    const uint64_t last = static_cast<unsigned char>(name.back()) | 0x20U;  // of either case
+    return (head + (last << 24U) + name.size()) * 0x9e3779b97f4a7c15 >> (64 - kSlotBits);
   }
 
   std::vector<Command> rows_;
-  std::vector<const Command*> slots_;
+  std::array<Slot, kSlots> slots_{};
 };
 
 const Index& index() {
@@ -64,21 +83,19 @@ const Index& index() {
   return made;
 }
 
-// A name in lower case, on the stack.
-struct LowerName {
-  std::array<char, kNameBytesMax> bytes;
-  size_t size = 0;
-  bool fits = true;
-
-  void add(std::string_view text) {
-    if (text.size() > bytes.size() - size) {
-      fits = false;
-      return;
-    }
-    for (const char c : text) bytes[size++] = to_lower(c);
+[[gnu::noinline]] const Command* find_subcommand(const Command& container, std::string_view word) {
+  const Command* subcommand = nullptr;
+  std::array<char, kNameBytesMax> name{};
+  if (container.name.size() + 1 + word.size() <= name.size()) {
+    char* end = std::ranges::copy(container.name, name.data()).out;
+    *end++ = '|';
+    end = std::ranges::copy(word, end).out;
+    subcommand = index().find({name.data(), end});
   }
-  std::string_view view() const { return {bytes.data(), size}; }
-};
+  // A container's handler that requires an argument answers the unknown subcommands.
+  const bool takes_others = !container.is<std::monostate>() && container.arity < -1;
+  return subcommand == nullptr && takes_others ? &container : subcommand;
+}
 
 // For an error line, what a client sent is cut short, as Redis does.
 constexpr size_t kShownMax = 128;
@@ -90,24 +107,14 @@ std::span<const Command> command_table() {
 }
 
 const Command* find_command(std::string_view name) {
-  LowerName lowered;
-  lowered.add(name);
-  return lowered.fits ? index().find(lowered.view()) : nullptr;
+  return index().find(name);
 }
 
-const Command* find_command(Words words) {
-  LowerName name;
-  name.add(words[0]);
+[[gnu::flatten]] const Command* find_command(Words words) {
   // "client|list" is how rows are called, not what clients may send.
-  if (!name.fits || words[0].find('|') != std::string_view::npos) return nullptr;
-  const Command* command = index().find(name.view());
+  const Command* const command = index().find(words[0], Index::Names::kWithoutSubcommands);
   if (command == nullptr || !command->is_container() || words.size() < 2) return command;
-  name.add("|");
-  name.add(words[1]);
-  const Command* const subcommand = name.fits ? index().find(name.view()) : nullptr;
-  // A container's handler that requires an argument answers the unknown subcommands.
-  const bool takes_others = !command->is<std::monostate>() && command->arity < -1;
-  return subcommand == nullptr && takes_others ? command : subcommand;
+  return find_subcommand(*command, words[1]);
 }
 
 bool arity_fits(const Command& command, Words words) {

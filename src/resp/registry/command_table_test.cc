@@ -6,6 +6,7 @@
 #include <set>
 #include <string>
 
+#include "base/ascii.h"
 #include "resp/admin/reference_pages.h"
 #include "resp/registry/missing_commands.h"
 
@@ -144,6 +145,20 @@ TEST(CommandTable, FindsNamesInEitherCase) {
   EXPECT_EQ(find_command(Words(bar)), nullptr);
   const std::string_view empty[] = {""};
   EXPECT_EQ(find_command(Words(empty)), nullptr);
+}
+
+TEST(CommandTable, EveryByteOfANameCounts) {
+  for (const Command& row : command_table()) {
+    const std::string name(row.name);
+    EXPECT_EQ(find_command(to_upper(name)), &row);
+    EXPECT_EQ(find_command('\0' + name), nullptr) << name;
+    EXPECT_EQ(find_command(name + '\0'), nullptr) << name;
+    for (size_t i = 0; i < name.size(); ++i) {
+      std::string other = name;
+      other[i] = static_cast<char>(name[i] & 0x1f);
+      EXPECT_EQ(find_command(other), nullptr) << name << " at " << i;
+    }
+  }
 }
 
 TEST(CommandTable, WhatRamHasNotIsSaidAtTheEndOfTheLineThatClientsKnow) {
