@@ -1,8 +1,18 @@
 #include "store/table_directory.h"
 
+#include "base/table_name.h"
 #include "store/hash.h"
 
 namespace ram::store {
+namespace {
+
+// The name of a system table is a short word and hundreds of zeros. Each turn of the Redis server
+// looks one up.
+uint64_t hash_of_name(std::string_view name, uint64_t seed) {
+  return hash_of(is_system_table(name) ? name.substr(0, 16) : name, seed);
+}
+
+}  // namespace
 
 TableDirectory::TableDirectory(uint64_t seed, Blocks& blocks, Limbo& limbo)
     : seed_(seed), blocks_(blocks), limbo_(limbo), slots_(make(kFirstSlots)) {}
@@ -15,7 +25,7 @@ TableDirectory::~TableDirectory() {
 }
 
 Table* TableDirectory::find_hashed(std::string_view name) const {
-  const uint64_t hash = hash_of(name, seed_);
+  const uint64_t hash = hash_of_name(name, seed_);
   // acquire: pairs with the release of a new array.
   const Slots* slots = slots_.load(std::memory_order_acquire);
   for (uint64_t i = hash;; ++i) {
@@ -76,7 +86,7 @@ void TableDirectory::add(Table& table) {
     limbo_.retire(Retired(Retired::Kind::kArray, slots, bytes), bytes);
     slots = wider;
   }
-  if (place(*slots, hash_of(table.name_, seed_), &table)) ++used_;
+  if (place(*slots, hash_of_name(table.name_, seed_), &table)) ++used_;
   ++size_;
   // release: publishes the table.
   if (first_.load(std::memory_order_relaxed) == nullptr) {
@@ -86,7 +96,7 @@ void TableDirectory::add(Table& table) {
 
 void TableDirectory::remove(const Table& table) {
   Slots* slots = slots_.load(std::memory_order_relaxed);
-  uint64_t i = hash_of(table.name_, seed_);
+  uint64_t i = hash_of_name(table.name_, seed_);
   // relaxed: the loop wrote it.
   while (slots->slot(i).table.load(std::memory_order_relaxed) != &table) ++i;
   // release: as any change of a slot. Whoever still sees the table finds it as it was.
