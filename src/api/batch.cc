@@ -5,10 +5,12 @@
 #include <utility>
 
 #include "api/batch_access.h"
+#include "base/check.h"
 #include "base/limits.h"
 #include "base/table_name.h"
 #include "owners/owners.h"
 #include "ram/detail.h"
+#include "ram/detail_pipeline.h"
 #include "value/operation.h"
 #include "value/operation_table.h"
 #include "value/transaction_codec.h"
@@ -304,7 +306,8 @@ Batch& Batch::publish_sharded(std::string_view channel, std::string_view text) {
 
 BatchAccess::Expected BatchAccess::expected_of(const Batch& batch,
                                                const channels::Subscriptions& audience) {
-  Expected expected{.steps = batch.steps_, .reached = {}};
+  Expected expected;
+  if (!batch.steps_.empty()) expected.steps = batch.steps_;
   for (const Batch::Published& message : batch.published_) {
     const ChannelKind kind = message.is_sharded ? ChannelKind::kSharded : ChannelKind::kPlain;
     expected.reached.emplace_back(message.edit, audience.reached_by({kind, message.channel}));
@@ -313,6 +316,12 @@ BatchAccess::Expected BatchAccess::expected_of(const Batch& batch,
 }
 
 Result<HeadroomBuffer> BatchAccess::take(Batch batch) {
+  HeadroomBuffer transaction;
+  if (Status taken = take(batch, transaction); !taken.ok()) return taken;
+  return transaction;
+}
+
+Status BatchAccess::take(Batch& batch, HeadroomBuffer& transaction) {
   if (batch.misplaced_) {
     return Status::invalid(
         "if_unchanged() applies to the whole batch: it has to be called before the first step()");
@@ -329,14 +338,14 @@ Result<HeadroomBuffer> BatchAccess::take(Batch batch) {
     return too_many_parts(/*has_elements=*/batch.element_parts_ > 0);
   }
   const size_t room = std::min(HeadroomBuffer::kRoom, batch.edit_bytes_.size());
-  HeadroomBuffer transaction(std::move(batch.edit_bytes_), room);
+  transaction = HeadroomBuffer(std::move(batch.edit_bytes_), room);
   value::complete_transaction(batch.conditions_, batch.condition_bytes_, batch.edits_, transaction,
                               Level{batch.level_});
   if (transaction.size() > kTransactionBytesMax) {
     return Status::invalid("the batch takes more than " + std::to_string(kTransactionBytesMax) +
                            " bytes; split it into several batches, each a separate transaction");
   }
-  return transaction;
+  return {};
 }
 
 namespace {
@@ -410,9 +419,15 @@ std::vector<Answer> elements_of(const Answer& list) {
   return elements;
 }
 
-Result<BatchResult> BatchAccess::result_of(const value::Reply& reply, const Expected& expected) {
-  if (Status failure = failure_of(reply.outcome); !failure.ok()) return failure;
-  BatchResult result{.outcome = public_outcome(reply.outcome), .revision = reply.revision.value};
+namespace {
+
+// Replaces `result`. Requires: the outcome is no failure.
+void read_result(const value::Reply& reply, const BatchAccess::Expected& expected,
+                 BatchResult& result) {
+  result.outcome = public_outcome(reply.outcome);
+  result.revision = reply.revision.value;
+  result.answers.clear();
+  result.steps.clear();
   value::AnswerReader reader(reply);
   uint32_t number = 0;  // of the edit
   auto reached = expected.reached.begin();
@@ -435,15 +450,40 @@ Result<BatchResult> BatchAccess::result_of(const value::Reply& reply, const Expe
     into.answers.clear();
   };
   uint32_t in_steps = 0;
-  for (const Batch::Step& step : expected.steps) in_steps += step.conditions + step.edits;
+  for (const auto& step : expected.steps) in_steps += step.conditions + step.edits;
   read(0, reply.answers - std::min(reply.answers, in_steps), result);
-  if (reply.outcome != value::Outcome::kApplied) return result;
+  if (reply.outcome != value::Outcome::kApplied) return;
   result.steps.reserve(expected.steps.size());
-  for (const Batch::Step& step : expected.steps) {
+  for (const auto& step : expected.steps) {
     read(step.conditions, step.edits,
          result.steps.emplace_back(BatchResult{.revision = result.revision}));
   }
+}
+
+}  // namespace
+
+Result<BatchResult> BatchAccess::result_of(const value::Reply& reply, const Expected& expected) {
+  if (Status failure = failure_of(reply.outcome); !failure.ok()) return failure;
+  BatchResult result;
+  read_result(reply, expected, result);
   return result;
+}
+
+void BatchAccess::deliver(const value::Reply& reply, const Expected& expected, CommitSink& sink,
+                          uint32_t tag) {
+  // Longer answers are decoded here, so that they are copied only once.
+  constexpr size_t kCopiedBytesMax = 512;
+  if (reply.outcome == value::Outcome::kApplied && expected.empty() &&
+      reply.answer_bytes.size() <= kCopiedBytesMax) {
+    return sink.push(tag, reply);
+  }
+  sink.push(tag, result_of(reply, expected));
+}
+
+void CommitQueue::decode(const value::Reply& reply, Result<BatchResult>& result) {
+  RAM_CHECK(reply.outcome == value::Outcome::kApplied);
+  if (!result.ok()) result = BatchResult();
+  read_result(reply, {}, *result);
 }
 
 }  // namespace ram

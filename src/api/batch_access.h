@@ -19,6 +19,8 @@
 
 namespace ram {
 
+class CommitSink;
+
 // In the place of an Ending's cluster time, which is never so low, while an attempt has set the end
 // and the log has not worked it out: it is what the Ending has `left`, or when it is `at`.
 inline constexpr std::chrono::milliseconds kEndsAfterLeft{0};
@@ -48,15 +50,21 @@ class BatchAccess {
     std::vector<Batch::Step> steps;  // into which they fall
     // How many subscribers it reaches, which the log does not know: by the number of the edit.
     std::vector<std::pair<uint32_t, uint64_t>> reached;
+
+    bool empty() const { return steps.empty() && reached.empty(); }
   };
   // To be asked before it is taken.
   static Expected expected_of(const Batch& batch, const channels::Subscriptions& audience);
   // What `reply` says to who sent that batch. Not applied: kInvalid, kOverloaded.
   static Result<BatchResult> result_of(const value::Reply& reply, const Expected& expected);
+  // Pushes that result to `sink`, or the reply itself if CommitQueue::decode() can read it cheaply.
+  static void deliver(const value::Reply& reply, const Expected& expected, CommitSink& sink,
+                      uint32_t tag);
 
   // The transaction that `batch` describes, as bytes (value/transaction_codec.h); the batch is
   // spent. Not applied: kInvalid, something in it is beyond its limit.
   static Result<HeadroomBuffer> take(Batch batch);
+  static Status take(Batch& batch, HeadroomBuffer& transaction);
 
  private:
   static void require(Batch& batch, Level level);

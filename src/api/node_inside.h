@@ -64,6 +64,9 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
   Passage passage(Reads asked, std::string_view table, std::string_view key) const;
   template <class Keys>
   Passage passage(Reads asked, std::string_view table, const Keys& keys) const;
+  // As readable_keys() in ram/detail_pipeline.h.
+  uint64_t readable(Reads asked, std::string_view table, std::span<const std::string_view> keys)
+      const;
   Passage passage_of_table(Reads asked, std::string_view table) const;
   Passage passage_of_all(Reads asked) const;
   // The same, and after the removals that earlier passages have started.

@@ -10,8 +10,11 @@
 
 #include "api/attempt_inside.h"
 #include "api/node_inside.h"
+#include "api/table_access.h"
 #include "api/waiter.h"
+#include "base/check.h"
 #include "node/expiry/overdue_keys.h"
+#include "ram/detail_pipeline.h"
 #include "ram/node.h"
 #include "store/reading.h"
 #include "value/operation_table.h"
@@ -112,6 +115,45 @@ template Node::Inside::Passage Node::Inside::passage(
 template Node::Inside::Passage Node::Inside::passage(Reads asked, std::string_view table,
                                                      const std::vector<std::string>& keys) const;
 
+uint64_t Node::Inside::readable(Reads asked, std::string_view table,
+                                std::span<const std::string_view> keys) const {
+  RAM_CHECK(keys.size() <= kReadableKeysMax);
+  const std::optional<Passage> fixed = chosen(asked);
+  if (fixed && fixed->kind == Passage::Kind::kClosed) return 0;
+  uint64_t overdue = 0;
+  if (runtime->slot().is_expiry_near()) {
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (remove_overdue(asked, table, std::array{keys[i]})) overdue |= uint64_t{1} << i;
+    }
+  }
+  const store::Reading reading(runtime->slot());
+  const store::Table* const at = reading.table(table);
+  const node::ReadGate& gate = runtime->gate();
+  std::array<uint64_t, kReadableKeysMax> hashes;  // NOLINT: only the first are set and read
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const store::Key key = reading.store().key(keys[i]);
+    hashes[i] = key.hash;
+    if (at != nullptr) reading.prefetch(*at, key);
+    gate.prefetch(key.hash);
+  }
+  // All these reads began before the lease is looked at, so one look serves them all.
+  const LocalRead leased(gate);
+  const bool is_leased = !fixed && leased.holds(runtime->now());
+  uint64_t open = fixed && fixed->open() ? ~uint64_t{0} : 0;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    // One key has no others to wait for memory with.
+    if (at != nullptr && keys.size() > 1) reading.prefetch_entry(*at, {keys[i], hashes[i]});
+    if (!is_leased || (overdue >> i & 1U) != 0) continue;
+    LocalRead read = leased;
+    read.touches(hashes[i]);
+    if (!read.ready()) continue;
+    gate.count_local();
+    open |= uint64_t{1} << i;
+  }
+  // Keys are noted by the hashes of the store that is current then.
+  return fixed || reading.is_current(runtime->slot()) ? open : 0;
+}
+
 Node::Inside::Passage Node::Inside::passage_of_table(Reads asked, std::string_view table) const {
   if (const std::optional<Passage> passage = chosen(asked)) return *passage;
   return by_lease([table](LocalRead& read) { read.touches_table(table); });
@@ -190,6 +232,11 @@ bool Node::may_read_table(std::string_view table, ReadOptions options) const {
 }
 bool Node::may_read_all(ReadOptions options) const {
   return inside_->passage_of_all(options.reads).open();
+}
+
+uint64_t readable_keys(const Node& node, std::string_view table,
+                       std::span<const std::string_view> keys, Reads reads) {
+  return TableAccess::inside(node).readable(reads, table, keys);
 }
 
 Status Node::fence(ReadOptions options) {

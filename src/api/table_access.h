@@ -17,6 +17,7 @@ class TableAccess {
  public:
   static Node& node(const Table& table) { return *table.node_; }
   static const auto& inside(const Table& table) { return *table.node_->inside_; }
+  static const auto& inside(const Node& node) { return *node.inside_; }
 
   // Calls `look` with a Moment, which may be stale, and returns the position of that Moment.
   static Place read(const Table& table, const std::function<void(const Moment&)>& look) {

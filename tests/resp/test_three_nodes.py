@@ -24,6 +24,19 @@ class ThreeNodes(unittest.TestCase):
             for raw in raws:
                 self.assertEqual(raw.ask("GET", "k"), b"$%d\r\n%d\r\n" % (len(str(i)), i))
 
+    def test_a_pipeline_of_reads_sees_every_acknowledged_write(self):
+        raws = [self.raw(node) for node in self.all]
+        keys = [f"k{i}" for i in range(150)]
+        reads = b"".join(encode("GET", key) for key in keys)
+        values = [b"$-1\r\n"] * len(keys)
+        for i in range(len(keys)):
+            self.assertEqual(raws[i % 3].ask("SET", keys[i], i), b"+OK\r\n")
+            values[i] = b"$%d\r\n%d\r\n" % (len(str(i)), i)
+            for raw in raws:
+                raw.send(reads)
+            for raw in raws:
+                self.assertEqual([raw.reply() for _ in keys], values)
+
     def test_pipelines_through_all_nodes_count_every_increment(self):
         count = 3_000
         errors = []

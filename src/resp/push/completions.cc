@@ -29,20 +29,38 @@ void Completions::expect(size_t count) {
 }
 
 template <class Add>
-void Completions::push_one(Add add) {
-  std::shared_ptr<Completions> last;  // let go of after the lock
-  const std::lock_guard lock(mutex_);
-  RAM_CHECK(expected_ > 0);
-  if (--expected_ == 0) last = std::move(self_);
+void Completions::add_and_wake(std::unique_lock<std::mutex>& lock, Add add) {
   if (closed_) return;
   const bool was_empty = waiting_.empty();
   add(waiting_);
   has_any_.store(true, std::memory_order_release);
-  if (was_empty) wake_();
+  if (!was_empty) return;
+  // The woken thread often preempts this one, and would then block in take().
+  const std::lock_guard waking(wake_mutex_);
+  lock.unlock();
+  wake_();
+}
+
+template <class Add>
+void Completions::push_one(Add add) {
+  std::shared_ptr<Completions> last;  // let go of after the lock
+  std::unique_lock lock(mutex_);
+  RAM_CHECK(expected_ > 0);
+  if (--expected_ == 0) last = std::move(self_);
+  add_and_wake(lock, add);
 }
 
 void Completions::push(uint32_t call, Result<BatchResult> result) {
-  push_one([&](Completed& to) { to.writes.push_back({call, std::move(result)}); });
+  auto decoded = std::make_unique<Result<BatchResult>>(std::move(result));
+  push_one([&](Completed& to) { to.writes.push_back({call, std::move(decoded), {}}); });
+}
+
+void Completions::push(uint32_t call, const value::Reply& reply) {
+  push_one([&](Completed& to) {
+    Completed::Write& write = to.writes.emplace_back();
+    write.call = call;
+    write.reply = reply;
+  });
 }
 
 void Completions::push(uint32_t call, AnswerFunction answer) {
@@ -55,12 +73,8 @@ void Completions::push_fence(uint64_t number, Status status) {
 
 template <class Add>
 void Completions::push_unasked(Add add) {
-  const std::lock_guard lock(mutex_);
-  if (closed_) return;
-  const bool was_empty = waiting_.empty();
-  add(waiting_);
-  has_any_.store(true, std::memory_order_release);
-  if (was_empty) wake_();
+  std::unique_lock lock(mutex_);
+  add_and_wake(lock, add);
 }
 
 void Completions::push_lost(uint64_t client) {
@@ -118,6 +132,7 @@ void Completions::take(Completed& out) {
 
 void Completions::close() {
   const std::lock_guard lock(mutex_);
+  const std::lock_guard waking(wake_mutex_);
   closed_ = true;
   wake_ = nullptr;
   waiting_.clear();

@@ -22,10 +22,12 @@
 #include <vector>
 
 #include "ram/batch.h"
+#include "ram/detail_pipeline.h"
 #include "ram/message.h"
 #include "ram/status.h"
 #include "resp/protocol/reply.h"
 #include "resp/registry/finish.h"
+#include "value/answer.h"
 
 namespace ram::resp {
 
@@ -33,7 +35,9 @@ namespace ram::resp {
 struct Completed {
   struct Write {
     uint32_t call;
-    Result<BatchResult> result;
+    // Null: `reply` has it, for CommitQueue::decode().
+    std::unique_ptr<Result<BatchResult>> result;
+    value::Reply reply;
   };
   struct Call {
     uint32_t call;
@@ -64,7 +68,7 @@ struct Completed {
   void clear();
 };
 
-class Completions final : public AnswerSink {
+class Completions final : public AnswerSink, public CommitSink {
  public:
   // `wake` is called from any thread when the queue stops being empty.
   static std::shared_ptr<Completions> create(std::function<void()> wake);
@@ -72,7 +76,8 @@ class Completions final : public AnswerSink {
   // Announces `count` more results, one push for each.
   void expect(size_t count);
 
-  void push(uint32_t call, Result<BatchResult> result);
+  void push(uint32_t call, Result<BatchResult> result) override;
+  void push(uint32_t call, const value::Reply& reply) override;
   void push(uint32_t call, AnswerFunction answer) override;
   void push_fence(uint64_t number, Status status);
 
@@ -100,11 +105,16 @@ class Completions final : public AnswerSink {
   void push_one(Add add);
   template <class Add>
   void push_unasked(Add add);
+  // `lock` holds mutex_, and may be released.
+  template <class Add>
+  void add_and_wake(std::unique_lock<std::mutex>& lock, Add add);
 
   std::atomic<bool> has_any_ = false;  // written under mutex_
-  std::mutex mutex_;
-  // The rest is under mutex_. wake_ is also called under it, so it is never called after close().
+  // Held while wake_ is called, so that it is never called after close(). Taken under mutex_.
+  std::mutex wake_mutex_;
   std::function<void()> wake_;
+  std::mutex mutex_;
+  // The rest is under mutex_.
   bool closed_ = false;
   Completed waiting_;
   size_t heard_bytes_ = 0;                   // in waiting_

@@ -23,7 +23,7 @@ TEST(Completions, WakesOnceForAllThatGathers) {
   Completed taken;
   completions->take(taken);
   ASSERT_EQ(taken.writes.size(), 1U);
-  EXPECT_EQ(taken.writes[0].result->revision, 7U);
+  EXPECT_EQ(taken.writes[0].result->value().revision, 7U);
   ASSERT_EQ(taken.fences.size(), 1U);
   taken.clear();
   completions->push(2, [](Reply& reply) { reply.ok(); });

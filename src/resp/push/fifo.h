@@ -23,6 +23,10 @@ class Fifo {
   const T& operator[](size_t i) const { return items_[head_ + i]; }
 
   void push(T item) { items_.push_back(std::move(item)); }
+  template <class... Arguments>
+  T& emplace(Arguments&&... arguments) {
+    return items_.emplace_back(std::forward<Arguments>(arguments)...);
+  }
 
   // Requires: count <= size().
   void pop(size_t count = 1) {

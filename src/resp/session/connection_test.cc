@@ -114,6 +114,56 @@ TEST_F(ConnectionTest, UnderALeaseReadsAskNobody) {
   EXPECT_EQ(fake_node().fenced_as, Reads::kQuorum);
 }
 
+TEST_F(ConnectionTest, OnlyTheReadOfAPendingKeyNeedsTheBarrier) {
+  fake_node().lease = true;
+  fake_node().pending_key = "pending";
+  fake_node().fence_status = [] { return Status::unavailable("no leader"); };
+  // On both sides of where one check of the lease ends, and among commands that have no part in it.
+  for (const int place : {0, 1, 63, 64, 65, 128, 199}) {
+    std::string requests = "SET written 1\r\nMGET a b\r\n";
+    std::string expected = "+OK\r\n*2\r\n$-1\r\n$-1\r\n";
+    for (int i = 0; i < 200; ++i) {
+      requests += i == place ? "GET pending\r\n" : i % 2 == 0 ? "GET a\r\n" : "HGET a pending\r\n";
+      expected += i == place ? "-CLUSTERDOWN no leader\r\n" : "$-1\r\n";
+    }
+    type(requests);
+    settle();
+    EXPECT_EQ(one().replies(), expected) << place;
+  }
+}
+
+TEST_F(ConnectionTest, AResultKeepsNothingOfAnEarlierWrite) {
+  const std::string large(1000, 'v');
+  EXPECT_EQ(ask("INCRBY n 7"), ":7\r\n");
+  EXPECT_EQ(ask("GETSET k " + large), "$-1\r\n");
+  EXPECT_EQ(ask("GETSET k small"), "$1000\r\n" + large + "\r\n");
+  EXPECT_EQ(ask("GETDEL k"), "$5\r\nsmall\r\n");
+  EXPECT_EQ(ask("GETDEL k"), "$-1\r\n");
+  EXPECT_EQ(ask("SET n 1 NX"), "$-1\r\n");
+  EXPECT_EQ(ask("DEL n k"), ":1\r\n");
+  fake_node().write_status = [] { return Status::overloaded("busy"); };
+  EXPECT_EQ(ask("DEL n"), "-TRYAGAIN busy\r\n");
+  fake_node().write_status = nullptr;
+  EXPECT_EQ(ask("DEL n"), ":0\r\n");
+}
+
+TEST(PendingKeys, SimilarKeysSeldomShareABit) {
+  for (const auto& [prefix, suffix] :
+       {std::pair("", ""), std::pair("key:00000000", ""), std::pair("", ":session"),
+        std::pair("user:", ":profile:a")}) {
+    const auto key = [prefix = std::string(prefix), suffix = suffix](int number) {
+      return prefix + std::to_string(number) + suffix;
+    };
+    PendingKeys pending;
+    pending.begin(1, 0);
+    for (int i = 1000; i < 1016; ++i) pending.add(key(i));
+    int conflicts = 0;
+    for (int i = 1000; i < 2000; ++i) conflicts += pending.may_have(key(i)) ? 1 : 0;
+    EXPECT_GE(conflicts, 16);
+    EXPECT_LT(conflicts, 16 + 2 * 1000 * 16 / 512) << key(0);
+  }
+}
+
 TEST_F(ConnectionTest, StaleReadsAskNobody) {
   EXPECT_EQ(ask("RAM.READS stale"), "+OK\r\n");
   type("GET a\r\nEXISTS a b\r\n");

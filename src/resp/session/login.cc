@@ -187,8 +187,17 @@ Login::Admission Login::look_up(const Command& command, Words words, Position po
   return Admission::kWaits;
 }
 
+// Whether the user is known to have all rights, so that look_up() and check() have nothing to do.
+bool Login::is_unrestricted(const Command& command) {
+  const access::User* const user = this->user();
+  return user != nullptr && session_.was_authenticated && user->rights.are_all() &&
+         cached_->is_current && fence_ == 0 && !command.has(kNoAuth) &&
+         !needs_known_rights(command, client_.reads);
+}
+
 Login::Admission Login::admit(const Command& command, Words words, Position position,
                               Refuse refuse) {
+  if (is_unrestricted(command)) return Admission::kTaken;
   const Admission known = look_up(command, words, position, refuse);
   return known == Admission::kTaken ? check(command, words, refuse) : known;
 }

@@ -81,6 +81,7 @@ class Login {
 
   void follow_user();
   void become(std::shared_ptr<CachedUser> cached);
+  bool is_unrestricted(const Command& command);
   Admission look_up(const Command& command, Words words, Position position, Refuse refuse);
   Admission check(const Command& command, Words words, Refuse refuse);
   std::string_view name_in_question(const Command& command, Words words) const;

@@ -10,14 +10,20 @@ namespace ram::resp {
 namespace {
 
 const Status kOkStatus;
-// Room is kept for as many writes as the last turn had, up to this.
-constexpr size_t kCommitsExpectedMax = 4096;
 
 size_t bytes_of(const Result<BatchResult>& result) {
   size_t bytes = 0;
   if (!result.ok()) return bytes;
   for (const Answer& answer : result->answers) bytes += answer.value ? answer.value->size() : 0;
   return bytes;
+}
+
+// Whether the next write of the same index can decode its result into this one, whose memory is
+// too little to free.
+bool is_worth_keeping(const NodeCalls::Call& call) {
+  constexpr size_t kAnswersKeptMax = 4;
+  return call.result_bytes == 0 && call.result.ok() && call.result->steps.empty() &&
+         call.result->answers.capacity() <= kAnswersKeptMax;
 }
 
 }  // namespace
@@ -28,6 +34,7 @@ NodeCalls::NodeCalls(ServerState& server, const FrontOptions& options, RunQueue&
       options_(options),
       run_queue_(run_queue),
       completions_(Completions::create(std::move(wake))),
+      commits_(node_, *completions_),
       all_waiting_(server.totals().waiting_commands),
       all_writing_(server.totals().writing_bytes) {}
 
@@ -48,14 +55,11 @@ uint32_t NodeCalls::new_call(Caller& caller) {
   return index;
 }
 
-uint32_t NodeCalls::commit(Caller& caller, Batch batch, size_t bytes) {
+uint32_t NodeCalls::commit(Caller& caller, Batch&& batch, size_t bytes) {
   const uint32_t index = new_call(caller);
   calls_[index].bytes = bytes;
   writing_bytes_ += bytes;
-  commits_.push_back(
-      {std::move(batch), [completions = completions_.get(), index](Result<BatchResult> result) {
-         completions->push(index, std::move(result));
-       }});
+  commits_.add(std::move(batch), index);
   return index;
 }
 
@@ -69,11 +73,11 @@ void NodeCalls::release(uint32_t index) {
   if (call.caller != nullptr) call.caller->result_bytes -= call.result_bytes;
   call.caller = nullptr;
   if (!call.done) return;
+  // A large old value is freed now, not when the index is used again.
+  if (!is_worth_keeping(call)) call.result = BatchResult();
   call.result_bytes = 0;
   call.done = false;
   call.answer = nullptr;
-  // A large old value is freed now, not when the index is used again.
-  call.result = BatchResult();
   free_calls_.push_back(index);
 }
 
@@ -139,7 +143,11 @@ void NodeCalls::complete(Completed::Write& write) {
   writing_bytes_ -= std::exchange(call.bytes, 0);
   call.done = true;
   if (call.caller == nullptr) return release(write.call);
-  call.result = std::move(write.result);
+  if (write.result != nullptr) {
+    call.result = std::move(*write.result);
+  } else {
+    CommitQueue::decode(write.reply, call.result);
+  }
   TrackingState* const tracked = call.caller->client.tracked.get();
   if (tracked != nullptr && call.result.ok()) tracked->wrote(call.result->revision);
   call.result_bytes = bytes_of(call.result);
@@ -168,11 +176,9 @@ void NodeCalls::complete(Completed::Fence& ended) {
 void NodeCalls::hand_over() {
   all_waiting_.publish(waiting_);
   all_writing_.publish(writing_bytes_);
-  if (!commits_.empty()) {
+  if (commits_.size() > 0) {
     completions_->expect(commits_.size());
-    const size_t count = commits_.size();
-    node_.commit(std::exchange(commits_, {}), {.timeout = options_.request_timeout});
-    commits_.reserve(std::min(count, kCommitsExpectedMax));
+    commits_.submit(options_.request_timeout);
   }
   // After the commits, so that the reads do not wait for a pass of the node more than the writes.
   if (fence_wanted_) {

@@ -13,6 +13,7 @@
 #include <memory>
 #include <vector>
 
+#include "ram/detail_pipeline.h"
 #include "ram/node.h"
 #include "resp/push/completions.h"
 #include "resp/push/fifo.h"
@@ -68,7 +69,7 @@ class NodeCalls {
 
   // ---- calls, by index ----
 
-  uint32_t commit(Caller& caller, Batch batch, size_t bytes);
+  uint32_t commit(Caller& caller, Batch&& batch, size_t bytes);
   uint32_t begin_call(Caller& caller);
   Finish finish_of(uint32_t index) { return Finish(completions_.get(), index); }
   Call& call(uint32_t index) { return calls_[index]; }
@@ -117,8 +118,8 @@ class NodeCalls {
 
   std::vector<Call> calls_;
   std::vector<uint32_t> free_calls_;
-  std::vector<Node::Call> commits_;  // of this turn
-  size_t waiting_ = 0;               // commands in the pipelines of this front
+  CommitQueue commits_;  // of this turn
+  size_t waiting_ = 0;   // commands in the pipelines of this front
   size_t writing_bytes_ = 0;
   SharedTotal::Part all_waiting_;
   SharedTotal::Part all_writing_;

@@ -30,10 +30,10 @@ void Pipeline::run(bool may_parse) {
   keys_budget_ = front_.options().keys_per_turn;
   bytes_budget_ = front_.options().turn_bytes_max;
   stalled_ |= !may_parse;
-  for (;;) {
-    const bool drained = drain();
-    const bool parsed = may_parse && parse();
-    if (!drained && !parsed) break;
+  drain();
+  while (may_parse && parse()) {
+    drain();
+    if (!stalled_) break;  // the input has no more requests
   }
   if (scripts_ != nullptr) hand_over_scripts();
   input_.release_to(queue_.empty() ? parsed_ : queue_.front().begin);
@@ -59,6 +59,7 @@ size_t Pipeline::count_partial_reply() const {
 void Pipeline::release_memory() {
   queue_.release();
   words_.release();
+  arguments_.release();
 }
 
 // ---- the queue ----
@@ -88,7 +89,9 @@ bool Pipeline::must_wait(const Command& command, Words words) {
   return waits;
 }
 
-void Pipeline::enqueue(const Queued& queued, Words words) {
+void Pipeline::on_enqueued(Words words) {
+  Queued& queued = queue_.back();
+  queued.asked = client_.active_at;
   ++number_;
   front_.calls().on_queued();
   if (queued.kind != Kind::kCall) {
@@ -98,11 +101,10 @@ void Pipeline::enqueue(const Queued& queued, Words words) {
   }
   if (queued.words > 0) {
     for (const Span span : parser_.words()) words_.push(span);
+  } else {
+    arguments_.emplace(*queued.command, words);
   }
   solo_ = queued.exclusive;
-  queue_.push(queued);
-  queue_.back().asked = client_.active_at;
-  queue_.back().arguments = SlowLogArguments(*queued.command, words);
 }
 
 void Pipeline::release(const Queued& queued) {
@@ -121,19 +123,24 @@ void Pipeline::dequeue() {
     solo_ = false;
     blocked_.reset();
   }
-  words_.pop(queued.words);
+  queued.words > 0 ? words_.pop(queued.words) : arguments_.pop();
   queue_.pop();
   ++done_;
 }
 
 Words Pipeline::words_of(const Queued& queued) {
+  if (queued.words == 0) return {};
+  return words_at(queued.begin, {&words_.front(), queued.words});
+}
+
+Words Pipeline::words_at(uint64_t begin, std::span<const Span> spans) {
   std::vector<std::string_view>& words = front_.scratch();
-  words.clear();
-  const char* input = input_.from(queued.begin).data();
-  for (size_t i = 0; i < queued.words; ++i) {
-    words.emplace_back(input + words_[i].offset, words_[i].size);
-  }
-  return words;
+  if (words.size() < spans.size()) [[unlikely]]
+    words.resize(spans.size());
+  const char* const input = input_.from(begin).data();
+  std::string_view* const first = words.data();
+  for (size_t i = 0; i < spans.size(); ++i) first[i] = {input + spans[i].offset, spans[i].size};
+  return {first, spans.size()};
 }
 
 }  // namespace ram::resp

@@ -12,6 +12,8 @@
 // - Nothing is parsed while too much is queued here or on the server, or too many replies are
 //   unread.
 //
+// The reads of one key each that are parsed together share one check of the read lease.
+//
 // A read is executed when its reply is written, on a snapshot (Moment) taken then. That is after
 // its barrier, after the writes before it, and before any later command that it conflicts with.
 //
@@ -22,6 +24,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string_view>
 #include <utility>
 
@@ -89,15 +92,15 @@ class Pipeline {
   struct Queued {
     const Command* command;
     Kind kind;
-    bool exclusive;           // nothing is parsed until it is answered
-    bool is_tracked = false;  // the client gets invalidations for its keys
-    uint32_t words;           // its number of entries in words_; 0: not kept
-    uint32_t call;            // kWrite, kCall: its index in NodeCalls
-    uint64_t fence;           // kRead: the barrier to wait for; 0: none
-    AnswerWriter answer;      // kWrite
-    uint64_t begin;           // the input it still needs begins here
-    Instant asked{};          // when its last byte was read
-    SlowLogArguments arguments{};
+    bool exclusive;             // nothing is parsed until it is answered
+    bool is_tracked = false;    // the client gets invalidations for its keys
+    bool is_unchecked = false;  // kRead: check_reads() has yet to decide on its barrier
+    uint32_t words;             // its number of entries in words_; 0: it has one in arguments_
+    uint32_t call;              // kWrite, kCall: its index in NodeCalls
+    uint64_t fence;             // kRead: the barrier to wait for; 0: none
+    AnswerWriter answer;        // kWrite
+    uint64_t begin;             // the input it still needs begins here
+    Instant asked{};            // when its last byte was read
   };
   // Wraps a Moment so that it can be constructed in place.
   struct Taken {
@@ -106,14 +109,17 @@ class Pipeline {
     Progress progress;  // of a read that takes several turns
   };
 
-  // Both return whether they made progress.
+  // Returns whether it took a request.
   bool parse();
-  bool drain();
+  void drain();
 
   // Starts the current request. Returns false, with nothing changed, if it has to wait.
   bool dispatch();
   bool dispatch_control(const Command& command, ControlHandler handler, Words words);
   bool dispatch_read(const Command& command, Words words);
+  // Gives a barrier to the unchecked reads that cannot use the lease. They are at or behind
+  // queue_[first], whose words begin at words_[first_word].
+  void check_reads(size_t first, size_t first_word);
   bool dispatch_write(const Command& command, Words words);
   // Runs one command as a transaction.
   bool dispatch_alone(const Command& command, Words words);
@@ -132,7 +138,6 @@ class Pipeline {
   // Whether the reply was written; false: it is not known yet.
   bool answer(Queued& queued, std::optional<Taken>& taken);
   bool answer_read(Queued& read, std::optional<Taken>& taken);
-  void prefetch_reads(const Moment& moment);
   bool answer_write(Queued& write);
   bool answer_call(Queued& call);
   bool answer_exec(const Queued& exec);
@@ -141,11 +146,19 @@ class Pipeline {
   void append_replies(CommandReplies& replies);
 
   bool has_room();
-  void enqueue(const Queued& queued, Words words);
+  void enqueue(const Queued& queued, Words words) {
+    // Inline, so that the caller's temporary is built in place.
+    queue_.emplace() = queued;
+    on_enqueued(words);
+  }
+  void on_enqueued(Words words);
   void dequeue();
   bool must_wait(const Command& command, Words words);
   Words request();
+  // Requires: `queued` is at the front.
   Words words_of(const Queued& queued);
+  // Valid until the next call, for any connection of this front.
+  Words words_at(uint64_t begin, std::span<const Span> spans);
   // Runs `write` on a Reply, and drops what it wrote if the client wants no replies. `write`
   // returns false if it wrote nothing and the reply is still to come.
   bool reply(FunctionRef<bool(Reply&)> write);
@@ -164,10 +177,10 @@ class Pipeline {
   bool held_ = false;    // the parser has a request that waits
 
   Fifo<Queued> queue_;
-  Fifo<Span> words_;     // of queued commands that need them, in order; counted from their `begin`
-  uint64_t number_ = 0;  // of the last command queued
-  uint64_t done_ = 0;    // of the last command answered
-  uint64_t prefetched_ = 0;  // of the last command whose key was prefetched
+  Fifo<Span> words_;  // of queued commands that need them, in order; counted from their `begin`
+  Fifo<SlowLogArguments> arguments_;  // of the other queued commands
+  uint64_t number_ = 0;               // of the last command queued
+  uint64_t done_ = 0;                 // of the last command answered
   // A read waits for writes, a write for reads: the log orders writes, and reads need no order.
   PendingKeys reads_;
   PendingKeys writes_;

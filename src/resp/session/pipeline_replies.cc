@@ -1,6 +1,5 @@
 // What a client is answered: from the front of the queue, as far as it is known.
 #include <algorithm>
-#include <array>
 #include <memory>
 #include <utility>
 
@@ -32,14 +31,13 @@ bool Pipeline::reply(FunctionRef<bool(Reply&)> write) {
   return true;
 }
 
-bool Pipeline::drain() {
-  if (queue_.empty()) return false;
-  const uint64_t before = done_;
+void Pipeline::drain() {
+  if (queue_.empty()) return;
   const size_t unsent = connection_.output_bytes() - output_.size();
+  const size_t unread_max = front_.output_budget().connection_bytes_max();
   const auto may_answer = [&] {
     // What has a Moment goes on with it, whether the client reads or not: it must not keep it.
-    return slow_ != nullptr || execution_ != nullptr ||
-           output_.size() + unsent < front_.output_budget().connection_bytes_max();
+    return slow_ != nullptr || execution_ != nullptr || output_.size() + unsent < unread_max;
   };
   std::optional<Taken> taken;
   const Instant begun = front_.clock().now();
@@ -69,16 +67,17 @@ bool Pipeline::drain() {
     if (queued.kind == Kind::kRead && timer.is_over()) keys_budget_ = 0;
     dequeue();
   }
-  return done_ != before;
 }
 
 void Pipeline::log_slow(const Queued& queued, Duration took) {
   if (queued.command->has(kBlocks)) return;
+  const SlowLogArguments arguments =
+      queued.words > 0 ? SlowLogArguments(*queued.command, words_of(queued)) : arguments_.front();
   front_.server().slow_log().add(
       {.id = 0,
        .at = static_cast<int64_t>(front_.clock().wall()) / 1000,
        .microseconds = std::chrono::duration_cast<std::chrono::microseconds>(took).count(),
-       .words = queued.arguments.words(*queued.command),
+       .words = arguments.words(*queued.command),
        .address = client_.address,
        .name = client_.name});
 }
@@ -118,7 +117,6 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
   if (own_moment && slow_ == nullptr) slow_ = std::make_unique<Taken>(front_.node());
   if (!own_moment && !taken.has_value()) taken.emplace(front_.node());
   Taken& state = own_moment ? *slow_ : *taken;
-  if (prefetched_ <= done_ && queue_.size() > 1) prefetch_reads(state.moment);
   ReadCall call{.moment = &state.moment,
                 .table = client_.table,
                 .words = words_of(read),
@@ -153,22 +151,6 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
   }
   slow_.reset();
   return true;
-}
-
-// The first keys of the next reads of a pipeline: they wait for memory together.
-void Pipeline::prefetch_reads(const Moment& moment) {
-  std::array<std::string_view, 32> keys;
-  const size_t commands = std::min(queue_.size(), keys.size());
-  size_t count = 0;
-  for (size_t i = 0, word = 0; i < commands; word += queue_[i++].words) {
-    const Queued& queued = queue_[i];
-    const auto first = static_cast<size_t>(queued.command->keys.first);
-    if (queued.kind != Kind::kRead || first == 0 || first >= queued.words) continue;
-    const Span key = words_[word + first];
-    keys[count++] = {input_.from(queued.begin).data() + key.offset, key.size};
-  }
-  prefetched_ = done_ + commands;
-  moment.prefetch(client_.table, std::span(keys).first(count));
 }
 
 bool Pipeline::answer_write(Queued& write) {

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/large_pages.h"
 #include "base/limits.h"
+#include "ram/detail_pipeline.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
@@ -20,9 +21,6 @@ namespace {
 bool may_read_now(const Node& node, const Client& client, const Command& command, Words words) {
   const ReadOptions options{.reads = client.reads, .timeout = std::nullopt};
   if (!command.keys.any()) return node.may_read_table(client.table, options);
-  if (command.keys.first == command.keys.last && !command.keys.are_scattered) {
-    return node.may_read(client.table, words[static_cast<size_t>(command.keys.first)], options);
-  }
   std::vector<std::string_view> storage;
   return node.may_read(client.table, keys_of(command, words, storage), options);
 }
@@ -53,8 +51,10 @@ void expect(Input& input, uint64_t end) {
 bool Pipeline::parse() {
   bool taken = false;
   stalled_ = true;
-  while (connection_.is_open() && (!solo_ || scripts_ != nullptr) &&
-         !connection_.is_output_full()) {
+  const size_t first = queue_.size();
+  const size_t first_word = words_.size();
+  bool is_output_full = connection_.is_output_full();
+  while (connection_.is_open() && (!solo_ || scripts_ != nullptr) && !is_output_full) {
     if (!held_) {
       const Parser::Progress progress = parser_.next(input_.from(parsed_));
       if (progress == Parser::Progress::kIncomplete) {
@@ -74,25 +74,23 @@ bool Pipeline::parse() {
     }
     // Only a script may join others.
     if (scripts_ != nullptr && !is_next_script()) break;
+    const uint64_t last_queued = number_;
     if (!dispatch()) break;
+    // A command that was not queued has written its reply.
+    if (number_ == last_queued) is_output_full = connection_.is_output_full();
     --budget_;
     taken = true;
     parsed_ += parser_.size();
     parser_.accept();
     held_ = false;
   }
+  if (words_.size() > first_word) check_reads(first, first_word);
   return taken;
 }
 
 // The words of the request that the parser has.
 Words Pipeline::request() {
-  const std::span<char> input = input_.from(parsed_);
-  std::vector<std::string_view>& words = front_.scratch();
-  words.clear();
-  for (const Span span : parser_.words()) {
-    words.emplace_back(input.data() + span.offset, span.size);
-  }
-  return words;
+  return words_at(parsed_, parser_.words());
 }
 
 bool Pipeline::dispatch() {
@@ -218,19 +216,21 @@ bool Pipeline::dispatch_control(const Command& command, ControlHandler handler, 
 }
 
 bool Pipeline::dispatch_read(const Command& command, Words words) {
+  const size_t keys = count_keys(command, words);
   const bool solo =
-      command.has(kSolo) ||
-      count_keys(command, words) > std::min(front_.options().keys_per_turn, kReadKeysAtOnce);
+      command.has(kSolo) || keys > std::min(front_.options().keys_per_turn, kReadKeysAtOnce);
   if (solo && !queue_.empty()) return false;
   if (solo && command.shortcut != nullptr && command.blocks == nullptr)
     return dispatch_control(command, command.shortcut, words);
   if (must_wait(command, words) || !has_room()) return false;
-  const bool now = may_read_now(front_.node(), client_, command, words);
-  const uint64_t fence = now ? 0 : front_.calls().join_fence(connection_.caller(), client_.reads);
+  const bool is_unchecked = keys == 1 && !command.keys.are_scattered;
+  const bool waits = !is_unchecked && !may_read_now(front_.node(), client_, command, words);
+  const uint64_t fence = waits ? front_.calls().join_fence(connection_.caller(), client_.reads) : 0;
   enqueue({.command = &command,
            .kind = Kind::kRead,
            .exclusive = solo,
            .is_tracked = client_.tracked != nullptr && client_.tracked->remembers(),
+           .is_unchecked = is_unchecked,
            .words = static_cast<uint32_t>(words.size()),
            .call = 0,
            .fence = fence,
@@ -238,6 +238,34 @@ bool Pipeline::dispatch_read(const Command& command, Words words) {
            .begin = parsed_},
           words);
   return true;
+}
+
+void Pipeline::check_reads(size_t first, size_t first_word) {
+  std::vector<std::string_view>& scratch = front_.scratch();
+  if (scratch.size() < kReadableKeysMax) scratch.resize(kReadableKeysMax);
+  const std::span keys(scratch.data(), kReadableKeysMax);
+  size_t word = first_word;
+  for (size_t next = first; next < queue_.size();) {
+    size_t count = 0;
+    size_t end = next;
+    for (; end < queue_.size() && count < keys.size(); word += queue_[end++].words) {
+      const Queued& read = queue_[end];
+      if (!read.is_unchecked) continue;
+      const Span key = words_[word + static_cast<size_t>(read.command->keys.first)];
+      keys[count++] = {input_.from(read.begin).data() + key.offset, key.size};
+    }
+    if (count == 0) return;
+    uint64_t readable =
+        readable_keys(front_.node(), client_.table, keys.first(count), client_.reads);
+    for (; next < end; ++next) {
+      Queued& read = queue_[next];
+      if (!std::exchange(read.is_unchecked, false)) continue;
+      if ((readable & 1U) == 0) {
+        read.fence = front_.calls().join_fence(connection_.caller(), client_.reads);
+      }
+      readable >>= 1U;
+    }
+  }
 }
 
 bool Pipeline::dispatch_write(const Command& command, Words words) {

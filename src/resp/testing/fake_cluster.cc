@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "base/table_name.h"
 #include "machine/record.h"
+#include "ram/detail_pipeline.h"
 #include "resp/testing/fake_node.h"
 #include "store/store.h"
 #include "value/answer.h"
@@ -52,6 +53,14 @@ Result<BatchResult> FakeCluster::commit(Batch batch) {
   return result;
 }
 
+void FakeCluster::commit(Batch batch, CommitSink& sink, uint32_t tag) {
+  const BatchAccess::Expected expected = BatchAccess::expected_of(batch, *audience_);
+  Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(batch));
+  if (!transaction.ok()) return sink.push(tag, transaction.status());
+  (void)apply(*std::move(transaction));
+  BatchAccess::deliver(reply_, expected, sink, tag);
+}
+
 Result<BatchResult> FakeCluster::apply(HeadroomBuffer transaction) {
   machine::RecordWriter writer(kSelf, last_.next(), /*floor=*/last_, kLevelOfThis);
   writer.add(std::move(transaction));
@@ -76,12 +85,12 @@ Result<BatchResult> FakeCluster::apply(HeadroomBuffer transaction) {
   while (tells_at_once_ && watches_->tell()) {
   }
   slot_.tick(kUpkeepBudget);
-  return std::move(result_);
+  return BatchAccess::result_of(reply_, expected_);
 }
 
 void FakeCluster::on_reply(Sequence sequence, const value::Reply& reply) {
   RAM_CHECK(sequence == last_);
-  result_ = BatchAccess::result_of(reply, expected_);
+  reply_ = reply;
 }
 
 void FakeCluster::on_published(const value::Operation& message) {

@@ -36,6 +36,8 @@ class FakeCluster final : private machine::ReplySink, private machine::ChangeSin
   Result<BatchResult> commit(Batch batch);
   // The same, of its bytes (value/transaction_codec.h).
   Result<BatchResult> apply(HeadroomBuffer transaction);
+  // As a CommitQueue does it.
+  void commit(Batch batch, CommitSink& sink, uint32_t tag);
 
   // Nothing goes by itself: a key that is due is there until it is removed.
   void pass(std::chrono::milliseconds time);
@@ -74,9 +76,9 @@ class FakeCluster final : private machine::ReplySink, private machine::ChangeSin
   const std::shared_ptr<changes::Watches> watches_ =
       std::make_shared<changes::Watches>(size_t{1} << 20);
   bool tells_at_once_ = true;
-  std::vector<value::KeyEffect> deeds_;         // of the record at hand, and messages
-  BatchAccess::Expected expected_;              // of the batch at hand
-  Result<BatchResult> result_ = BatchResult();  // of what was applied last
+  std::vector<value::KeyEffect> deeds_;  // of the record at hand, and messages
+  BatchAccess::Expected expected_;       // of the batch at hand
+  value::Reply reply_;                   // of what was applied last
 };
 
 }  // namespace ram

@@ -6,6 +6,7 @@
 
 #include "api/frozen_keys.h"
 #include "base/check.h"
+#include "ram/detail_pipeline.h"
 #include "ram/reservation.h"
 #include "resp/testing/fake_cluster.h"
 
@@ -143,8 +144,58 @@ void Node::commit(std::vector<Call> calls, WriteOptions options) {
   }
 }
 
-bool Node::may_read(std::string_view, std::string_view, ReadOptions options) const {
-  return options.reads == Reads::kStale || (options.reads == Reads::kLocal && inside_->fake.lease);
+// The real one is in api/table_access.h.
+class TableAccess {
+ public:
+  static FakeNode& fake(Node& node) { return node.inside_->fake; }
+};
+
+struct CommitQueue::Inside {
+  FakeNode& fake;
+  CommitSink& sink;
+  std::vector<FakeNode::Task> writes = {};
+};
+
+CommitQueue::CommitQueue(Node& node, CommitSink& sink)
+    : inside_(new Inside{TableAccess::fake(node), sink}) {}
+CommitQueue::~CommitQueue() = default;
+
+void CommitQueue::add(Batch&& batch, uint32_t tag) {
+  ++size_;
+  inside_->writes.emplace_back(
+      [&fake = inside_->fake, &sink = inside_->sink, tag, batch = std::move(batch)]() mutable {
+        const Status failed = fake.write_status ? fake.write_status() : Status();
+        failed.ok() ? fake.cluster().commit(std::move(batch), sink, tag) : sink.push(tag, failed);
+      });
+}
+
+void CommitQueue::submit(std::optional<std::chrono::nanoseconds> timeout) {
+  FakeNode& fake = inside_->fake;
+  {
+    const std::lock_guard lock(fake.asked);
+    fake.commit_timeout = timeout;
+    ++fake.commits;
+  }
+  for (FakeNode::Task& write : inside_->writes) fake.add_write(std::move(write));
+  inside_->writes.clear();
+  size_ = 0;
+}
+
+uint64_t readable_keys(const Node& node, std::string_view table,
+                       std::span<const std::string_view> keys, Reads reads) {
+  RAM_CHECK(keys.size() <= kReadableKeysMax);
+  uint64_t readable = 0;
+  for (size_t i = 0; i < keys.size(); ++i) {
+    if (node.may_read(table, keys[i], {.reads = reads, .timeout = {}}))
+      readable |= uint64_t{1} << i;
+  }
+  return readable;
+}
+
+bool Node::may_read(std::string_view, std::string_view key, ReadOptions options) const {
+  const FakeNode& fake = inside_->fake;
+  return options.reads == Reads::kStale ||
+         (options.reads == Reads::kLocal && fake.lease && fake.pending_key != key);
 }
 bool Node::may_read(std::string_view, std::span<const std::string_view>,
                     ReadOptions options) const {

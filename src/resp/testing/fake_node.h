@@ -62,9 +62,10 @@ class FakeNode {
   std::function<Status()> reservation_status;
   std::atomic<bool> is_reserved = false;  // from the grant until its commit has been applied
   NodeStatus status;
-  std::string client = "127.0.0.1:6379";  // address of the leader's front
-  std::atomic<bool> lease = false;        // reads may be answered at once,
-  std::atomic<bool> key_lease = false;    // or those that name their keys
+  std::string client = "127.0.0.1:6379";   // address of the leader's front
+  std::atomic<bool> lease = false;         // reads may be answered at once,
+  std::atomic<bool> key_lease = false;     // or those that name their keys
+  std::optional<std::string> pending_key;  // a read of only this key waits in spite of the lease
   size_t copies = 2;
   const std::shared_ptr<owners::Owners> owners =
       std::make_shared<owners::Owners>([] { return Instant(); }, [] {});
