@@ -49,7 +49,8 @@ class Etcd(System):
         self._urls = [_url(port) for port in self.ports]
 
     def can(self, load: Load) -> bool:
-        return load.asks in self.CALLS
+        # With pipelines, a short run would end with much of its work still queued.
+        return load.asks in self.CALLS and load.pipeline == 1
 
     def fill(self, records: int, value_bytes: int) -> None:
         """Writes what is read; its data is small, whatever the others hold."""
@@ -62,7 +63,7 @@ class Etcd(System):
             clients = [0, 0, load.connections]
         meter, before = Meter(self), self._answered(load)
         running = [self._call(number, url, load, 100, "-c", str(clients[number]),
-                              "-m", str(load.pipeline), "-D", f"{round(1000 * seconds)}ms")
+                              "-D", f"{round(1000 * seconds)}ms")
                    for number, url in enumerate(self._urls) if clients[number]]
         for client in running:
             if client.wait() != 0:

@@ -74,7 +74,7 @@ class Ram(RedisProtocol):
 
     def fill_log(self, records: int) -> None:
         """With 100,000 records the log reaches its limit, and from then on reuses its memory."""
-        self.ask(Load("", WRITE, pipeline=64, at_leader=True, requests=12 * records), 0, records)
+        self.ask(Load("", WRITE, pipeline=64, at_leader=True, requests=16 * records), 0, records)
 
 
 class Hollow(RedisProtocol):

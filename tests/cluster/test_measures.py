@@ -20,7 +20,7 @@ import peers  # noqa: E402
 import servers  # noqa: E402
 import workloads  # noqa: E402
 from runs import Runs  # noqa: E402
-from system import READ, WRITE, Load  # noqa: E402
+from system import WRITE, Load  # noqa: E402
 
 
 def script(name):
@@ -88,7 +88,7 @@ class Measures(unittest.TestCase):
         estimate = script("estimate")
         with nodes.Nodes() as all_nodes:
             cluster = estimate.start(3, all_nodes, 100)
-            reads = estimate.measure_run(cluster, Load("", READ, requests=5000), 0, 100)
+            reads = estimate.measure_run(cluster, estimate.LOADS[0], 0.2, 100)
         self.assertGreater(reads["io_us"], reads["leader_us"] + 2 * reads["follower_us"])
 
     def test_estimate_multiplies_reads_and_bounds_writes_by_the_busiest_thread(self):
@@ -97,9 +97,9 @@ class Measures(unittest.TestCase):
         for load in estimate.LOADS:
             runs.add(1, (load.title, "9"), io_us=7, leader_us=2, follower_us=1, leader_bytes=1000)
         rows = estimate.estimates(runs, [9]).splitlines()
-        self.assertEqual(rows[2], "| GET, pipeline 1 | 9 | 18 million | the I/O threads | 140 |")
+        self.assertEqual(rows[2], "| GET, pipeline 1 | 9 | 18,000,000 | the I/O threads | 16 |")
         self.assertEqual(rows[4],
-                         "| SET, pipeline 1 | 9 | 0.5 million | the leader's node thread | 4 |")
+                         "| SET, pipeline 1 | 9 | 500,000 | the leader's node thread | 4 |")
 
     def test_growth_has_a_figure_for_each_column(self):
         growth = script("growth")
