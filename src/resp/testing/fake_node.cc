@@ -144,20 +144,13 @@ void Node::commit(std::vector<Call> calls, WriteOptions options) {
   }
 }
 
-// The real one is in api/table_access.h.
-class TableAccess {
- public:
-  static FakeNode& fake(Node& node) { return node.inside_->fake; }
-};
-
 struct CommitQueue::Inside {
   FakeNode& fake;
   CommitSink& sink;
   std::vector<FakeNode::Task> writes = {};
 };
 
-CommitQueue::CommitQueue(Node& node, CommitSink& sink)
-    : inside_(new Inside{TableAccess::fake(node), sink}) {}
+CommitQueue::CommitQueue(Node&, CommitSink& sink) : inside_(new Inside{fake_node(), sink}) {}
 CommitQueue::~CommitQueue() = default;
 
 void CommitQueue::add(Batch&& batch, uint32_t tag) {
