@@ -32,6 +32,7 @@ class BlockCache {
     Kept*& first = kept_[units];
     if (block != nullptr || first == nullptr) return std::realloc(block, units * kUnitBytes);
     kept_bytes_ -= units * kUnitBytes;
+    __builtin_prefetch(first->next);
     return std::exchange(first, first->next);
   }
 

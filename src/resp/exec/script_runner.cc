@@ -5,6 +5,7 @@
 #include <functional>
 #include <iterator>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -103,8 +104,7 @@ void ScriptRunner::run(ScriptJob job) {
   ScriptPool to = pool_for(job);
   {
     const std::lock_guard lock(mutex_);
-    const Instant* const until = to == ScriptPool::kWriting ? contended_until(job) : nullptr;
-    if (until != nullptr && job.asked < *until) to = ScriptPool::kContended;
+    if (to == ScriptPool::kWriting && is_contended(job)) to = ScriptPool::kContended;
     size_t bytes = 0;
     for (const Pool& pool : pools) bytes += pool.jobs.bytes();
     if (bytes == 0 || bytes + job.said->bytes <= waiting_bytes_max_) {
@@ -120,10 +120,18 @@ void ScriptRunner::run(ScriptJob job) {
 void ScriptRunner::go() {
   // Every front calls this in every turn, so it writes nothing unless there is a job.
   if (!is_given_.load(std::memory_order_relaxed) || !is_given_.exchange(false)) return;
-  const std::lock_guard lock(mutex_);
-  for (Pool* const pool : all_) {
-    if (!pool->jobs.empty()) wake(*pool);
+  std::array<Pool*, 2 * std::tuple_size_v<Pools>> to_wake{};
+  size_t count = 0;
+  {
+    const std::lock_guard lock(mutex_);
+    for (Pool* const pool : all_) {
+      if (pool->jobs.empty()) continue;
+      add_threads(*pool);
+      if (pool->idle > 0) to_wake[count++] = pool;
+    }
   }
+  // Not under the lock: a thread that is woken often preempts this one, and would block on it.
+  for (Pool* const pool : std::span(to_wake).first(count)) pool->changed.notify_all();
 }
 
 bool ScriptRunner::kill() {
@@ -145,6 +153,19 @@ Instant* ScriptRunner::contended_until(const ScriptJob& job) {
   return hash ? &contended_until_[*hash % contended_until_.size()] : nullptr;
 }
 
+bool ScriptRunner::is_contended(const ScriptJob& job) {
+  if (job.asked >= any_contended_until_) return false;
+  const Instant* const until = contended_until(job);
+  return until != nullptr && job.asked < *until;
+}
+
+void ScriptRunner::note_contended(const ScriptJob& job, Instant now) {
+  Instant* const until = contended_until(job);
+  if (until == nullptr) return;
+  *until = now + kStaysContended;
+  any_contended_until_ = std::max(any_contended_until_, *until);
+}
+
 // As far as is known: who is wrong there is passed on.
 bool ScriptRunner::only_reads(const Deferred& said) {
   const Command& command = said.command();
@@ -163,14 +184,13 @@ void ScriptRunner::pass_on(ScriptJob job, ScriptPool to) {
   }
   Pool& pool = pools_of(job)[static_cast<size_t>(to)];
   const std::lock_guard lock(mutex_);
-  Instant* const until = to == ScriptPool::kContended ? contended_until(job) : nullptr;
-  if (until != nullptr) *until = clock_.now() + kStaysContended;
+  if (to == ScriptPool::kContended) note_contended(job, clock_.now());
   pool.jobs.push(std::move(job));
-  wake(pool);
+  add_threads(pool);
+  pool.changed.notify_all();
 }
 
-// Requires: mutex_ is held.
-void ScriptRunner::wake(Pool& pool) {
+void ScriptRunner::add_threads(Pool& pool) {
   size_t free = pool.idle;
   for (; pool.jobs.size() > free && pool.workers.size() < pool.threads_max && !is_closing_;
        ++free) {
@@ -182,7 +202,6 @@ void ScriptRunner::wake(Pool& pool) {
       work(pool, worker);
     });
   }
-  if (!pool.jobs.empty()) pool.changed.notify_all();
 }
 
 std::vector<ScriptJob> ScriptRunner::take_jobs(Pool& pool, const ScriptWorker& worker,
@@ -190,10 +209,8 @@ std::vector<ScriptJob> ScriptRunner::take_jobs(Pool& pool, const ScriptWorker& w
   std::vector<ScriptJob> jobs = pool.jobs.take(most);
   if (!worker.is_contended()) return jobs;
   // In reservations they no longer conflict, but they would in the writing pool.
-  const Instant renewed = clock_.now() + kStaysContended;
-  for (const ScriptJob& job : jobs) {
-    if (Instant* const until = contended_until(job)) *until = renewed;
-  }
+  const Instant now = clock_.now();
+  for (const ScriptJob& job : jobs) note_contended(job, now);
   return jobs;
 }
 

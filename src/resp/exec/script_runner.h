@@ -78,12 +78,14 @@ class ScriptRunner {
   static Pools make_pools();
   Pools& pools_of(const ScriptJob& job) { return has_scripts(*job.said) ? scripted_ : plain_; }
   ScriptPool pool_for(const ScriptJob& job);
-  // Null if the job has neither a key nor a script. Requires: mutex_ is held.
+  // These three require that mutex_ is held. Null if the job has neither a key nor a script.
   Instant* contended_until(const ScriptJob& job);
+  bool is_contended(const ScriptJob& job);
+  void note_contended(const ScriptJob& job, Instant now);
   bool only_reads(const Deferred& said);
   void pass_on(ScriptJob job, ScriptPool to);
-  void wake(Pool& pool);
-  // Requires: mutex_ is held.
+  // Both require that mutex_ is held.
+  void add_threads(Pool& pool);
   std::vector<ScriptJob> take_jobs(Pool& pool, const ScriptWorker& worker, size_t most);
   void work(Pool& pool, ScriptWorker& worker);
   // Runs the commands of `row` that have no reply yet, one after the other.
@@ -97,6 +99,7 @@ class ScriptRunner {
 
   std::atomic<bool> is_given_ = false;  // a job was queued since go()
   std::mutex mutex_;
+  Instant any_contended_until_{};  // the latest of contended_until_
   Pools scripted_;
   Pools plain_;
   std::vector<Pool*> all_;  // of both
