@@ -1,6 +1,7 @@
 #include "resp/exec/transaction.h"
 
 #include <algorithm>
+#include <memory>
 
 #include "base/limits.h"
 #include "resp/registry/bootstrap.h"
@@ -9,14 +10,16 @@ namespace ram::resp {
 
 Deferred::Deferred(const Command& command, std::string_view table, Words words)
     : command_(&command) {
-  size_t size = table.size();
+  size_t size = words.size_bytes() + table.size();
   for (const std::string_view word : words) size += word.size();
-  bytes_ = std::make_unique_for_overwrite<char[]>(size);
-  words_.reserve(words.size());
-  table_ = {bytes_.get(), table.size()};
-  char* at = std::copy(table.begin(), table.end(), bytes_.get());
+  block_ = std::make_unique_for_overwrite<char[]>(size);
+  auto* view = reinterpret_cast<std::string_view*>(block_.get());
+  words_ = {view, words.size()};
+  char* at = block_.get() + words.size_bytes();
+  table_ = {at, table.size()};
+  at = std::copy(table.begin(), table.end(), at);
   for (const std::string_view word : words) {
-    words_.emplace_back(at, word.size());
+    std::construct_at(view++, at, word.size());
     at = std::copy(word.begin(), word.end(), at);
   }
 }
@@ -28,6 +31,8 @@ bool Transaction::add(const Command& command, Words words) {
   for (const std::string_view word : words) more += sizeof(std::string_view) + word.size();
   if (bytes + more > kTransactionBytesMax) return false;
   bytes += more;
+  constexpr size_t kUsualCommands = 4;
+  if (commands.empty()) commands.reserve(kUsualCommands);
   commands.emplace_back(command, table, words);
   if (command.has(kNamesTable) && !command.has(kWraps) && is_clients_table(words[1])) {
     table = words[1];

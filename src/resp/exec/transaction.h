@@ -30,9 +30,9 @@ class Deferred {
 
  private:
   const Command* command_;
-  std::unique_ptr<char[]> bytes_;
-  std::string_view table_;  // this and words_ are views of bytes_
-  std::vector<std::string_view> words_;
+  std::unique_ptr<char[]> block_;  // the array of words_, then the bytes of table_ and the words
+  std::string_view table_;
+  Words words_;
 };
 
 struct Transaction {
