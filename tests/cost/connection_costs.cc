@@ -61,6 +61,8 @@ TEST_F(ConnectionCosts, OfTheCommonRequests) {
         "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n+OK\r\n" + found);
   const std::string script = "return redis.call('SET', KEYS[1], redis.call('GET', KEYS[1]))";
   count("connection: EVAL of GET and SET", 1, request({"EVAL", script, "1", key}), "+OK\r\n");
+  count("connection: EVAL of GET and SET, 16 pipelined", 16, request({"EVAL", script, "1", key}),
+        "+OK\r\n");
 }
 
 }  // namespace

@@ -73,6 +73,7 @@ void ScriptCommands::begin(Attempt& attempt, ScriptTries& tries) {
   attempt_ = &attempt;
   tries_ = &tries;
   has_flushed_ = false;
+  current_ = nullptr;
   host_.forget_bytes();
 }
 
@@ -112,7 +113,9 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   };
   const UpdateCall::RunScript wrapped = std::cref(run_wrapped);
   call.run_script = &wrapped;
+  bool is_first = true;
   const auto may_run = [&](const Deferred& next) {
+    command_began_ = std::exchange(is_first, false) ? began_ : clock_.now();
     if (end == End::kDone) end = admit(job, next);
     return end == End::kDone;
   };
@@ -136,7 +139,7 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
 
 ScriptCommands::End ScriptCommands::admit(ScriptJob& job, const Deferred& next) {
   if (job.writes && tries_->pool == ScriptPool::kReading) return End::kWrites;
-  if (has_slice(job) && clock_.now() > slice_end_) return End::kLate;
+  if (has_slice(job) && command_began_ > slice_end_) return End::kLate;
   if (job.is_row) begin_portion(job);
   const Command& command = next.command();
   if (!command.is_data_command()) return End::kDone;
@@ -207,21 +210,14 @@ ScriptCommands::End ScriptCommands::run_script(ScriptJob& job, const Deferred& c
   if (static_cast<size_t>(*keys) > words.size() - 3) {
     return answer_with_error("ERR Number of keys can't be greater than number of args");
   }
-  ScriptSources::Known known;
   if (function) {
-    known = sources_.function(function->name, function->sha, function->flags);
-  } else if (scripted == Scripted::kName) {
-    const std::string sha = to_lower(words[1]);
-    known = find(sha);
-    if (known == nullptr) {
-      sources_.on_missing(sha);
-      return answer_with_error("NOSCRIPT No matching script. Please use EVAL.");
-    }
-  } else {
-    Result<ScriptSources::Known> remembered = sources_.remember(words[1]);
-    if (!remembered.ok()) return answer_with_error("ERR " + remembered.status().message());
-    known = *std::move(remembered);
+    select_function(*function);
+  } else if (const std::optional<std::string> error = scripted == Scripted::kName
+                                                          ? select_by_name(words[1])
+                                                          : select_by_source(words[1])) {
+    return answer_with_error(*error);
   }
+  const ScriptSources::Known& known = current_;
   const script::Program& program = known->program;
   const bool is_read_only = command.command().has(kReadonly);
   if (is_read_only && program.has_flags && !program.no_writes) {
@@ -237,8 +233,41 @@ ScriptCommands::End ScriptCommands::run_script(ScriptJob& job, const Deferred& c
                       .deadline = slice_end_,
                       .stop = &stop_,
                       .library = function ? function->source : std::string_view(),
-                      .compile_allowance = compile_allowance(*known, job)},
+                      .compile_allowance = compile_allowance(*known, job),
+                      .is_in_time = command_began_ < slice_end_},
                      known, words, job, reply);
+}
+
+void ScriptCommands::select_function(const StoredFunction& function) {
+  if (current_ != nullptr && current_->program.function == function.name &&
+      current_->program.sha == function.sha) {
+    return;
+  }
+  current_ = sources_.function(function.name, function.sha, function.flags);
+}
+
+std::optional<std::string> ScriptCommands::select_by_name(std::string_view name) {
+  // After a flush, only what is stored counts.
+  if (current_ != nullptr && current_->program.function.empty() && current_->program.sha == name &&
+      !has_flushed_) {
+    return std::nullopt;
+  }
+  const std::string sha = to_lower(name);
+  current_ = find(sha);
+  if (current_ != nullptr) return std::nullopt;
+  sources_.on_missing(sha);
+  return "NOSCRIPT No matching script. Please use EVAL.";
+}
+
+std::optional<std::string> ScriptCommands::select_by_source(std::string_view source) {
+  if (current_ != nullptr && current_->program.function.empty() &&
+      current_->program.source == source) {
+    return std::nullopt;
+  }
+  Result<ScriptSources::Known> remembered = sources_.remember(source);
+  if (!remembered.ok()) return "ERR " + remembered.status().message();
+  current_ = *std::move(remembered);
+  return std::nullopt;
 }
 
 ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
@@ -246,7 +275,7 @@ ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
                                                 ScriptJob& job, std::string& reply) {
   if (has_slice(job) && is_slow(*known, job)) return End::kSlow;
   has_begun_ = true;
-  Instant began = clock_.now();
+  Instant began = command_began_;
   const bool is_function = !run.library.empty();
   const bool wrote_before = std::exchange(job.writes, false);
   stop_ = false;
@@ -411,6 +440,7 @@ void ScriptCommands::flush(Words how, Reply& reply) {
   }
   flush_scripts(*attempt_);
   has_flushed_ = true;
+  current_ = nullptr;
   reply.ok();
 }
 

@@ -11,6 +11,7 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -25,6 +26,8 @@
 #include "script/interpreter.h"
 
 namespace ram::resp {
+
+struct StoredFunction;
 
 // What a script may have in memory, of its own values.
 inline constexpr size_t kScriptBytesMax = size_t{128} << 20;
@@ -92,6 +95,10 @@ class ScriptCommands {
   End admit(ScriptJob& job, const Deferred& next);
   End run_scripted(ScriptJob& job, const Deferred& command, std::string& reply);
   End run_script(ScriptJob& job, const Deferred& command, Version version, std::string& reply);
+  // Each sets current_. The last two return the error line if they cannot, and else nothing.
+  void select_function(const StoredFunction& function);
+  std::optional<std::string> select_by_name(std::string_view name);
+  std::optional<std::string> select_by_source(std::string_view source);
   End run_program(const script::Run& run, const ScriptSources::Known& known, Words words,
                   ScriptJob& job, std::string& reply);
   // How much longer than its slice `known` may take if it has to be compiled first.
@@ -120,9 +127,12 @@ class ScriptCommands {
   Attempt* attempt_ = nullptr;
   ScriptTries* tries_ = nullptr;
   bool has_flushed_ = false;  // SCRIPT FLUSH
+  // The script that ran last on this attempt. The next is often the same, and needs no lookup then.
+  ScriptSources::Known current_;
   // For the current job. Its slice ends no later than its deadline.
   Instant began_{};
   Instant slice_end_{};
+  Instant command_began_{};
   bool has_begun_ = false;
   ScriptSources::Known late_;  // the script that took most of the slice, if one did
   // The clients whose scripts overran a slice, and until when they count as slow. This catches a

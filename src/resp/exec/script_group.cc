@@ -1,9 +1,15 @@
 #include "resp/exec/script_group.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <iterator>
+#include <span>
+#include <string_view>
 #include <utility>
+
+#include "base/limits.h"
+#include "resp/registry/key_words.h"
 
 namespace ram::resp {
 namespace {
@@ -21,6 +27,28 @@ bool keeps_watched(const ScriptJob& job, Attempt& attempt) {
   return held.ok() && held->outcome == ram::Outcome::kApplied;
 }
 
+// Loads the keys that the first few of `jobs` declare into the processor's cache, so that their
+// cache misses overlap. Returns how many jobs that covers: at least one.
+size_t prefetch_declared_keys(std::span<const ScriptJob> jobs, const Moment& moment) {
+  constexpr size_t kEnoughKeys = 16;
+  std::array<std::string_view, 64> keys;
+  size_t count = 0;
+  std::string_view table;
+  size_t covered = 0;
+  for (; covered < jobs.size() && count < kEnoughKeys; ++covered) {
+    for (const Deferred& one : jobs[covered].said->commands) {
+      if (count == keys.size()) break;
+      if (count == 0) table = one.table();
+      if (!runs_script(one.command()) || one.table() != table) continue;
+      for (const std::string_view key : keys_of_script(one.command(), one.words())) {
+        if (count < keys.size() && key.size() <= kKeyBytesMax) keys[count++] = key;
+      }
+    }
+  }
+  if (count > 1) moment.prefetch(table, std::span(keys).first(count));
+  return covered;
+}
+
 }  // namespace
 
 void ScriptGroup::run(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Jobs& later) {
@@ -36,21 +64,27 @@ bool ScriptGroup::run_once(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Job
   const Instant began = clock_.now();
   commands_.begin(attempt, tries);
   is_clean_ = true;
-  Jobs stay;
   Jobs next_time;
   auto job = jobs.begin();
+  auto staying_end = jobs.begin();
+  auto prefetched_end = jobs.begin();
   for (; job != jobs.end(); ++job) {
     const bool has_others = job != jobs.begin();
     if (has_others && (clock_.now() - began > kTogether || commands_.bytes() > kTogetherBytes)) {
       break;
     }
     if (!is_clean_ && !is_first) break;
-    if (stays(*job, attempt, is_first, has_others, next_time)) stay.push_back(std::move(*job));
+    if (job == prefetched_end) {
+      std::advance(prefetched_end, prefetch_declared_keys({job, jobs.end()}, attempt));
+    }
+    if (!stays(*job, attempt, is_first, has_others, next_time)) continue;
+    if (staying_end != job) *staying_end = std::move(*job);
+    ++staying_end;
   }
   std::move(job, jobs.end(), std::back_inserter(next_time));
   later.insert(later.begin(), std::make_move_iterator(next_time.begin()),
                std::make_move_iterator(next_time.end()));
-  jobs = std::move(stay);
+  jobs.erase(staying_end, jobs.end());
   return is_clean_;
 }
 

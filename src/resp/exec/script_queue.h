@@ -3,6 +3,7 @@
 // Not thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <deque>
 #include <utility>
@@ -32,6 +33,7 @@ class ScriptQueue {
   // Removes and returns up to `most` jobs from the front.
   std::vector<ScriptJob> take(size_t most) {
     std::vector<ScriptJob> taken;
+    taken.reserve(std::min(most, jobs_.size()));
     for (; taken.size() < most && !jobs_.empty(); jobs_.pop_front()) {
       bytes_ -= jobs_.front().said->bytes;
       taken.push_back(std::move(jobs_.front()));

@@ -96,16 +96,19 @@ void ScriptSources::on_missing(const std::string& sha) {
   const std::lock_guard lock(mutex_);
   if (wanted_.size() >= kWantedMax) wanted_.clear();
   wanted_.insert(sha);
+  has_wanted_ = true;
 }
 
 bool ScriptSources::is_wanted(const std::string& sha) {
+  if (!has_wanted_) return false;
   const std::lock_guard lock(mutex_);
-  return !wanted_.empty() && wanted_.contains(sha);
+  return wanted_.contains(sha);
 }
 
 void ScriptSources::on_loaded(const std::string& sha) {
   const std::lock_guard lock(mutex_);
   wanted_.erase(sha);
+  has_wanted_ = !wanted_.empty();
 }
 
 ScriptSources::Known ScriptSources::recall(Index Scripts::*index, std::string_view key) {

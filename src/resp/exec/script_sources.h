@@ -88,7 +88,8 @@ class ScriptSources {
   std::unordered_map<std::string, Known> functions_;  // by name in lower case
   RunningFunctions running_functions_;
   std::unordered_set<std::string> wanted_;
-  uint64_t flushed_ = 0;  // the revision of the last SCRIPT FLUSH
+  std::atomic<bool> has_wanted_ = false;  // written under mutex_
+  uint64_t flushed_ = 0;                  // the revision of the last SCRIPT FLUSH
 };
 
 }  // namespace ram::resp

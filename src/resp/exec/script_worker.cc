@@ -304,7 +304,9 @@ void ScriptWorker::look_up(const Jobs& jobs) {
     for (const Deferred& command : job.said->commands) {
       const auto* const scripted = std::get_if<Scripted>(&command.command().handler);
       if (scripted == nullptr) continue;
-      if (*scripted == Scripted::kName) names.push_back(to_lower(command.words()[1]));
+      if (*scripted == Scripted::kName && (names.empty() || names.back() != command.words()[1])) {
+        names.push_back(to_lower(command.words()[1]));
+      }
       if (*scripted != Scripted::kExists) continue;
       for (const std::string_view word : command.words().subspan(2)) {
         names.push_back(to_lower(word));
@@ -328,8 +330,9 @@ void ScriptWorker::look_up(const Jobs& jobs) {
 
 // What the most patient of them has left.
 Duration ScriptWorker::patience_of(const Jobs& jobs) const {
+  const Instant now = clock_.now();
   Duration patience = std::chrono::milliseconds(1);
-  for (const ScriptJob& job : jobs) patience = std::max(patience, job.deadline - clock_.now());
+  for (const ScriptJob& job : jobs) patience = std::max(patience, job.deadline - now);
   return patience;
 }
 

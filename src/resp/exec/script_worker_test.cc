@@ -354,6 +354,22 @@ TEST_F(ScriptWorking, WhatSomebodyAskedForByNameIsLoaded) {
   EXPECT_EQ(replies_.back(), "*2\r\n:0\r\n:0\r\n");
 }
 
+TEST_F(ScriptWorking, EachJobOfAGroupRunsItsOwnScript) {
+  const std::string one = script::sha1_of("return 1");
+  add({"EVAL", "return 1", "0"});
+  add({"EVAL", "return 2", "0"});
+  add({"EVALSHA", one, "0"});
+  add({"EVALSHA", one, "0"});
+  add({"EVALSHA", script::sha1_of("return 3"), "0"});
+  add({"EVAL", "return 1", "0"});
+  add({"SCRIPT", "FLUSH"});
+  add({"EVALSHA", one, "0"});
+  work();
+  const std::string unknown = "-NOSCRIPT No matching script. Please use EVAL.\r\n";
+  EXPECT_EQ(replies_, (std::vector<std::string>{":1\r\n", ":2\r\n", ":1\r\n", ":1\r\n", unknown,
+                                                ":1\r\n", "+OK\r\n", unknown}));
+}
+
 TEST_F(ScriptWorking, WhatIsWatchedIsNotChangedByThoseBefore) {
   for (const std::string_view before : {"none", "1"}) {
     ASSERT_EQ(value("k"), before);
