@@ -34,6 +34,9 @@ class ArgumentWriter {
  public:
   ArgumentWriter() = default;
   explicit ArgumentWriter(std::span<const std::string_view> words) {
+    size_t bytes = 0;
+    for (const std::string_view word : words) bytes += word.size() + 2;  // most lengths take less
+    bytes_.reserve(bytes);
     for (const std::string_view word : words) add(word);
   }
 

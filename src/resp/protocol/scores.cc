@@ -5,11 +5,25 @@
 #include <charconv>
 #include <cmath>
 #include <cstdlib>
+#include <cstring>
 #include <string>
 
 #include "resp/protocol/numbers.h"
 
 namespace ram::resp {
+namespace {
+
+// "00", "01" and so on to "99".
+constexpr auto kDigitPairs = [] {
+  std::array<char, 200> pairs{};
+  for (size_t i = 0; i < 100; ++i) {
+    pairs[2 * i] = static_cast<char>('0' + i / 10);
+    pairs[2 * i + 1] = static_cast<char>('0' + i % 10);
+  }
+  return pairs;
+}();
+
+}  // namespace
 
 std::optional<double> parse_score_bound(std::string_view word) {
   if (const std::optional<int64_t> integer = parse_i64(word)) return static_cast<double>(*integer);
@@ -33,13 +47,23 @@ std::optional<double> parse_score(std::string_view word) {
 ScoreText::ScoreText(double score) {
   constexpr int kDigits = 17;
   char* const first = bytes_.data();
-  char* const last = first + bytes_.size();
+  char* at = first + bytes_.size();
   // Most scores are integers, which are much faster to write. 0 can have a sign.
-  const bool is_integer = score != 0 && std::abs(score) < 1e17 && std::trunc(score) == score;
-  const std::to_chars_result written =
-      is_integer ? std::to_chars(first, last, static_cast<int64_t>(score))
-                 : std::to_chars(first, last, score, std::chars_format::general, kDigits);
-  size_ = static_cast<size_t>(written.ptr - first);
+  const int64_t integer = std::abs(score) < 1e17 ? static_cast<int64_t>(score) : 0;
+  if (integer == 0 || static_cast<double>(integer) != score) {
+    at = std::to_chars(first, at, score, std::chars_format::general, kDigits).ptr;
+    end_ = static_cast<size_t>(at - first);
+    return;
+  }
+  // From the end, so that the digits need not be counted first.
+  for (auto left = static_cast<uint64_t>(std::abs(integer)); left > 0; left /= 100) {
+    at -= 2;
+    std::memcpy(at, &kDigitPairs[2 * (left % 100)], 2);
+  }
+  if (*at == '0') ++at;
+  if (integer < 0) *--at = '-';
+  begin_ = static_cast<size_t>(at - first);
+  end_ = bytes_.size();
 }
 
 void write_score(Reply& reply, double score) {

@@ -25,11 +25,12 @@ std::optional<double> parse_score_bound(std::string_view word);
 class ScoreText {
  public:
   explicit ScoreText(double score);
-  std::string_view text() const { return {bytes_.data(), size_}; }
+  std::string_view text() const { return {bytes_.data() + begin_, end_ - begin_}; }
 
  private:
   std::array<char, 32> bytes_{};
-  size_t size_ = 0;
+  size_t begin_ = 0;
+  size_t end_ = 0;
 };
 
 // A double in RESP3, a bulk in RESP2.
