@@ -49,12 +49,19 @@ class Replica : private ReplySink {
 
   // The reply as the origin hears it, or as another node keeps it.
   value::Reply apply(const Transaction& transaction) {
-    ++sent_;
-    const std::string record = testing::record_of(kOrigin, sent_, sent_ - 1, {transaction.bytes()},
-                                                  /*time=*/1, /*elapsed=*/1);
+    const std::vector<value::Reply> heard = apply_together({transaction.bytes()});
+    return id_ == kOrigin ? heard[0] : *machine_.sessions().find(kOrigin)->reply(Sequence(sent_));
+  }
+
+  // Applies them as one record, and returns the replies that the origin hears.
+  std::vector<value::Reply> apply_together(const std::vector<std::string>& transactions) {
+    const std::string record =
+        testing::record_of(kOrigin, sent_ + 1, sent_, transactions, /*time=*/1, /*elapsed=*/1);
+    sent_ += transactions.size();
+    replies_.clear();
     RAM_CHECK(machine_.apply(machine_.applied().next(), record, this, id_));
     machine_.check_invariants();
-    return id_ == kOrigin ? reply_ : *machine_.sessions().find(kOrigin)->reply(Sequence(sent_));
+    return replies_;
   }
 
   void free_garbage() {
@@ -77,14 +84,14 @@ class Replica : private ReplySink {
     parameters.level = kLevelTwo;
     return parameters;
   }
-  void on_reply(Sequence, const value::Reply& reply) override { reply_ = reply; }
+  void on_reply(Sequence, const value::Reply& reply) override { replies_.push_back(reply); }
   void on_gap(Sequence, Sequence) override { FAIL(); }
 
   const NodeId id_;
   store::StoreSlot slot_;
   Machine machine_;
   uint64_t sent_ = 0;
-  value::Reply reply_;
+  std::vector<value::Reply> replies_;
 };
 
 void add(Transaction& to, OperationKind kind, std::string_view key,
@@ -217,6 +224,35 @@ TEST(CollectionTransactions, MatchAModelOnEveryNodeAndKeepTheirCaptures) {
     }
     other.apply(drawn.transaction);
     if (!drawn.fails) model = drawn.after;
+    expect_contents(origin, model);
+    EXPECT_EQ(origin.machine().digest(), other.machine().digest());
+  }
+}
+
+// A record frees the blocks of its own versions at once, unless a capture has seen them.
+TEST(CollectionTransactions, CapturesSurviveTheLaterTransactionsOfTheirRecord) {
+  Replica origin(1);
+  Replica other(2, NodeId(8));
+  Model model;
+  Random random(3);
+  for (int round = 0; round < 100 && !HasFailure(); ++round) {
+    SCOPED_TRACE(round);
+    const Model before = model;
+    std::vector<Drawn> all;
+    std::vector<std::string> transactions;
+    for (int i = 0; i < 10; ++i) {
+      transactions.push_back(all.emplace_back(model, random).transaction.bytes());
+      if (!all.back().fails) model = all.back().after;
+    }
+    const store::Reading before_commit(origin.slot());
+    const std::vector<value::Reply> replies = origin.apply_together(transactions);
+    origin.free_garbage();
+    for (size_t i = 0; i < all.size(); ++i) expect_captures(replies[i], all[i]);
+    Attempt old(before_commit, kNow);
+    for (const auto& [key, fields] : before) {
+      EXPECT_EQ(fields_of(value::Views::of(old.look("t", key))), fields);
+    }
+    other.apply_together(transactions);
     expect_contents(origin, model);
     EXPECT_EQ(origin.machine().digest(), other.machine().digest());
   }

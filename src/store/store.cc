@@ -140,6 +140,7 @@ void Store::publish(Revision revision, LogIndex applied) {
   for (Table* table : new_tables_) table->since_.store(revision.value, std::memory_order_relaxed);
   new_tables_.clear();
   newest_ = revision;
+  trees_.expose();
   // release: with the revision, all that was written up to it.
   published_.store(revision.value, std::memory_order_release);
   // release, and after the revision: who sees the index reads at a revision that holds it.

@@ -68,6 +68,7 @@ void Store::commit_sweep(Tree& tree, tree::Draft& draft) {
   Entry& entry = *tree.newest;
   const size_t before = entry.cost();
   entry.set_index(trees_.commit(draft));
+  trees_.expose();
   tree.root->index.resized(before, entry.cost());
   if (entry.ends()) {
     // Modulo 2^64.

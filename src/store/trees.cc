@@ -19,7 +19,7 @@ constexpr size_t kBytesFreedPerUnit = 4096;
 
 // A tree counts its blocks by their sizes, without malloc's header. So does the store, because what
 // is live and what is in limbo must add up.
-void* Trees::allocate(size_t bytes) {
+[[gnu::flatten]] void* Trees::allocate(size_t bytes) {
   ++made_;
   void* const block = blocks_.allocate(bytes);
   blocks_.uncount(Blocks::block_cost(bytes) - bytes);
@@ -31,7 +31,7 @@ void Trees::release(const tree::Block& block) {
   free(block);
 }
 
-size_t Trees::free(const tree::Block& block) {
+[[gnu::flatten]] size_t Trees::free(const tree::Block& block) {
   const size_t bytes = block.size();
   blocks_.count(Blocks::block_cost(bytes) - bytes);
   blocks_.release(const_cast<tree::Block*>(&block), bytes);

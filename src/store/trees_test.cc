@@ -166,6 +166,24 @@ TEST(StoreTrees, WritesFreeAsMuchAsTheyRetireWithoutTicks) {
   EXPECT_LT(s.store().limbo_bytes(), 3 * kLimboBatchBytes);
 }
 
+TEST(StoreTrees, BlocksThatNoReaderCouldSeeAreFreedWhenTheirTransactionEnds) {
+  TreeSubject s;
+  s.fill("z", 0, 3'000);
+  s.settle();
+  const Reading old(s.slot);
+  constexpr size_t kEdits = 200;
+  for (size_t i = 1; i <= kEdits; ++i) {
+    tree::Draft& draft = s.open("z");
+    draft.set_score(member_named(7), 1.0 / static_cast<double>(i));
+    s.write("z", draft);
+    s.drafts.clear();
+  }
+  s.publish();
+  EXPECT_LT(s.store().limbo_bytes(), kEdits * 200);  // the entries, and the first paths
+  tree_seen_by(old, "z").check_invariants();
+  EXPECT_EQ(tree_seen_by(old, "z").find(member_named(7))->score(), 7);
+}
+
 TEST(StoreTrees, ALargeCutStopsBeingLiveAtOnceAndTicksSweepTheIndex) {
   TreeSubject s;
   s.fill("z", 0, 6'000);

@@ -41,12 +41,18 @@ class Allocator {
   // Greater than the birth of every block so far.
   uint64_t next_birth() { return ++birth_; }
 
+  // Readers may now see any block so far. Call it before a committed version is shown to anybody
+  // who keeps it beyond the next transaction.
+  void expose() { exposed_at_ = next_birth(); }
+  bool is_exposed(const Block& block) const { return block.birth < exposed_at_; }
+
  protected:
   explicit Allocator(uint64_t births_above) : birth_(births_above) {}
   ~Allocator() = default;
 
  private:
   uint64_t birth_;
+  uint64_t exposed_at_ = 0;
 };
 
 // For edits that are never committed, on top of the trees of any store. Retired blocks live as long

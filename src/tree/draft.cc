@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "tree/editor.h"
+#include "tree/lookup.h"
 #include "tree/node.h"
 
 namespace ram::tree {
@@ -73,26 +74,33 @@ Editor Draft::index() {
 }
 
 bool Draft::put(std::string_view key, std::string_view value, bool flag) {
-  RAM_CHECK(version_.order == Order::kBytes || version_.order == Order::kHashed);
-  const Bound bound = bound_of(version_.order, key);
-  const Element element{bound.prefix, key, value, flag};
-  Path path;
-  const bool is_there = is_found(version_.root, bound, path);
-  begin_edit();
-  is_there ? elements().replace(path, element) : elements().insert(path, element);
-  end_edit();
-  return !is_there;
+  return put(Lookup(version_, key), value, flag);
 }
 
 std::optional<double> Draft::set_score(std::string_view member, double score, bool flag) {
+  return set_score(Lookup(version_, member), score, flag);
+}
+
+bool Draft::erase(std::string_view key) {
+  return erase(Lookup(version_, key));
+}
+
+bool Draft::put(const Lookup& key, std::string_view value, bool flag) {
+  RAM_CHECK(version_.order == Order::kBytes || version_.order == Order::kHashed);
+  RAM_CHECK(key.root_ == version_.root);
+  const Element element{key.bound_.prefix, key.bound_.key, value, flag};
+  begin_edit();
+  key.has_key_ ? elements().replace(key.path_, element) : elements().insert(key.path_, element);
+  end_edit();
+  return !key.has_key_;
+}
+
+std::optional<double> Draft::set_score(const Lookup& member, double score, bool flag) {
   RAM_CHECK(version_.order == Order::kScored);
+  RAM_CHECK(member.root_ == version_.index);
   RAM_CHECK(!std::isnan(score));
-  const Element element{.prefix = score_prefix(score), .key = member, .flag = flag};
-  const Bound bound = bound_of(Order::kHashed, member);
-  Path in_index;
-  const bool is_indexed = is_found(version_.index, bound, in_index);
-  std::optional<Element> old;
-  if (is_indexed) old = version_.member_of(element_at(in_index));
+  const Element element{.prefix = score_prefix(score), .key = member.bound_.key, .flag = flag};
+  const std::optional<Element>& old = member.found();
   if (old == element) return element.score();
 
   begin_edit();
@@ -100,27 +108,23 @@ std::optional<double> Draft::set_score(std::string_view member, double score, bo
   Path path;
   RAM_CHECK(!is_found(version_.root, element.bound(), path));
   elements().insert(path, element);
-  const Element indexed = indexed_as(bound, element);
-  is_indexed ? index().replace(in_index, indexed) : index().insert(in_index, indexed);
+  const Element indexed = indexed_as(member.bound_, element);
+  member.has_key_ ? index().replace(member.path_, indexed) : index().insert(member.path_, indexed);
   end_edit();
   if (!old) return std::nullopt;
   return old->score();
 }
 
-bool Draft::erase(std::string_view key) {
-  RAM_CHECK(version_.order != Order::kPosition);
-  Path path;
-  if (version_.order != Order::kScored) {
-    if (!is_found(version_.root, bound_of(version_.order, key), path)) return false;
-    begin_edit();
-    elements().erase(path);
+bool Draft::erase(const Lookup& key) {
+  const bool is_scored = version_.order == Order::kScored;
+  RAM_CHECK(key.root_ == (is_scored ? version_.index : version_.root));
+  if (!key.found()) return false;
+  begin_edit();
+  if (is_scored) {
+    elements().erase(path_to(version_.root, key.found()->bound()));
+    index().erase(key.path_);
   } else {
-    if (!is_found(version_.index, bound_of(Order::kHashed, key), path)) return false;
-    const std::optional<Element> member = version_.member_of(element_at(path));
-    if (!member) return false;
-    begin_edit();
-    elements().erase(path_to(version_.root, member->bound()));
-    index().erase(path);
+    elements().erase(key.path_);
   }
   end_edit();
   return true;
@@ -241,7 +245,7 @@ void Draft::open(const Version& base) {
   opened_at_ = drafts_.allocator_.next_birth();
   captured_at_ = 0;
   edits_ = 0;
-  replaced_positions_ = std::vector<uint64_t>();
+  if (!replaced_positions_.empty()) replaced_positions_ = std::vector<uint64_t>();
   is_committed_ = false;
 }
 
@@ -262,6 +266,7 @@ void Draft::end_edit() {
 }
 
 Version Draft::capture() {
+  drafts_.allocator_.expose();
   captured_at_ = drafts_.allocator_.next_birth();
   birth_ = captured_at_;
   return version_;
@@ -270,11 +275,8 @@ Version Draft::capture() {
 // Blocks from `birth` on are unused, and older ones are listed as replaced. No block is older than
 // one below it, so the walk stops at the first old one.
 void Draft::peel(const Replaced& replaced, uint64_t birth) {
-  if (!replaced.with_children) {
-    replaced.block->birth >= birth ? drafts_.unused_.push_back(replaced.block)
-                                   : replaced_.push_back(replaced);
-    return;
-  }
+  if (replaced.block->birth < birth) return replaced_.push_back(replaced);
+  if (!replaced.with_children) return drafts_.unused_.push_back(replaced.block);
   std::vector<const Block*>& stack = drafts_.stack_;
   stack.push_back(replaced.block);
   while (!stack.empty()) {
@@ -300,6 +302,7 @@ void Draft::free_unused() {
 // Frees the draft's own blocks that only the saved version has. Only those of the base stay listed.
 void Draft::forget_saved() {
   if (!std::exchange(is_edited_, false)) return;
+  if (saved_.root == base_.root && saved_.index == base_.index) return;  // it has none
   const size_t end = replaced_.size();
   for (size_t i = replaced_at_save_; i < end; ++i) peel(Replaced(replaced_[i]), opened_at_);
   replaced_.erase(replaced_.begin() + static_cast<ptrdiff_t>(replaced_at_save_),
@@ -327,11 +330,21 @@ void Draft::undo() {
 void Draft::commit(FunctionRef<void(const Replaced&)> each) {
   RAM_CHECK(!std::exchange(is_committed_, true));
   forget_saved();
-  for (const Replaced& replaced : replaced_) each(replaced);
+  size_t unseen = 0;
+  for (const Replaced& replaced : replaced_) {
+    if (replaced.with_children || drafts_.allocator_.is_exposed(*replaced.block)) {
+      each(replaced);
+    } else {
+      replaced_[unseen++] = replaced;
+    }
+  }
+  replaced_.resize(unseen);
 }
 
 void Draft::discard() {
-  if (!is_committed_ && edits_ > 0) {
+  if (is_committed_) {
+    for (const Replaced& replaced : replaced_) drafts_.allocator_.release(*replaced.block);
+  } else if (edits_ > 0) {
     forget_saved();
     free_born_since(opened_at_);
   }

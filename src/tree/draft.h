@@ -11,7 +11,9 @@
 //
 // An edit copies the path to its leaf, and changes in place only what was made since the last
 // save() or capture(). So the version that was opened is never touched. A block that the draft made
-// is freed as soon as neither the saved point nor a capture needs it.
+// is freed as soon as neither the saved point nor a capture needs it. A block that a committed
+// draft replaced is freed by Drafts::clear() if no reader has been able to see it
+// (Allocator::expose()).
 //
 // Not thread-safe.
 #pragma once
@@ -33,6 +35,7 @@ namespace ram::tree {
 
 class Drafts;
 class Editor;
+class Lookup;
 
 // The most that a node holds. Tests make both smaller.
 struct Shape {
@@ -70,6 +73,10 @@ class Draft {
   std::optional<double> set_score(std::string_view member, double score, bool flag = false);
   // Any order but kPosition. False: there is no such key or member.
   bool erase(std::string_view key);
+  // The same for a key that was looked up in version() since the last edit.
+  bool put(const Lookup& key, std::string_view value, bool flag = false);
+  std::optional<double> set_score(const Lookup& member, double score, bool flag = false);
+  bool erase(const Lookup& key);
 
   // kPosition. Requires: position <= count for insert(), position < count for replace().
   void insert(uint64_t position, std::string_view value, bool flag = false);
@@ -99,7 +106,7 @@ class Draft {
   // done, in units of some 100 ns. Returns the position to go on from, 0 at the end.
   uint64_t sweep(uint64_t position, size_t& budget);
   // The caller now owns the blocks of version(), and those that `each` is told of. Once; no edit
-  // and no undo may follow.
+  // and no undo may follow. base() stays readable at least until Drafts::clear().
   void commit(FunctionRef<void(const Replaced&)> each);
 
  private:
@@ -113,7 +120,10 @@ class Draft {
   Editor index();
   bool append_members(std::span<const Element> members);
   // The tree no longer has this block.
-  void unlink(const Replaced& replaced) { peel(replaced, saved_at_); }
+  void unlink(const Block& block, bool with_children, bool of_index) {
+    if (block.birth >= saved_at_) return peel({&block, with_children, of_index}, saved_at_);
+    replaced_.emplace_back() = {&block, with_children, of_index};
+  }
   void forget_saved();
   void undo();
   void discard();
@@ -131,7 +141,7 @@ class Draft {
   uint64_t saved_at_ = 0;
   uint64_t captured_at_ = 0;
   uint64_t birth_ = 0;
-  std::vector<Replaced> replaced_;
+  std::vector<Replaced> replaced_;  // after commit(): those that no reader has seen
   size_t replaced_at_save_ = 0;
   std::vector<uint64_t> replaced_positions_;
   uint64_t edits_ = 0;

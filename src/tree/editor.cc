@@ -15,7 +15,8 @@ constexpr size_t kNodeStepBytes = 16;
 constexpr size_t kFull = 1024;
 
 char* write_bytes(char* to, std::string_view bytes) {
-  return to + bytes.copy(to, bytes.size());
+  if (!bytes.empty()) std::memcpy(to, bytes.data(), bytes.size());
+  return to + bytes.size();
 }
 
 template <class T>
@@ -28,21 +29,89 @@ bool is_long(const Element& element) {
   return element.key.size() + element.value.size() > Long::kInlineBytesMax;
 }
 
+// Copies slots, and adds `shift` to their offsets. That is modulo 2^16, and every offset stays
+// within its bits, so the flags are left alone.
+void shift_slots(uint16_t* to, const uint16_t* from, size_t count, uint16_t shift) {
+  constexpr size_t kLanes = 8;
+  using Lanes = uint16_t __attribute__((vector_size(kLanes * sizeof(uint16_t))));
+  const auto shift_lanes = [&](size_t i) {
+    const Lanes shifted = load<Lanes>(reinterpret_cast<const char*>(from + i)) + shift;
+    std::memcpy(to + i, &shifted, sizeof shifted);
+  };
+  if (count < kLanes) {
+    for (size_t i = 0; i < count; ++i) to[i] = static_cast<uint16_t>(from[i] + shift);
+    return;
+  }
+  for (size_t i = 0; i < count - kLanes; i += kLanes) shift_lanes(i);
+  shift_lanes(count - kLanes);
+}
+
 }  // namespace
 
 // ---- making blocks ----
 
+// Fills a new leaf, from its first element to its last.
+class Editor::LeafWriter {
+ public:
+  explicit LeafWriter(Leaf& leaf)
+      : order_(leaf.ordered_by()),
+        prefix_(leaf.body()),
+        slot_(const_cast<uint16_t*>(leaf.slot_array())),
+        data_(const_cast<char*>(leaf.data())),
+        end_(data_) {}
+
+  [[gnu::always_inline]] void copy(const Run& run) {
+    const size_t count = run.last - run.first;
+    if (count == 0) return;
+    const Leaf& from = *run.leaf;
+    const size_t width = Leaf::prefix_bytes(order_);
+    const size_t begin = from.offset(run.first);
+    prefix_ = write_bytes(prefix_, {from.body() + width * run.first, width * count});
+    shift_slots(slot_, from.slot_array() + run.first, count,
+                static_cast<uint16_t>(static_cast<size_t>(end_ - data_) - begin));
+    slot_ += count;
+    end_ = write_bytes(end_, {from.data() + begin, from.offset(run.last) - begin});
+  }
+
+  // `apart`: the element's block, if it is long.
+  void add(const Element& element, const Long* apart) {
+    if (order_ == Order::kHashed) {
+      prefix_ = write_word(prefix_, static_cast<uint32_t>(element.prefix));
+    }
+    if (order_ == Order::kScored) prefix_ = write_word(prefix_, element.prefix);
+    uint16_t flags = element.flag ? Leaf::kFlag : 0;
+    if (apart != nullptr) {
+      flags |= Leaf::kIsLong;
+      end_ = write_word(end_, apart);
+    } else {
+      if (order_ != Order::kPosition && !element.value.empty()) {
+        flags |= Leaf::kHasValue;
+        end_ = write_word(end_, static_cast<uint8_t>(element.key.size()));
+      }
+      end_ = write_bytes(write_bytes(end_, element.key), element.value);
+    }
+    *slot_++ = static_cast<uint16_t>(flags | (end_ - data_));
+  }
+
+ private:
+  const Order order_;
+  char* prefix_;
+  uint16_t* slot_;
+  char* const data_;
+  char* end_;
+};
+
 template <class T>
 T* Editor::make(void* memory, size_t level) const {
   T* const block = new (memory) T;
-  block->birth = draft_.birth_ & ((uint64_t{1} << 56) - 1);
-  block->level = level & 0xf;
-  block->order = static_cast<uint64_t>(order_) & 0xf;
+  static_cast<Block&>(*block) = {.birth = draft_.birth_ & ((uint64_t{1} << 56) - 1),
+                                 .level = level & 0xf,
+                                 .order = static_cast<uint64_t>(order_) & 0xf};
   return block;
 }
 
 template <class T>
-T* Editor::make_node(size_t bytes, size_t level, size_t slots) {
+[[gnu::always_inline]] inline T* Editor::make_node(size_t bytes, size_t level, size_t slots) {
   RAM_CHECK(level < Path::kLevelsMax);
   bytes = (bytes + kNodeStepBytes - 1) / kNodeStepBytes * kNodeStepBytes;
   T* const node = make<T>(draft_.drafts_.allocator_.allocate(bytes), level);
@@ -69,71 +138,31 @@ size_t Editor::bytes_in_leaf(const Element& element) const {
   return head + (has_both ? 1 : 0) + element.key.size() + element.value.size();
 }
 
-const Leaf& Editor::encode(std::span<const Element> elements, Scratch& scratch) {
-  Leaf& leaf = *make<Leaf>(scratch.bytes.data(), 0);
-  leaf.slots = static_cast<uint16_t>(elements.size());
-  leaf.block_bytes = 0;
-  char* prefix = leaf.body();
-  char* slot = prefix + leaf.prefix_bytes() * elements.size();
-  char* const data = slot + sizeof(uint16_t) * elements.size();
-  char* end = data;
-  for (const Element& element : elements) {
-    if (order_ == Order::kHashed)
-      prefix = write_word(prefix, static_cast<uint32_t>(element.prefix));
-    if (order_ == Order::kScored) prefix = write_word(prefix, element.prefix);
-    uint16_t flags = element.flag ? Leaf::kFlag : 0;
-    if (is_long(element)) {
-      flags |= Leaf::kIsLong;
-      end = write_word(end, make_long(element.key, element.value));
-    } else {
-      if (order_ != Order::kPosition && !element.value.empty()) {
-        flags |= Leaf::kHasValue;
-        end = write_word(end, static_cast<uint8_t>(element.key.size()));
-      }
-      end = write_bytes(write_bytes(end, element.key), element.value);
-    }
-    slot = write_word(slot, static_cast<uint16_t>(flags | (end - data)));
-  }
-  leaf.set_content(leaf.sum_up(0, leaf.slots));
-  return leaf;
-}
-
-// The caller sets its summary.
-Leaf* Editor::make_leaf(std::initializer_list<Run> runs) {
-  size_t slots = 0;
+// The caller sets its summary. That of the added elements is joined to `of_added`.
+[[gnu::always_inline]] inline Leaf* Editor::make_leaf(const Run& before,
+                                                      std::span<const Element> added,
+                                                      const Run& after, Summary& of_added) {
   size_t bytes = sizeof(Node);
-  for (const Run& run : runs) {
-    slots += run.last - run.first;
-    bytes += run.leaf->bytes_of(run.first, run.last);
-  }
+  if (before.first < before.last) bytes += before.leaf->bytes_of(before.first, before.last);
+  for (const Element& element : added) bytes += bytes_in_leaf(element);
+  if (after.first < after.last) bytes += after.leaf->bytes_of(after.first, after.last);
   RAM_CHECK(bytes <= Leaf::kOffsetMask);
+  const size_t slots = before.last - before.first + added.size() + after.last - after.first;
   Leaf* const leaf = make_node<Leaf>(bytes, 0, slots);
-  const size_t width = leaf->prefix_bytes();
-  char* prefix = leaf->body();
-  auto* slot = reinterpret_cast<uint16_t*>(prefix + width * slots);
-  char* const data = reinterpret_cast<char*>(slot + slots);
-  size_t end = 0;
-  for (const auto& [from, first, last] : runs) {
-    if (first == last) continue;
-    const size_t count = last - first;
-    const size_t begin = from->offset(first);
-    const size_t length = from->offset(last) - begin;
-    prefix = write_bytes(prefix, {from->body() + width * first, width * count});
-    // Modulo 2^16, and every offset stays within its bits, so the flags are left alone.
-    const auto shift = static_cast<uint16_t>(end - begin);
-    const uint16_t* const old = from->slot_array() + first;
-    for (size_t i = 0; i < count; ++i) slot[i] = static_cast<uint16_t>(old[i] + shift);
-    slot += count;
-    std::memcpy(data + end, from->data() + begin, length);
-    end += length;
+  LeafWriter writer(*leaf);
+  writer.copy(before);
+  for (const Element& element : added) {
+    const Long* const apart = is_long(element) ? make_long(element.key, element.value) : nullptr;
+    writer.add(element, apart);
+    of_added = joined(order_, of_added, summary_of(element, apart));
   }
+  writer.copy(after);
   return leaf;
 }
 
-const Leaf* Editor::copy_of(const Leaf& leaf, size_t first, size_t last) {
-  Leaf* const copy = make_leaf({{&leaf, first, last}});
-  copy->set_content(last - first == leaf.slots ? leaf.content() : leaf.sum_up(first, last));
-  return copy;
+Leaf* Editor::make_leaf(const Run& before, const Run& after) {
+  Summary nothing;
+  return make_leaf(before, {}, after, nothing);
 }
 
 // The first child's separator stays the caller's.
@@ -166,8 +195,8 @@ void Editor::Children::add(const Inner& from, size_t first, size_t last) {
   for (size_t i = first; i < last; ++i) add({from.separator(i), from.children()[i]});
 }
 
-void Editor::unlink(const Block* block, bool with_children) {
-  if (block != nullptr) draft_.unlink({block, with_children, of_index_});
+[[gnu::always_inline]] inline void Editor::unlink(const Block* block, bool with_children) {
+  if (block != nullptr) draft_.unlink(*block, with_children, of_index_);
 }
 
 // ---- edits of one leaf ----
@@ -212,8 +241,9 @@ void Editor::append(std::span<const Element> elements) {
       splice(path, 0, elements.first(count), Change::kGrewAtBack);
     } else {
       count = std::max<size_t>(fitting(sizeof(Node)), 1);
-      Scratch scratch;
-      const Leaf* const leaf = copy_of(encode(elements.first(count), scratch), 0, count);
+      Summary content;
+      Leaf* const leaf = make_leaf({}, elements.first(count), {}, content);
+      leaf->set_content(content);
       if (root_ == nullptr) {
         root_ = leaf;
       } else {
@@ -225,41 +255,96 @@ void Editor::append(std::span<const Element> elements) {
   }
 }
 
+// Requires: removed <= 1.
 void Editor::splice(const Path& path, size_t removed, std::span<const Element> added,
                     Change change) {
   const Leaf& old = path.node[0]->leaf();
   const size_t i = path.index[0];
   Parts parts{};
   if (old.slots + added.size() > removed) {
-    Scratch scratch;
-    const Leaf& fresh = encode(added, scratch);
-    Leaf* const leaf =
-        make_leaf({{&old, 0, i}, {&fresh, 0, fresh.slots}, {&old, i + removed, old.slots}});
-    const std::optional<Summary> content =
-        changed(order_, old.content(), i, old.sum_up(i, i + removed), fresh.content());
-    leaf->set_content(content ? *content : leaf->sum_up(0, leaf->slots));
-    parts = split(*leaf, change);
+    Summary of_added;
+    Leaf* const leaf = make_leaf({&old, 0, i}, added, {&old, i + removed, old.slots}, of_added);
+    const Summary of_removed =
+        removed == 0 ? Summary() : summary_of(old.element(i), old.long_block(i));
+    Summary content = old.content();
+    const bool is_updated = update(order_, content, i, of_removed, of_added);
+    leaf->set_content(is_updated ? content : leaf->sum_up(0, leaf->slots));
+    const bool fits = leaf->used_bytes() <= shape_.leaf_bytes || leaf->slots == 1;
+    parts = fits ? Parts{1, {{{{}, leaf}}}} : split(*leaf, change);
   }
   if (removed > 0) unlink(old.long_block(i));
   unlink(&old);
   replace_leaf(path, parts, change);
 }
 
-// If it is too large.
 Editor::Parts Editor::split(const Leaf& leaf, Change change) {
-  if (leaf.used_bytes() <= shape_.leaf_bytes || leaf.slots == 1) return {1, {{{{}, &leaf}}}};
   const size_t last = leaf.slots - size_t{1};
   size_t at = change == Change::kGrewAtBack ? last : 1;
   if (change != Change::kGrewAtFront) {
     while (at < last && leaf.bytes_of(0, at) < leaf.bytes_of(at, leaf.slots)) ++at;
   }
-  const Leaf* const left = copy_of(leaf, 0, at);
-  const Leaf* const right = copy_of(leaf, at, leaf.slots);
+  Leaf* const left = make_leaf({&leaf, 0, at}, {});
+  Leaf* const right = make_leaf({&leaf, at, leaf.slots}, {});
+  // Only the shorter part is hashed again. The rest is the difference.
+  const bool sums_left = at < leaf.slots - at;
+  Leaf& summed = sums_left ? *left : *right;
+  Leaf& other = sums_left ? *right : *left;
+  summed.set_content(summed.sum_up(0, summed.slots));
+  Summary rest = leaf.content();
+  const bool is_updated = update(order_, rest, sums_left ? 0 : at, summed.content(), {});
+  other.set_content(is_updated ? rest : other.sum_up(0, other.slots));
   unlink(&leaf);
   return {2, {{{{}, left}, {between(*left, *right), right}}}};
 }
 
 // ---- the path above it ----
+
+// `parent` with another child `i`.
+[[gnu::always_inline]] inline const Node* Editor::repoint(const Inner& parent, size_t i,
+                                                          const Summary& before,
+                                                          const Node& child) {
+  auto* node = const_cast<Inner*>(&parent);
+  if (parent.birth != draft_.birth_) {
+    node = make_node<Inner>(parent.block_bytes, parent.level, parent.slots);
+    std::memcpy(node->body(), parent.body(), parent.block_bytes - sizeof(Node));
+    unlink(&parent);
+  }
+  const uint64_t start = order_ == Order::kPosition ? parent.start_of(i) : 0;
+  Summary content = parent.content();
+  const bool is_updated = update(order_, content, start, before, child.summary());
+  node->set_child(i, child);
+  node->set_content(is_updated ? content : node->sum_up());
+  return node;
+}
+
+// `parent` with two children in the place of child `i`. Unlike rebuild(), it reads no other child.
+const Node* Editor::widen(const Inner& parent, size_t i, const Summary& before,
+                          const Parts& parts) {
+  const size_t slots = parent.slots;
+  Inner* const node = make_node<Inner>(Inner::size_for(order_, slots + 1), parent.level, slots + 1);
+  const auto copy_around = [&]<class T>(const T* from, const T* to) {
+    std::copy(from, from + i + 1, const_cast<T*>(to));
+    std::copy(from + i + 1, from + slots, const_cast<T*>(to) + i + 2);
+  };
+  const auto& [left, right] = parts.child;
+  if (node->is_keyed()) {
+    copy_around(parent.heads(), node->heads());
+    copy_around(parent.rests(), node->rests());
+    node->set_separator(i + 1, right.separator);
+  }
+  copy_around(parent.children(), node->children());
+  copy_around(parent.counts(), node->counts());
+  node->set_child(i, *left.node);
+  node->set_child(i + 1, *right.node);
+
+  Summary now = joined(order_, left.node->summary(), right.node->summary());
+  if (const Long* const apart = right.separator.long_block()) now.memory += apart->size();
+  Summary content = parent.content();
+  const bool is_updated = update(order_, content, parent.start_of(i), before, now);
+  node->set_content(is_updated ? content : node->sum_up());
+  unlink(&parent);
+  return node;
+}
 
 void Editor::replace_leaf(const Path& path, Parts parts, Change change) {
   Summary before = path.node[0]->summary();
@@ -270,28 +355,14 @@ void Editor::replace_leaf(const Path& path, Parts parts, Change change) {
     const Node*& first = parts.child[0].node;
     if (parts.size == 1 && !(change == Change::kShrank && can_join(parent, i, *first))) {
       first = repoint(parent, i, of_child, *first);
+    } else if (parts.size == 2 && parent.slots < shape_.children) {
+      first = widen(parent, i, of_child, parts);
+      parts.size = 1;
     } else {
       parts = rebuild(parent, i, parts, change);
     }
   }
   set_root(parts.size == 2 ? make_inner(parts.child) : parts.child[0].node);
-}
-
-// `parent` with another child `i`.
-const Node* Editor::repoint(const Inner& parent, size_t i, const Summary& before,
-                            const Node& child) {
-  auto* node = const_cast<Inner*>(&parent);
-  if (parent.birth != draft_.birth_) {
-    node = make_node<Inner>(parent.block_bytes, parent.level, parent.slots);
-    std::memcpy(node->body(), parent.body(), parent.block_bytes - sizeof(Node));
-    unlink(&parent);
-  }
-  const uint64_t start = order_ == Order::kPosition ? parent.start_of(i) : 0;
-  const std::optional<Summary> content =
-      changed(order_, parent.content(), start, before, child.summary());
-  node->set_child(i, child);
-  node->set_content(content ? *content : node->sum_up());
-  return node;
 }
 
 // `parent` with `parts` in the place of child `i`.
@@ -342,7 +413,7 @@ const Node* Editor::cut(const Node& node, uint64_t first, uint64_t last) {
   if (node.level == 0) {
     const Leaf& old = node.leaf();
     for (size_t i = first; i < last; ++i) unlink(old.long_block(i));
-    Leaf* const leaf = make_leaf({{&old, 0, first}, {&old, last, old.slots}});
+    Leaf* const leaf = make_leaf({&old, 0, first}, {&old, last, old.slots});
     leaf->set_content(leaf->sum_up(0, leaf->slots));
     return leaf;
   }
@@ -402,7 +473,7 @@ void Editor::join(Children& children, size_t left) {
   const Node& a = *pair[0].node;
   const Node& b = *pair[1].node;
   if (a.level == 0) {
-    Leaf* const leaf = make_leaf({{&a.leaf(), 0, a.slots}, {&b.leaf(), 0, b.slots}});
+    Leaf* const leaf = make_leaf({&a.leaf(), 0, a.slots}, {&b.leaf(), 0, b.slots});
     leaf->set_content(joined(order_, a.content(), b.content()));
     unlink(pair[1].separator.long_block());
     pair[0].node = leaf;

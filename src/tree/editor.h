@@ -13,7 +13,6 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
-#include <initializer_list>
 #include <span>
 
 #include "tree/draft.h"
@@ -59,14 +58,11 @@ class Editor {
     std::array<Child, Shape::kChildrenMax + 1> child;
   };
   struct Run {
-    const Leaf* leaf;
-    size_t first;
-    size_t last;
+    const Leaf* leaf = nullptr;
+    size_t first = 0;
+    size_t last = 0;
   };
-  // Space for a leaf of new elements, which is only copied from.
-  struct alignas(Node) Scratch {
-    std::array<char, Shape::kLeafBytesMax> bytes;
-  };
+  class LeafWriter;
 
   template <class T>
   T* make(void* memory, size_t level) const;
@@ -74,9 +70,9 @@ class Editor {
   T* make_node(size_t bytes, size_t level, size_t slots);
   const Long* make_long(std::string_view key, std::string_view value);
   size_t bytes_in_leaf(const Element& element) const;
-  const Leaf& encode(std::span<const Element> elements, Scratch& scratch);
-  Leaf* make_leaf(std::initializer_list<Run> runs);
-  const Leaf* copy_of(const Leaf& leaf, size_t first, size_t last);
+  Leaf* make_leaf(const Run& before, std::span<const Element> added, const Run& after,
+                  Summary& of_added);
+  Leaf* make_leaf(const Run& before, const Run& after);
   const Inner* make_inner(std::span<const Child> children);
   Separator between(const Leaf& left, const Leaf& right);
 
@@ -84,6 +80,7 @@ class Editor {
   Parts split(const Leaf& leaf, Change change);
   void replace_leaf(const Path& path, Parts parts, Change change);
   const Node* repoint(const Inner& parent, size_t i, const Summary& before, const Node& child);
+  const Node* widen(const Inner& parent, size_t i, const Summary& before, const Parts& parts);
   Parts rebuild(const Inner& parent, size_t i, const Parts& parts, Change change);
   Parts build(Children& children, Change change);
   void set_root(const Node* root);

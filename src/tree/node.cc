@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -11,17 +12,9 @@
 namespace ram::tree {
 namespace {
 
-// These three are part of the state's format.
+// These two are part of the state's format.
 constexpr uint64_t kPrefixSeed = 0x7261'6d66'6965'6c64;
 constexpr uint64_t kElementSeed = 0x7261'6d65'6c65'6d74;
-constexpr uint64_t kListBase = 0x9e37'79b9'7f4a'7c15;  // odd, and so it has an inverse
-
-constexpr uint64_t kListBaseInverse = [] {
-  uint64_t inverse = kListBase;  // right in three bits; each step of Newton's doubles them
-  for (int step = 0; step < 5; ++step) inverse *= 2 - kListBase * inverse;
-  return inverse;
-}();
-static_assert(kListBase * kListBaseInverse == 1);
 
 // kListBase to the power of each value of each byte of an exponent.
 constexpr auto kPowers = [] {
@@ -35,43 +28,73 @@ constexpr auto kPowers = [] {
   return powers;
 }();
 
-// What the hash of an element at `position` is multiplied by.
-uint64_t weight(Order order, uint64_t position) {
-  if (order != Order::kPosition) return 1;
-  return kPowers[0][position & 0xff] * kPowers[1][(position >> 8) & 0xff] *
-         kPowers[2][(position >> 16) & 0xff] * kPowers[3][(position >> 24) & 0xff];
-}
-
 uint64_t big_endian(std::string_view bytes) {
   uint64_t word = 0;
   if (!bytes.empty()) std::memcpy(&word, bytes.data(), std::min(bytes.size(), sizeof word));
   return __builtin_bswap64(word);
 }
 
-// A search reads these lines in an order that the processor cannot guess.
-void prefetch(const Node* node) {
-  constexpr size_t kLineBytes = 64;
-  constexpr size_t kLines = 12;
-  const auto* const at = reinterpret_cast<const char*>(node);
-  for (size_t line = 0; line < kLines; ++line) __builtin_prefetch(at + line * kLineBytes);
-}
-
 // The first of [0, count) for which `is_before` is false, without branches that go by chance.
 template <class IsBefore>
-size_t partition_point(size_t count, IsBefore is_before) {
-  size_t first = 0;
-  for (; count > 1; count -= count / 2) first += is_before(first + count / 2 - 1) ? count / 2 : 0;
-  return first + (count == 1 && is_before(first) ? 1 : 0);
+[[gnu::always_inline]] inline size_t partition_point(size_t count, IsBefore is_before) {
+  if (count == 0) return 0;
+  // The first step leaves a power of two, which the others halve.
+  size_t step = std::bit_floor(count);
+  size_t first = is_before(step - 1) ? count - step + 1 : 0;
+  for (step /= 2; step > 0; step /= 2) first = is_before(first + step - 1) ? first + step : first;
+  return first;
 }
 
-size_t child_for(const Inner& node, const Separator& probe, const Bound& bound) {
-  const uint64_t* const heads = node.heads() + 1;
-  const size_t count = node.slots - size_t{1};
-  const size_t low = partition_point(count, [&](size_t i) { return heads[i] < probe.head; });
-  if (low == count || heads[low] != probe.head) return low;
-  return low + partition_point(count - low, [&](size_t i) {
+// Among the children from `low` on, whose separators begin with one that has the head of `bound`.
+[[gnu::noinline]] size_t child_among_equal_heads(const Inner& node, size_t low,
+                                                 const Bound& bound) {
+  const Separator probe = Separator::of(node.ordered_by(), bound);
+  return low + partition_point(node.slots - 1 - low, [&](size_t i) {
            return !node.separator(low + i + 1).is_above(probe, bound);
          });
+}
+
+// `head`: that of the separator of `bound`.
+[[gnu::always_inline]] inline size_t search_inner(const Inner& node, uint64_t head,
+                                                  const Bound& bound) {
+  const uint64_t* const heads = node.heads() + 1;
+  const size_t count = node.slots - size_t{1};
+  const size_t low = partition_point(count, [&](size_t i) { return heads[i] < head; });
+  return low == count || heads[low] != head ? low : child_among_equal_heads(node, low, bound);
+}
+
+uint64_t head_of(Order order, const Bound& bound) {
+  return order == Order::kBytes ? big_endian(bound.key) : bound.prefix;
+}
+
+template <class Prefix>
+size_t first_with_prefix(const Leaf& leaf, uint64_t prefix) {
+  const char* const all = leaf.body();
+  return partition_point(leaf.slots,
+                         [&](size_t i) { return load<Prefix>(all + sizeof(Prefix) * i) < prefix; });
+}
+
+// Sets `index` to the first element that is not before `bound`. True: it is at exactly that bound.
+bool search_leaf(const Leaf& leaf, const Bound& bound, uint32_t& index) {
+  size_t low = 0;
+  if (leaf.ordered_by() == Order::kHashed) low = first_with_prefix<uint32_t>(leaf, bound.prefix);
+  if (leaf.ordered_by() == Order::kScored) low = first_with_prefix<uint64_t>(leaf, bound.prefix);
+  if (leaf.ordered_by() == Order::kBytes && bound.prefix > 0) low = leaf.slots;
+  const Leaf::Reader elements(leaf);
+  const auto has_prefix = [&](size_t i) {
+    return i < leaf.slots && elements.prefix(i) == bound.prefix;
+  };
+  index = static_cast<uint32_t>(low);
+  if (!has_prefix(low)) return false;
+  if (!has_prefix(low + 1)) {
+    const int comparison = elements[low].key.compare(bound.key);
+    if (comparison < 0) ++index;
+    return comparison == 0;
+  }
+  index += static_cast<uint32_t>(partition_point(leaf.slots - low, [&](size_t i) {
+    return has_prefix(low + i) && elements[low + i].key < bound.key;
+  }));
+  return has_prefix(index) && leaf.element(index).key == bound.key;
 }
 
 // The child that has `position`, which becomes the position in it. From the nearer end.
@@ -100,25 +123,16 @@ uint64_t hash_of_strings(std::string_view key, std::string_view value) {
   return XXH3_64bits_withSeed(value.data(), value.size(), of_key);
 }
 
-Summary joined(Order order, const Summary& left, const Summary& right) {
-  return {left.count + right.count, left.digest + weight(order, left.count) * right.digest,
-          left.bytes + right.bytes, left.memory + right.memory};
+uint64_t list_weight(uint64_t position) {
+  return kPowers[0][position & 0xff] * kPowers[1][(position >> 8) & 0xff] *
+         kPowers[2][(position >> 16) & 0xff] * kPowers[3][(position >> 24) & 0xff];
 }
 
-std::optional<Summary> changed(Order order, const Summary& whole, uint64_t start,
-                               const Summary& part, const Summary& now) {
-  Summary result{whole.count + now.count - part.count, 0, whole.bytes + now.bytes - part.bytes,
-                 whole.memory + now.memory - part.memory};
-  if (order != Order::kPosition || part.count == now.count || start + part.count == whole.count) {
-    result.digest = whole.digest + weight(order, start) * (now.digest - part.digest);
-  } else if (start == 0 && now.count == part.count + 1) {
-    result.digest = now.digest + kListBase * (whole.digest - part.digest);
-  } else if (start == 0 && now.count + 1 == part.count) {
-    result.digest = now.digest + kListBaseInverse * (whole.digest - part.digest);
-  } else {
-    return std::nullopt;
-  }
-  return result;
+Summary summary_of(const Element& element, const Long* apart) {
+  const uint64_t hash =
+      apart == nullptr ? hash_of_strings(element.key, element.value) : apart->hash;
+  return {1, mix64(mix64(hash ^ element.prefix) + (element.flag ? 1 : 0)),
+          element.key.size() + element.value.size(), apart == nullptr ? 0 : apart->size()};
 }
 
 size_t Block::size() const {
@@ -144,54 +158,23 @@ void list_children(const Block& block, std::vector<const Block*>& children) {
 }
 
 Element Leaf::element(size_t i) const {
-  const uint16_t slot = slot_array()[i];
-  const size_t begin = offset(i);
-  const std::string_view raw(data() + begin, (slot & kOffsetMask) - begin);
-  Element element{.prefix = prefix(i), .flag = (slot & kFlag) != 0};
-  if ((slot & kIsLong) != 0) {
-    const Long& apart = *load<const Long*>(raw.data());
-    element.key = apart.key();
-    element.value = apart.value();
-  } else if ((slot & kHasValue) != 0) {
-    const size_t key_bytes = static_cast<uint8_t>(raw[0]);
-    element.key = {raw.data() + 1, key_bytes};
-    element.value = {raw.data() + 1 + key_bytes, raw.size() - 1 - key_bytes};
-  } else if (ordered_by() == Order::kPosition) {
-    element.value = raw;
-  } else {
-    element.key = raw;
-  }
-  return element;
-}
-
-size_t Leaf::lower_bound(const Bound& bound) const {
-  const size_t low = partition_point(slots, [&](size_t i) { return prefix(i) < bound.prefix; });
-  if (low == slots || prefix(low) != bound.prefix) return low;
-  const bool is_alone = low + 1 == slots || prefix(low + 1) != bound.prefix;
-  return low + partition_point(is_alone ? 1 : slots - low, [&](size_t i) {
-           return prefix(low + i) == bound.prefix && element(low + i).key < bound.key;
-         });
+  return Reader(*this)[i];
 }
 
 Summary Leaf::sum_up(size_t first, size_t last) const {
+  const Reader elements(*this);
   Summary sum;
   for (size_t i = first; i < last; ++i) {
-    const Element one = element(i);
-    const Long* const apart = long_block(i);
-    const uint64_t hash = apart == nullptr ? hash_of_strings(one.key, one.value) : apart->hash;
-    sum = joined(ordered_by(), sum,
-                 {1, mix64(mix64(hash ^ one.prefix) + (one.flag ? 1 : 0)),
-                  one.key.size() + one.value.size(), apart == nullptr ? 0 : apart->size()});
+    sum = joined(ordered_by(), sum, summary_of(elements[i], long_block(i)));
   }
   return sum;
 }
 
 Separator Separator::of(Order order, const Bound& bound) {
   const uint64_t length = std::min(bound.key.size(), inline_bytes_max(order) + 1);
-  const bool has_prefix = order != Order::kBytes;
-  const std::string_view tail = bound.key.substr(has_prefix ? 0 : std::min<size_t>(length, 8));
-  return {has_prefix ? bound.prefix : big_endian(bound.key),
-          (big_endian(tail) & ~uint64_t{0xff}) | length};
+  const size_t in_head = order == Order::kBytes ? std::min<size_t>(length, 8) : 0;
+  const std::string_view tail = bound.key.substr(in_head);
+  return {head_of(order, bound), (big_endian(tail) & ~uint64_t{0xff}) | length};
 }
 
 Summary Inner::sum_up() const {
@@ -206,18 +189,20 @@ Summary Inner::sum_up() const {
 bool descend(const Node& root, const Bound& bound, Path& path) {
   path.top = root.level;
   const Node* node = &root;
-  const Separator probe = path.top == 0 ? Separator{} : Separator::of(root.ordered_by(), bound);
+  const uint64_t head = head_of(root.ordered_by(), bound);
   for (size_t level = path.top; level > 0; --level) {
-    const size_t i = child_for(node->inner(), probe, bound);
+    const size_t i = search_inner(node->inner(), head, bound);
     path.node[level] = node;
     path.index[level] = static_cast<uint32_t>(i);
     node = node->inner().children()[i];
     prefetch(node);
   }
-  const size_t i = node->leaf().lower_bound(bound);
   path.node[0] = node;
-  path.index[0] = static_cast<uint32_t>(i);
-  return i < node->slots && node->leaf().element(i).bound() == bound;
+  return search_leaf(node->leaf(), bound, path.index[0]);
+}
+
+size_t child_for(const Inner& node, const Bound& bound) {
+  return search_inner(node, head_of(node.ordered_by(), bound), bound);
 }
 
 void descend(const Node& root, uint64_t position, Path& path) {
@@ -232,6 +217,25 @@ void descend(const Node& root, uint64_t position, Path& path) {
   }
   path.node[0] = node;
   path.index[0] = static_cast<uint32_t>(position);
+}
+
+void descend_to_edge(Path& path, size_t level, bool to_last) {
+  for (; level > 0; --level) {
+    const Node* const child = path.node[level]->inner().children()[path.index[level]];
+    path.node[level - 1] = child;
+    path.index[level - 1] = to_last ? child->slots - 1U : 0;
+  }
+}
+
+bool to_next_leaf(Path& path) {
+  size_t level = 1;
+  while (level <= path.top && path.index[level] + 1 == path.node[level]->slots) ++level;
+  if (level > path.top) return false;
+  ++path.index[level];
+  descend_to_edge(path, level, /*to_last=*/false);
+  const Inner& parent = path.node[1]->inner();
+  if (path.index[1] + 1 < parent.slots) prefetch(parent.children()[path.index[1] + 1]);
+  return true;
 }
 
 uint64_t position_of(const Path& path) {

@@ -1,4 +1,4 @@
-// The blocks of a tree. For this layer alone.
+// The blocks of a tree. For this layer alone, and for its templates.
 //
 //   leaf    Node | prefix * slots | slot:u16 * slots | elements, in order and without gaps
 //   inner   Node | head:u64 * slots | rest:u64 * slots | child:pointer * slots | count:u32 * slots
@@ -18,7 +18,6 @@
 #include <cstdint>
 #include <cstring>
 #include <numeric>
-#include <optional>
 #include <string_view>
 
 #include "tree/allocator.h"
@@ -38,11 +37,43 @@ struct Summary {
   friend bool operator==(const Summary&, const Summary&) = default;
 };
 
-Summary joined(Order order, const Summary& left, const Summary& right);
-// `whole`, after its `part` at position `start` has become `now`. Nothing: it has to be summed up
-// again, which happens only in the middle of a list.
-std::optional<Summary> changed(Order order, const Summary& whole, uint64_t start,
-                               const Summary& part, const Summary& now);
+// B, and B to the power of `position`. Part of the state's format.
+inline constexpr uint64_t kListBase = 0x9e37'79b9'7f4a'7c15;  // odd, and so it has an inverse
+uint64_t list_weight(uint64_t position);
+inline constexpr uint64_t kListBaseInverse = [] {
+  uint64_t inverse = kListBase;  // right in three bits; each step of Newton's doubles them
+  for (int step = 0; step < 5; ++step) inverse *= 2 - kListBase * inverse;
+  return inverse;
+}();
+static_assert(kListBase * kListBaseInverse == 1);
+
+inline Summary joined(Order order, const Summary& left, const Summary& right) {
+  const uint64_t weight = order == Order::kPosition && left.count > 0 ? list_weight(left.count) : 1;
+  return {left.count + right.count, left.digest + weight * right.digest, left.bytes + right.bytes,
+          left.memory + right.memory};
+}
+
+// Updates `whole` after its `part` at position `start` has become `now`. False: it has to be summed
+// up again, which happens only in the middle of a list.
+[[gnu::always_inline]] inline bool update(Order order, Summary& whole, uint64_t start,
+                                          const Summary& part, const Summary& now) {
+  if (order != Order::kPosition) {
+    whole.digest += now.digest - part.digest;
+  } else if (part.count == now.count || start + part.count == whole.count) {
+    whole.digest += list_weight(start) * (now.digest - part.digest);
+  } else if (start == 0 && now.count == part.count + 1) {
+    whole.digest = now.digest + kListBase * (whole.digest - part.digest);
+  } else if (start == 0 && now.count + 1 == part.count) {
+    whole.digest = now.digest + kListBaseInverse * (whole.digest - part.digest);
+  } else {
+    return false;
+  }
+  whole.count += now.count - part.count;
+  whole.bytes += now.bytes - part.bytes;
+  whole.memory += now.memory - part.memory;
+  return true;
+}
+
 // Part of the state's format, like the digests that are made of it.
 uint64_t hash_of_strings(std::string_view key, std::string_view value);
 
@@ -65,6 +96,9 @@ struct Long : Block {
   uint32_t value_bytes;
   uint64_t hash;  // hash_of_strings()
 };
+
+// Of one element. `apart`: its block, if it is long.
+Summary summary_of(const Element& element, const Long* apart);
 
 struct Leaf;
 struct Inner;
@@ -116,17 +150,49 @@ struct Leaf : Node {
   }
   size_t used_bytes() const { return sizeof(Node) + bytes_of(0, slots); }
 
-  uint64_t prefix(size_t i) const {
-    if (ordered_by() == Order::kHashed) return load<uint32_t>(body() + 4 * i);
-    return ordered_by() == Order::kScored ? load<uint64_t>(body() + 8 * i) : 0;
-  }
   // Null: the element is in here.
   const Long* long_block(size_t i) const {
     return (slot_array()[i] & kIsLong) == 0 ? nullptr : load<const Long*>(data() + offset(i));
   }
+
+  // Has the addresses that reading an element needs, so that a loop computes them once.
+  class Reader {
+   public:
+    explicit Reader(const Leaf& leaf)
+        : order_(leaf.ordered_by()),
+          prefixes_(leaf.body()),
+          slots_(leaf.slot_array()),
+          data_(leaf.data()) {}
+
+    [[gnu::always_inline]] Element operator[](size_t i) const {
+      const uint16_t slot = slots_[i];
+      const size_t begin = i == 0 ? 0 : slots_[i - 1] & kOffsetMask;
+      const std::string_view raw(data_ + begin, (slot & kOffsetMask) - begin);
+      const bool flag = (slot & kFlag) != 0;
+      if ((slot & kIsLong) != 0) [[unlikely]] {
+        const Long& apart = *load<const Long*>(raw.data());
+        return {prefix(i), apart.key(), apart.value(), flag};
+      }
+      if ((slot & kHasValue) != 0) {
+        const size_t key_bytes = static_cast<uint8_t>(raw[0]);
+        const char* const key = raw.data() + 1;
+        return {prefix(i), {key, key_bytes}, {key + key_bytes, raw.size() - 1 - key_bytes}, flag};
+      }
+      if (order_ == Order::kPosition) return {0, {}, raw, flag};
+      return {prefix(i), raw, {}, flag};
+    }
+    uint64_t prefix(size_t i) const {
+      if (order_ == Order::kHashed) return load<uint32_t>(prefixes_ + 4 * i);
+      return order_ == Order::kScored ? load<uint64_t>(prefixes_ + 8 * i) : 0;
+    }
+
+   private:
+    Order order_;
+    const char* prefixes_;
+    const uint16_t* slots_;
+    const char* data_;
+  };
   Element element(size_t i) const;
-  // The first element that is not before `bound`.
-  size_t lower_bound(const Bound& bound) const;
   // Reads the elements, but not the bytes of long ones.
   Summary sum_up(size_t first, size_t last) const;
 };
@@ -202,6 +268,21 @@ inline const Inner& Node::inner() const {
 bool descend(const Node& root, const Bound& bound, Path& path);
 // Requires: position <= root.count.
 void descend(const Node& root, uint64_t position, Path& path);
+// To the first element of the next leaf. False: there is none, and the path is unchanged.
+bool to_next_leaf(Path& path);
+// Sets the levels of `path` below `level` to the first or the last element under its child there.
+void descend_to_edge(Path& path, size_t level, bool to_last);
+// The child of a keyed node in which `bound` belongs.
+size_t child_for(const Inner& node, const Bound& bound);
+// Asks for the first lines of a node, which a search reads in an order that the processor cannot
+// guess.
+[[gnu::always_inline]] inline void prefetch(const Node* node) {
+  constexpr size_t kLineBytes = 64;
+  constexpr size_t kLines = 12;
+  const auto* const at = reinterpret_cast<const char*>(node);
+#pragma GCC unroll 12
+  for (size_t line = 0; line < kLines; ++line) __builtin_prefetch(at + line * kLineBytes);
+}
 uint64_t position_of(const Path& path);
 inline Element element_at(const Path& path) {
   return path.node[0]->leaf().element(path.index[0]);

@@ -163,20 +163,24 @@ TEST_P(TreeModel, AgreesWithAVectorAndFreesWhatItReplaces) {
   for (int transaction = 0; transaction < 160; ++transaction) {
     SCOPED_TRACE(transaction);
     const Rows before = rows_;
-    kept_.emplace_back(version, before);
+    const Version base = version;
     Draft& draft = drafts.open(version);
     run_transaction(drafts, draft, /*grows=*/transaction % 80 < 60);
     if (random_.one_in(5)) {
       rows_ = before;
     } else {
-      version = allocator.commit(draft);
+      version = allocator.commit(draft, /*publishes=*/false);
     }
+    expect_same(base, before);
     drafts.clear();
     for (const auto& [old, rows] : kept_) expect_same(old, rows);
     ASSERT_FALSE(HasFailure());
+    if (random_.one_in(2)) continue;  // the record has another transaction
+    allocator.expose();
     kept_.clear();
     allocator.end_reads();
     ASSERT_EQ(allocator.bytes(), version.memory_bytes());
+    kept_.emplace_back(version, rows_);
   }
   expect_same(version, rows_);
 }

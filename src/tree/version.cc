@@ -1,29 +1,11 @@
 #include "tree/version.h"
 
 #include "base/check.h"
+#include "tree/lookup.h"
 #include "tree/node.h"
 
 namespace ram::tree {
 namespace {
-
-// Sets the levels of `path` below `level` to the first or the last element under its child there.
-void descend_to_edge(Path& path, size_t level, bool to_last) {
-  for (; level > 0; --level) {
-    const Node* const child = path.node[level]->inner().children()[path.index[level]];
-    path.node[level - 1] = child;
-    path.index[level - 1] = to_last ? child->slots - 1U : 0;
-  }
-}
-
-// Requires: there is an element after the path's leaf.
-void to_next_leaf(Path& path) {
-  size_t level = 1;
-  while (path.index[level] + 1 == path.node[level]->slots) ++level;
-  ++path.index[level];
-  descend_to_edge(path, level, /*to_last=*/false);
-  const Inner& parent = path.node[1]->inner();
-  if (path.index[1] + 1 < parent.slots) __builtin_prefetch(parent.children()[path.index[1] + 1]);
-}
 
 void check_node(const Node& node, Order order) {
   RAM_CHECK(node.ordered_by() == order);
@@ -82,15 +64,19 @@ uint64_t Version::memory_bytes() const {
   return (root == nullptr ? 0 : root->memory) + (index == nullptr ? 0 : index->memory);
 }
 
+Lookup::Lookup(const Version& version, std::string_view key) {
+  RAM_CHECK(version.order != Order::kPosition);
+  const bool is_scored = version.order == Order::kScored;
+  root_ = is_scored ? version.index : version.root;
+  bound_ = bound_of(is_scored ? Order::kHashed : version.order, key);
+  has_key_ = root_ != nullptr && descend(*root_, bound_, path_);
+  if (!has_key_) return;
+  const Element element = Leaf::Reader(path_.node[0]->leaf())[path_.index[0]];
+  found_ = is_scored ? version.member_of(element) : element;
+}
+
 std::optional<Element> Version::find(std::string_view key) const {
-  RAM_CHECK(order != Order::kPosition);
-  if (order == Order::kScored) {
-    const std::optional<Element> indexed = member_index().find(key);
-    return indexed ? member_of(*indexed) : std::nullopt;
-  }
-  Path path;
-  if (root == nullptr || !descend(*root, bound_of(order, key), path)) return std::nullopt;
-  return element_at(path);
+  return Lookup(*this, key).found();
 }
 
 std::optional<Element> Version::member_of(const Element& indexed) const {

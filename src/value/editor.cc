@@ -1,42 +1,36 @@
 #include "value/editor.h"
 
 #include <algorithm>
+#include <array>
 #include <cstring>
 #include <optional>
 #include <vector>
 
 #include "base/check.h"
 #include "tree/draft.h"
+#include "tree/lookup.h"
 #include "value/inline_collection.h"
 #include "value/kind.h"
+#include "value/tree_element.h"
 #include "value/views.h"
 
 namespace ram::value {
 namespace {
 
-// Where an element of an inline collection is.
-struct InlineSpot {
-  size_t begin;
-  size_t end;
-  Element element;
-};
-
-template <class Matches>
-std::optional<InlineSpot> find_inline(InlineReader reader, Matches matches) {
-  while (reader.more()) {
-    const size_t begin = reader.offset();
-    const Element element = reader.next();
-    if (matches(element)) return InlineSpot{begin, reader.offset(), element};
-  }
-  return std::nullopt;
-}
-
-std::optional<InlineSpot> find_key(const InlineReader& reader, std::string_view key) {
-  return find_inline(reader, [key](const Element& element) { return element.key == key; });
+// The offset at which `element` belongs in a collection that is ordered by score or by key.
+size_t sorted_offset(InlineReader reader, const Element& element) {
+  size_t offset = reader.offset();
+  while (reader.more() && !is_before(element, reader.next())) offset = reader.offset();
+  return offset;
 }
 
 // The offsets of `count` elements from the rank `first` on.
-InlineSpot inline_range(InlineReader reader, uint64_t first, uint64_t count) {
+InlineSpot inline_range(Kind kind, std::string_view stored, uint64_t first, uint64_t count) {
+  InlineReader reader(kind, stored);
+  if (first == reader.count()) {
+    const size_t end = std::max(stored.size(), kInlineHeadBytes);
+    return {end, end, {}};
+  }
   reader.skip(first);
   const size_t begin = reader.offset();
   reader.skip(count);
@@ -58,10 +52,12 @@ std::vector<tree::Element> in_tree_order(Kind kind, std::string_view stored) {
   return elements;
 }
 
-// Returns whether the key is new.
-bool put_in_tree(tree::Draft& draft, Kind kind, const Element& element) {
-  if (kind == Kind::kSortedSet) return !draft.set_score(element.key, element.score);
-  return draft.put(element.key, has_key_and_value(kind) ? element.value : std::string_view());
+void put_in_tree(tree::Draft& draft, Kind kind, const tree::Lookup& key, const Element& element) {
+  if (kind == Kind::kSortedSet) {
+    draft.set_score(key, element.score);
+  } else {
+    draft.put(key, has_key_and_value(kind) ? element.value : std::string_view());
+  }
 }
 
 bool has_same_content(Kind kind, const Element& a, const Element& b) {
@@ -79,6 +75,10 @@ View Editor::view() const {
   return Views::of(cell_);
 }
 
+uint64_t Editor::size() const {
+  return cell_.is_tree() ? cell_.tree().count() : InlineReader(kind_, stored()).count();
+}
+
 void Editor::touch() {
   if (cell_.exists()) cell_.touch();
 }
@@ -86,26 +86,26 @@ void Editor::touch() {
 Editor::Put Editor::put(const Element& element) {
   RAM_CHECK(kind_ != Kind::kList);
   if (!cell_.is_tree()) return put_inline(element);
-  const std::optional<Element> old = view().find(element.key);
-  if (old && has_same_content(kind_, *old, element)) return Put::kUnchanged;
-  return put_in_tree(draft(), kind_, element) ? Put::kAdded : Put::kChanged;
+  const tree::Lookup key(cell_.tree(), element.key);
+  const std::optional<tree::Element>& old = key.found();
+  if (old && has_same_content(kind_, element_of(kind_, *old), element)) return Put::kUnchanged;
+  put_in_tree(draft(), kind_, key, element);
+  return old ? Put::kChanged : Put::kAdded;
 }
 
 Editor::Put Editor::put_inline(const Element& element) {
-  const std::optional<InlineSpot> old = find_key({kind_, stored()}, element.key);
+  const std::optional<InlineSpot> old = find_inline(kind_, stored(), element.key);
   if (old && has_same_content(kind_, old->element, element)) return Put::kUnchanged;
   if (!stays_inline(old ? old->end - old->begin : 0, element)) {
-    put_in_tree(draft(), kind_, element);
+    tree::Draft& converted = draft();
+    put_in_tree(converted, kind_, tree::Lookup(converted.version(), element.key), element);
   } else if (old && kind_ != Kind::kSortedSet) {
     splice(old->begin, old->end, 1, &element);
   } else {
     if (old) splice(old->begin, old->end, 1, nullptr);
-    std::optional<InlineSpot> next;
-    if (order_of(kind_) != tree::Order::kHashed) {
-      next = find_inline({kind_, stored()},
-                         [&element](const Element& other) { return is_before(element, other); });
-    }
-    const size_t at = next ? next->begin : std::max(stored().size(), kInlineHeadBytes);
+    const size_t at = order_of(kind_) == tree::Order::kHashed
+                          ? std::max(stored().size(), kInlineHeadBytes)
+                          : sorted_offset({kind_, stored()}, element);
     splice(at, at, 0, &element);
   }
   return old ? Put::kChanged : Put::kAdded;
@@ -113,8 +113,11 @@ Editor::Put Editor::put_inline(const Element& element) {
 
 bool Editor::erase(std::string_view key) {
   RAM_CHECK(kind_ != Kind::kList);
-  if (cell_.is_tree()) return cell_.tree().find(key) && draft().erase(key);
-  const std::optional<InlineSpot> old = find_key({kind_, stored()}, key);
+  if (cell_.is_tree()) {
+    const tree::Lookup lookup(cell_.tree(), key);
+    return lookup.found() && draft().erase(lookup);
+  }
+  const std::optional<InlineSpot> old = find_inline(kind_, stored(), key);
   if (old) splice(old->begin, old->end, 1, nullptr);
   return old.has_value();
 }
@@ -124,7 +127,7 @@ void Editor::insert_at(uint64_t rank, std::string_view value) {
   RAM_CHECK(rank <= size());
   const Element element{.value = value};
   if (!stays_inline(0, element)) return draft().insert(rank, value);
-  const size_t at = inline_range({kind_, stored()}, rank, 0).begin;
+  const size_t at = inline_range(kind_, stored(), rank, 0).begin;
   splice(at, at, 0, &element);
 }
 
@@ -133,7 +136,7 @@ void Editor::replace_at(uint64_t rank, std::string_view value) {
   RAM_CHECK(rank < size());
   if (!cell_.is_tree()) {
     const Element element{.value = value};
-    const InlineSpot old = inline_range({kind_, stored()}, rank, 1);
+    const InlineSpot old = inline_range(kind_, stored(), rank, 1);
     if (stays_inline(old.end - old.begin, element)) return splice(old.begin, old.end, 1, &element);
   }
   draft().replace(rank, value);
@@ -143,7 +146,7 @@ void Editor::erase_range(uint64_t first, uint64_t count) {
   RAM_CHECK(first <= size() && count <= size() - first);
   if (count == 0) return;
   if (cell_.is_tree()) return draft().cut(first, first + count);
-  const InlineSpot range = inline_range({kind_, stored()}, first, count);
+  const InlineSpot range = inline_range(kind_, stored(), first, count);
   splice(range.begin, range.end, count, nullptr);
 }
 
@@ -162,12 +165,14 @@ void Editor::splice(size_t begin, size_t end, uint64_t erased, const Element* ad
     text_ = &work_.new_text();
     cell_.exists() ? text_->assign(stored()) : text_->assign(kInlineHeadBytes, '\0');
   }
-  text_->erase(begin, end - begin);
-  if (added != nullptr) {
-    const auto size = std::ssize(*text_);
-    append_inline(*text_, kind_, *added);
-    std::rotate(text_->begin() + static_cast<ptrdiff_t>(begin), text_->begin() + size,
-                text_->end());
+  if (added == nullptr) {
+    text_->erase(begin, end - begin);
+  } else {
+    std::array<char, kInlineCollectionBytesMax> bytes;
+    const size_t size = inline_size(kind_, *added);
+    RAM_CHECK(size <= bytes.size());
+    write_inline(bytes.data(), kind_, *added);
+    text_->replace(begin, end - begin, bytes.data(), size);
   }
   std::memcpy(text_->data(), &count, sizeof count);
   cell_.change(kind_, *text_, work_);

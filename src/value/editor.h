@@ -45,7 +45,7 @@ class Editor {
   // The view and its elements are valid until the next edit. So copy an element before you give it
   // to an edit of the same collection.
   View view() const;
-  uint64_t size() const { return view().size(); }
+  uint64_t size() const;
 
   // ---- every kind but lists ----
 

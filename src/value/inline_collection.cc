@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <bit>
 #include <cmath>
+#include <cstring>
 #include <vector>
 
 #include "value/kind.h"
@@ -18,17 +19,19 @@ std::string_view first_string(Kind kind, const Element& element) {
   return kind == Kind::kList ? element.value : element.key;
 }
 
-}  // namespace
-
-Element InlineReader::next() {
-  Element element;
-  if (kind_ == Kind::kSortedSet) element.score = std::bit_cast<double>(reader_.u64());
-  const uint64_t flagged = reader_.varint();
-  if (flagged % 2 != 0) reader_.fail();
-  (kind_ == Kind::kList ? element.value : element.key) = reader_.raw(flagged / 2);
-  if (has_key_and_value(kind_)) element.value = reader_.bytes();
-  return element;
+// A varint of `head`, and `text`.
+char* write_string(char* to, uint64_t head, std::string_view text) {
+  for (; head >= 0x80; head >>= 7U) *to++ = static_cast<char>(head | 0x80U);
+  *to++ = static_cast<char>(head);
+  return to + text.copy(to, text.size());
 }
+
+// The keys of one collection often have the same length and beginning, and seldom the same end.
+bool is_same_key(std::string_view a, std::string_view b) {
+  return a.size() == b.size() && (a.empty() || (a.back() == b.back() && a == b));
+}
+
+}  // namespace
 
 size_t inline_size(Kind kind, const Element& element) {
   const size_t first = first_string(kind, element).size();
@@ -38,15 +41,25 @@ size_t inline_size(Kind kind, const Element& element) {
   return size;
 }
 
-void append_inline(std::string& bytes, Kind kind, const Element& element) {
-  Writer writer(bytes);
-  // As in a tree, -0 becomes 0.
-  const double score = element.score == 0 ? 0.0 : element.score;
-  if (kind == Kind::kSortedSet) writer.u64(std::bit_cast<uint64_t>(score));
+void write_inline(char* to, Kind kind, const Element& element) {
+  if (kind == Kind::kSortedSet) {
+    // As in a tree, -0 becomes 0.
+    const double score = element.score == 0 ? 0.0 : element.score;
+    std::memcpy(to, &score, sizeof score);
+    to += sizeof score;
+  }
   const std::string_view first = first_string(kind, element);
-  writer.varint(2 * first.size());
-  writer.raw(first);
-  if (has_key_and_value(kind)) writer.bytes(element.value);
+  to = write_string(to, 2 * first.size(), first);
+  if (has_key_and_value(kind)) write_string(to, element.value.size(), element.value);
+}
+
+std::optional<InlineSpot> find_inline(Kind kind, std::string_view bytes, std::string_view key) {
+  for (InlineReader reader(kind, bytes); reader.more();) {
+    const size_t begin = reader.offset();
+    const Element element = reader.next();
+    if (is_same_key(element.key, key)) return InlineSpot{begin, reader.offset(), element};
+  }
+  return std::nullopt;
 }
 
 bool is_valid_inline(uint8_t type, std::string_view value) {

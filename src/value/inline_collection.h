@@ -11,9 +11,10 @@
 // Pure functions. The reader is total.
 #pragma once
 
+#include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <string>
+#include <optional>
 #include <string_view>
 
 #include "base/codec.h"
@@ -43,7 +44,15 @@ class InlineReader {
   bool more() const { return !reader_.rest().empty(); }
   // Of the next element in the bytes.
   size_t offset() const { return size_ == 0 ? kInlineHeadBytes : size_ - reader_.rest().size(); }
-  Element next();
+  [[gnu::always_inline]] Element next() {
+    double score = 0;
+    if (kind_ == Kind::kSortedSet) score = std::bit_cast<double>(reader_.u64());
+    const uint64_t flagged = reader_.varint();
+    if (flagged % 2 != 0) reader_.fail();
+    const std::string_view first = reader_.raw(flagged / 2);
+    if (kind_ == Kind::kList) return {.value = first};
+    return {first, has_key_and_value(kind_) ? reader_.bytes() : std::string_view(), score};
+  }
   void skip(uint64_t elements) {
     for (; elements > 0; --elements) next();
   }
@@ -57,7 +66,16 @@ class InlineReader {
 };
 
 size_t inline_size(Kind kind, const Element& element);
-void append_inline(std::string& bytes, Kind kind, const Element& element);
+// Writes inline_size() bytes.
+void write_inline(char* to, Kind kind, const Element& element);
+
+// An element, and the offsets [begin, end) of its bytes.
+struct InlineSpot {
+  size_t begin;
+  size_t end;
+  Element element;
+};
+std::optional<InlineSpot> find_inline(Kind kind, std::string_view bytes, std::string_view key);
 
 // Whether `a` has the lower rank. For kinds that are ordered by score or by key.
 inline bool is_before(const Element& a, const Element& b) {

@@ -6,12 +6,15 @@
 #include <vector>
 
 #include "base/check.h"
+#include "tree/lookup.h"
 #include "tree/version.h"
+#include "tree/walk.h"
 #include "value/cell.h"
 #include "value/inline_collection.h"
 #include "value/kind.h"
 #include "value/paged_string.h"
 #include "value/string_copies.h"
+#include "value/tree_element.h"
 
 namespace ram::value {
 
@@ -48,12 +51,6 @@ tree::Version Views::tree_of(const View& view) {
 }
 
 namespace {
-
-Element element_of(Kind kind, const tree::Element& element) {
-  return {.key = element.key,
-          .value = element.value,
-          .score = kind == Kind::kSortedSet ? element.score() : 0};
-}
 
 // Only the latest copies are searched, so that a scan of many strings stays linear.
 [[gnu::noinline]] std::string_view copy_of(const View& view, const tree::Version& pages,
@@ -154,13 +151,13 @@ Element View::at(uint64_t rank) const {
 std::optional<Element> View::find(std::string_view key) const {
   RAM_CHECK(!exists_ || (kind_ != Kind::kString && kind_ != Kind::kList));
   if (is_tree_) {
-    const std::optional<tree::Element> found = Views::tree_of(*this).find(key);
-    return found ? std::optional(value::element_of(kind_, *found)) : std::nullopt;
+    const tree::Lookup lookup(Views::tree_of(*this), key);
+    if (!lookup.found()) return std::nullopt;
+    return value::element_of(kind_, *lookup.found());
   }
-  for (InlineReader reader(kind_, stored_); reader.more();) {
-    if (const Element element = reader.next(); element.key == key) return element;
-  }
-  return std::nullopt;
+  const std::optional<value::InlineSpot> found = value::find_inline(kind_, stored_, key);
+  if (!found) return std::nullopt;
+  return found->element;
 }
 
 std::optional<uint64_t> View::rank_of(std::string_view key) const {
@@ -202,10 +199,12 @@ void View::visit(uint64_t first, Direction direction, void* each, Call with) con
   if (first >= size()) return;
   const bool is_forward = direction == Direction::kForward;
   if (is_tree_) {
+    const auto pass_on = [kind = kind_, each, with](const tree::Element& element) {
+      return with(each, value::element_of(kind, element));
+    };
+    if (is_forward) return tree::walk_forward(Views::tree_of(*this), first, pass_on);
     tree::Cursor cursor = Views::tree_of(*this).cursor_at(first);
-    while (cursor.valid() && with(each, value::element_of(kind_, cursor.element()))) {
-      is_forward ? cursor.next() : cursor.previous();
-    }
+    while (cursor.valid() && pass_on(cursor.element())) cursor.previous();
     return;
   }
   InlineReader reader(kind_, stored_);

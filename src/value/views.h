@@ -42,9 +42,10 @@ class Views {
   // kept. A tree is valid only while the caller has a Moment from before it committed the capture.
   static std::optional<View> of_capture(int64_t type, std::string_view value);
 
- private:
-  friend class ram::View;
+  static bool is_tree(const View& view) { return view.is_tree_; }
+  // Each requires that form.
   static tree::Version tree_of(const View& view);
+  static std::string_view inline_bytes(const View& view) { return view.stored_; }
 };
 
 }  // namespace ram::value

@@ -26,6 +26,9 @@ struct Work::Collections {
 
   explicit Collections(tree::Allocator* allocator)
       : drafts(allocator != nullptr ? *allocator : heap) {}
+  [[gnu::noinline]] static std::unique_ptr<Collections> make(tree::Allocator* allocator) {
+    return std::make_unique<Collections>(allocator);
+  }
 
   tree::HeapAllocator heap;
   tree::Drafts drafts;
@@ -49,8 +52,10 @@ struct Work::Collections {
 Work::Work(tree::Allocator* allocator) : allocator_(allocator) {}
 Work::~Work() = default;
 
-Work::Collections& Work::collections() {
-  if (collections_ == nullptr) collections_ = std::make_unique<Collections>(allocator_);
+[[gnu::always_inline]] inline Work::Collections& Work::collections() {
+  if (collections_ == nullptr) [[unlikely]] {
+    collections_ = Collections::make(allocator_);
+  }
   is_in_use_ = true;
   return *collections_;
 }
@@ -70,9 +75,10 @@ std::string& Work::new_text() {
 
 void Work::reset_texts() {
   if (texts_.size() > kTextsKept) texts_.clear();
-  for (size_t i = 0; i < std::min(texts_used_, texts_.size()); ++i) {
-    if (texts_[i].capacity() > kTextBytesKept) texts_[i] = {};
-    texts_[i].clear();
+  for (std::string& text : texts_) {
+    if (texts_used_-- == 0) break;
+    if (text.capacity() > kTextBytesKept) std::string().swap(text);
+    text.clear();
   }
   texts_used_ = 0;
 }
@@ -83,7 +89,7 @@ void Work::supersede(std::string& text) {
 
 void Work::recycle_texts() {
   Collections& all = *collections_;
-  all.free_texts.insert(all.free_texts.end(), all.superseded.begin(), all.superseded.end());
+  for (std::string* const text : all.superseded) all.free_texts.push_back(text);
   all.superseded.clear();
   all.superseded_at_save = 0;
 }
@@ -167,6 +173,7 @@ const tree::Version& Work::keep(const tree::Version& tree) {
 
 void Work::capture(const Cell& cell, size_t answer_end) {
   if (!keeps_trees) return;
+  if (allocator_ != nullptr) allocator_->expose();  // the tree may be of this record
   collections().captures.push_back(
       {answer_end, cell.draft() != nullptr ? cell.draft()->capture() : cell.tree()});
 }

@@ -53,8 +53,8 @@ static std::vector<OldBytes> overwritten_by(const tree::Draft& draft) {
 
 // The versions of one key, numbered from 0.
 //
-// The store frees the blocks of a version only after the next one is published, and the loop thread
-// takes the lock before that. So `newest_` is valid while the lock is held.
+// The store frees the blocks of a version only after the transaction that replaces it has ended,
+// and the loop thread takes the lock before that. So `newest_` is valid while the lock is held.
 class PagedHistory::UndoLog {
  public:
   // Loop thread only, which is the only writer of `newest_`.

@@ -38,8 +38,8 @@ class CheckedAllocator final : public Allocator {
   }
   void retire(const Block& block) override { retired_.push_back(&block); }
 
-  // Commits as a store does: what was replaced stays until end_reads().
-  Version commit(Draft& draft) {
+  // Commits as a store does: what was replaced stays until end_reads(), if it was published.
+  Version commit(Draft& draft, bool publishes = true) {
     draft.commit([&](const Replaced& replaced) {
       std::vector<const Block*> stack{replaced.block};
       while (!stack.empty()) {
@@ -48,6 +48,7 @@ class CheckedAllocator final : public Allocator {
         if (replaced.with_children) list_children(*retired_.back(), stack);
       }
     });
+    if (publishes) expose();
     return draft.version();
   }
   void end_reads() {
