@@ -170,6 +170,12 @@ void NodeCore::Inside::on_install(const consensus::SnapshotToken& token, NodeId 
 }
 
 void NodeCore::Inside::on_reply(Sequence sequence, const value::Reply& reply) {
+  // Replies come when the record is in the store. Its messages go first, so that a subscriber
+  // cannot unsubscribe in between.
+  if (listeners_.has_messages()) {
+    gate_.publish_applied(node_.machine().applied());
+    listeners_.tell();
+  }
   reporter_.count_write();
   ephemeral_.losses().on_reply(reply.revision, own_.next_writers());
   own_.on_reply(sequence, reply);

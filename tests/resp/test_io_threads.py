@@ -218,9 +218,10 @@ class Commands(Threaded):
                          ["1", "1"])
         for number in range(ROUNDS):
             self.assertEqual(a.call("PUBLISH", "news", number), 2)
+            b.send("UNSUBSCRIBE", "news")  # must not overtake the message
             for client in (b, c):
                 self.assertEqual(client.reply(), [b"message", b"news", b"%d" % number])
-            b.call("UNSUBSCRIBE", "news")
+            b.reply()
             self.assertEqual(a.call("PUBSUB", "NUMSUB", "news"), [b"news", 1])
             b.call("SUBSCRIBE", "news")
         a.call("CLIENT", "KILL", "TYPE", "pubsub")

@@ -56,6 +56,7 @@ class Listeners final : public machine::ChangeSink {
   void end();
   // And is visible. `record` is still there.
   void tell();
+  bool has_messages() const { return !deeds_.empty(); }
   // So are all that were visible in this pass.
   void ring() { watches_.ring(); }
 
