@@ -117,7 +117,7 @@ class ReadGate {
   static size_t cell_of(uint64_t key_hash) { return (key_hash >> 40) % kCells; }
   static size_t cell_of_table(std::string_view name);
 
-  static constexpr size_t kStripes = 32;
+  static constexpr size_t kStripes = 128;  // more than a server has threads
   struct alignas(kLine) Stripe {
     std::atomic<uint64_t> count{0};
   };
