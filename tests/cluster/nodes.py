@@ -37,6 +37,10 @@ def wait_until(holds, what, patience=PATIENCE):
         time.sleep(0.02)
 
 
+def has_thread_sanitizer():
+    return b"__tsan_init" in pathlib.Path(BINARY).read_bytes()
+
+
 def free_ports(count):
     return [ports.take() for _ in range(count)]
 

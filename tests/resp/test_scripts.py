@@ -279,6 +279,7 @@ class Scripts(unittest.TestCase):
                   "return cjson.encode(t)", "0")
 
 
+@unittest.skipIf(support.nodes.has_thread_sanitizer(), "the sanitizer cannot run within the limits")
 class SmallProcess(unittest.TestCase):
     def test_deep_recursion_does_not_depend_on_the_stack_limit(self):
         nodes = self.enterContext(support.nodes.Nodes())

@@ -40,6 +40,8 @@ class ThreeNodes(unittest.TestCase):
     def test_pipelines_through_all_nodes_count_every_increment(self):
         count = 3_000
         errors = []
+        for node in self.all:  # a sanitizer makes the last commands wait for seconds
+            node.ask("CONFIG", "SET", "request-timeout", "60s")
 
         def add(node):
             try:
