@@ -87,10 +87,10 @@ bool Attempt::erase(std::string_view table, std::string_view key) {
 Result<BatchResult> Attempt::apply(Batch step) {
   if (edits_->attempt.wrong_kind) return attempt_met_collection();
   const BatchAccess::Expected expected = BatchAccess::expected_of(step, edits_->audience);
-  Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(step));
-  if (!transaction.ok()) return transaction.status();
+  HeadroomBuffer transaction;
+  if (Status taken = BatchAccess::take(step, transaction); !taken.ok()) return taken;
   value::Reply reply;
-  edits_->attempt.run(*std::move(transaction), reply);
+  edits_->attempt.run(std::move(transaction), reply);
   return BatchAccess::result_of(reply, expected);
 }
 
