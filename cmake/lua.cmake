@@ -34,6 +34,8 @@ ram_patch_lua(ldo.c "#include \"lzio.h\"" [[
   { ram::script::on_allocation_failure(L); (c)->status = LUA_ERRMEM; }]])
 ram_patch_lua(lstring.c "for (l1=l; l1>=step; l1-=step)" "h = ram::script::hash_string(str, l);")
 ram_patch_lua(lstring.c "h = h ^ ((h<<5)+(h>>2)+cast(unsigned char, str[l1-1]));" "")
+ram_patch_lua(lobject.c "lua_str2number(s, &endptr)" "ram::script::read_number(s, &endptr)")
+ram_patch_lua(lvm.c "lua_number2str(s, n);" "ram::script::write_number(n, 14, s);")
 ram_patch_lua(ltable.c "int oldasize = t->sizearray;"
                        "int oldasize = t->sizearray; bool in_time = true;")
 ram_patch_lua(ltable.c "if (!ttisnil(&t->array[i]))\n        setobjt2t" [[

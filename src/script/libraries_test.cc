@@ -2,15 +2,54 @@
 // patterns beside ours.
 #include <gtest/gtest.h>
 
+#include <bit>
+#include <cmath>
+#include <cstdio>
+#include <cstdlib>
 #include <lua.hpp>
 
 #include "base/random.h"
+#include "script/lua_hooks.h"
 #include "script/testing/test_support.h"
 
 namespace ram::script {
 namespace {
 
 class Libraries : public ScriptTest {};
+
+TEST(LuaNumbers, AreReadAsByStrtod) {
+  for (const char* const text :
+       {"", "0", "007", "-0", "-5", "+5", " 5", "5 ", "5x", "0x10", "1.5", "1e3", "999999999999999",
+        "9007199254740993", "18446744073709551617", "inf"}) {
+    char* end = nullptr;
+    char* expected_end = nullptr;
+    EXPECT_EQ(std::bit_cast<uint64_t>(read_number(text, &end)),
+              std::bit_cast<uint64_t>(std::strtod(text, &expected_end)))
+        << text;
+    EXPECT_EQ(end, expected_end) << text;
+  }
+}
+
+TEST(LuaNumbers, AreWrittenAsByPrintf) {
+  std::vector<double> numbers = {0,    1,    0.1,    1e-5,   1e14 - 1, 1e14 - 0.5,
+                                 1e14, 1e17, 0x1p63, 5e-324, HUGE_VAL, std::nan("")};
+  Random random(1);
+  for (int i = 0; i < 1'000; ++i) {
+    numbers.push_back(std::bit_cast<double>(random.next()));
+    numbers.push_back(static_cast<double>(random.next() >> (i % 64)));
+  }
+  for (const double number : numbers) {
+    for (const double signed_number : {number, -number}) {
+      for (const int digits : {14, 17}) {
+        char text[kNumberTextBytes];
+        char expected[kNumberTextBytes];
+        const int size = std::snprintf(expected, sizeof expected, "%.*g", digits, signed_number);
+        EXPECT_EQ(write_number(signed_number, digits, text), static_cast<size_t>(size));
+        EXPECT_STREQ(text, expected);
+      }
+    }
+  }
+}
 
 constexpr struct {
   const char* expression;

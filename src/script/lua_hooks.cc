@@ -1,5 +1,10 @@
 #include "script/lua_hooks.h"
 
+#include <charconv>
+#include <cmath>
+#include <cstdint>
+#include <cstdlib>
+
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
@@ -16,6 +21,30 @@ unsigned int hash_string(const char* bytes, size_t size) {
     hash ^= (hash << 5U) + (hash >> 2U) + static_cast<unsigned char>(bytes[left - 1]);
   }
   return hash;
+}
+
+double read_number(const char* text, char** end) {
+  constexpr size_t kExactDigits = 15;
+  uint64_t whole = 0;
+  size_t size = 0;
+  for (; size < kExactDigits && text[size] >= '0' && text[size] <= '9'; ++size) {
+    whole = 10 * whole + static_cast<uint64_t>(text[size] - '0');
+  }
+  if (size == 0 || text[size] != '\0') return std::strtod(text, end);
+  *end = const_cast<char*>(text + size);  // NOLINT(*-const-cast): as strtod() does
+  return static_cast<double>(whole);
+}
+
+size_t write_number(double number, int digits, char* text) {
+  char* const last = text + kNumberTextBytes - 1;
+  // With at most 14 digits it has no exponent. The sign of -0 would get lost.
+  const bool is_whole = !std::signbit(number) && number < 1e14 &&
+                        static_cast<double>(static_cast<int64_t>(number)) == number;
+  char* const end = is_whole
+                        ? std::to_chars(text, last, static_cast<int64_t>(number)).ptr
+                        : std::to_chars(text, last, number, std::chars_format::general, digits).ptr;
+  *end = '\0';
+  return static_cast<size_t>(end - text);
 }
 
 bool may_go_on_rehashing(lua_State* lua) {

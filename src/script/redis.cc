@@ -13,6 +13,7 @@
 #include "script/inside.h"
 #include "script/libraries.h"
 #include "script/library.h"
+#include "script/lua_hooks.h"
 #include "script/program.h"
 #include "script/replies.h"
 
@@ -36,11 +37,8 @@ bool take_words(lua_State* lua, std::vector<std::string_view>& words) {
     const int type = lua_type(lua, i);
     if (type == LUA_TNUMBER) {
       // Lua's own way to write numbers loses some of their digits.
-      char text[40];
-      const char* const end = std::to_chars(text, text + sizeof text, lua_tonumber(lua, i),
-                                            std::chars_format::general, 17)
-                                  .ptr;
-      lua_pushlstring(lua, text, static_cast<size_t>(end - text));
+      char text[kNumberTextBytes];
+      lua_pushlstring(lua, text, write_number(lua_tonumber(lua, i), 17, text));
       lua_replace(lua, i);
     } else if (type != LUA_TSTRING) {
       push_error(lua, "ERR Lua redis lib command arguments must be strings or integers");

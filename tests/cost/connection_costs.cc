@@ -63,6 +63,11 @@ TEST_F(ConnectionCosts, OfTheCommonRequests) {
   count("connection: EVAL of GET and SET", 1, request({"EVAL", script, "1", key}), "+OK\r\n");
   count("connection: EVAL of GET and SET, 16 pipelined", 16, request({"EVAL", script, "1", key}),
         "+OK\r\n");
+  const std::string bucket =
+      "local tokens = tonumber(redis.call('GET', KEYS[1]) or ARGV[1]) "
+      "redis.call('SET', KEYS[1], tokens - 1) return 1";
+  count("connection: EVAL of a counter, 16 pipelined", 16,
+        request({"EVAL", bucket, "1", "bucket", "1000000000"}), ":1\r\n");
 }
 
 }  // namespace
