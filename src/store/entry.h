@@ -87,6 +87,7 @@ class Entry {
   }
   // The same, as Blocks counts it.
   size_t cost() const {
+    if (value_bytes_ < kLargeValueBytes) return Blocks::block_cost(bytes_with(value_bytes_));
     return Blocks::block_cost(block_bytes()) + tree_cost() +
            (is_large() ? LargeValue::cost(value().size()) : 0);
   }

@@ -1,5 +1,9 @@
 #include "store/hash_index.h"
 
+#ifdef __SSE2__
+#include <emmintrin.h>
+#endif
+
 #include "base/check.h"
 #include "store/hash.h"
 #include "store/same_bytes.h"
@@ -18,6 +22,32 @@ HashIndex::~HashIndex() {
 }
 
 // ---- the writer ----
+
+uint32_t HashIndex::own_matches(const Bucket& bucket, uint64_t tag) {
+#ifdef __SSE2__
+  // NOLINTBEGIN(portability-simd-intrinsics): matches() is the portable form
+  // The upper 16 bits of four words, sign-extended to 32.
+  const auto tags_of = [](const float* words) {
+    const __m128 upper = _mm_shuffle_ps(_mm_load_ps(words), _mm_load_ps(words + 4), 0xdd);
+    return _mm_srai_epi32(_mm_castps_si128(upper), 16);
+  };
+  const auto* const line = reinterpret_cast<const float*>(&bucket);
+  const __m128i tags = _mm_packs_epi32(tags_of(line), tags_of(line + 8));
+  const __m128i equal = _mm_cmpeq_epi16(tags, _mm_set1_epi16(static_cast<int16_t>(tag)));
+  const auto hits = static_cast<uint32_t>(_mm_movemask_epi8(_mm_packs_epi16(equal, equal)));
+  return hits % (1U << kSlots);
+  // NOLINTEND(portability-simd-intrinsics)
+#else
+  return matches(bucket, tag);
+#endif
+}
+
+[[gnu::flatten]] const Entry* HashIndex::find_newest(const Key& key) const {
+  const std::atomic<Word>* const slot = find_slot(key);
+  if (slot == nullptr) return nullptr;
+  const Entry* const entry = entry_of(own(*slot));
+  return entry->is_tombstone() ? nullptr : entry;
+}
 
 HashIndex::Written HashIndex::put(uint64_t hash, const Entry::Parts& parts) {
   const Key key{parts.key, hash};
@@ -58,7 +88,7 @@ Entry* HashIndex::erase(Key key, Revision revision) {
   return old;
 }
 
-void HashIndex::forget(Entry* tombstone) {
+[[gnu::noinline]] void HashIndex::forget(Entry* tombstone) {
   const Key key{tombstone->key(), rehash(*tombstone)};
   std::atomic<Word>* slot = find_slot(key);
   if (slot != nullptr && entry_of(own(*slot)) == tombstone) {
@@ -91,7 +121,7 @@ std::atomic<HashIndex::Word>* HashIndex::find_slot(const Key& key) const {
   const uint64_t tag = tag_of(key.hash);
   Bucket* line = bucket(number_of(key.hash, state_.load(std::memory_order_relaxed)));
   for (; line != nullptr; line = next_of(line)) {
-    for (uint32_t hits = matches(*line, tag); hits != 0; hits &= hits - 1) {
+    for (uint32_t hits = own_matches(*line, tag); hits != 0; hits &= hits - 1) {
       auto& slot = line->slot[static_cast<size_t>(std::countr_zero(hits))];
       const Word word = own(slot);
       if (word != 0 && same_bytes(key.bytes, entry_of(word)->key())) return &slot;
@@ -136,7 +166,7 @@ uint64_t HashIndex::rehash(const Entry& entry) const {
 // ---- growing and shrinking ----
 
 // Bucket n takes from bucket n - 2^level the entries whose hash has bit `level`.
-void HashIndex::split() {
+[[gnu::noinline]] void HashIndex::split() {
   const uint64_t state = state_.load(std::memory_order_relaxed);
   const uint64_t number = count_of(state);
   const auto level = static_cast<unsigned>(std::bit_width(number)) - 1;

@@ -64,6 +64,9 @@ class HashIndex {
 
   // ---- loop thread ----
 
+  // The newest version of `key`, published or not; or null.
+  const Entry* find_newest(const Key& key) const;
+
   struct Written {
     Entry* entry;
     // That it displaced, the caller's to retire; null: none, or a tombstone, which is on its way
@@ -189,6 +192,8 @@ class HashIndex {
     }
     return hits;
   }
+  // The same for the loop thread, which needs no atomic loads.
+  static uint32_t own_matches(const Bucket& bucket, uint64_t tag);
   static Bucket* next_of(const Bucket* bucket) {
     return bucket->next.load(std::memory_order_relaxed);  // relaxed: the loop wrote it
   }

@@ -108,7 +108,7 @@ size_t Slabs::held_bytes() const {
   return (regions_ * kSlabsInRegion - bare_.size()) * kSlabBytes;
 }
 
-Slabs::Slab& Slabs::take_empty() {
+[[gnu::noinline]] Slabs::Slab& Slabs::take_empty() {
   if (Slab* const slab = empty_.first()) {
     empty_.remove(*slab);
     return *slab;

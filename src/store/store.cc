@@ -25,12 +25,8 @@ Store::~Store() {
 
 // ---- writes ----
 
-const Entry* Store::find(const Table& table, Key key) const {
-  return table.root().index.find(key, Revision(std::numeric_limits<uint64_t>::max()));
-}
-
 // Flattened for tests/cost, "apply a SET".
-[[gnu::flatten]] const Entry& Store::put(Table& table, Key key, std::string_view value,
+[[gnu::flatten]] const Entry& Store::put(Table& table, const Key& key, std::string_view value,
                                          Revision revision, uint8_t type,
                                          const std::optional<End>& end) {
   RAM_CHECK(value.size() <= std::numeric_limits<uint32_t>::max());
@@ -39,8 +35,8 @@ const Entry* Store::find(const Table& table, Key key) const {
   return entry;
 }
 
-const Entry& Store::put(Table& table, Key key, tree::Draft& draft, Revision revision, uint8_t type,
-                        const std::optional<End>& end) {
+const Entry& Store::put(Table& table, const Key& key, tree::Draft& draft, Revision revision,
+                        uint8_t type, const std::optional<End>& end) {
   const tree::Version version = trees_.commit(draft);
   const Entry& entry = add(table, key.hash, {key.bytes, {}, revision, type, end, &version});
   Tree& tree = Tree::of(version);
@@ -163,7 +159,7 @@ void Store::displaced(Table& table, Entry* old, uint64_t hash) {
 }
 
 // If it was the newest version, the tree has left the newest state, unless it is being renamed.
-void Store::displaced_tree(const Entry& old) {
+[[gnu::noinline]] void Store::displaced_tree(const Entry& old) {
   Tree& tree = Tree::of(old.tree());
   if (tree.newest != &old) return;
   tree.newest = nullptr;

@@ -66,7 +66,9 @@ class Store {
   void drop_table(Table& table);
 
   // The newest version, published or not. Valid until a later publish or tick.
-  const Entry* find(const Table& table, Key key) const;
+  const Entry* find(const Table& table, const Key& key) const {
+    return table.root().index.find_newest(key);
+  }
   void prefetch(const Table& table, Key key) const { table.root().index.prefetch(key.hash); }
   void prefetch_entry(const Table& table, Key key) const {
     table.root().index.prefetch_entries(key.hash);
@@ -82,13 +84,13 @@ class Store {
   // may lie in an entry; O(1) where it is the one that the key has, however large. `type` is at
   // most Entry::kTypeMax. `end` is only kept and put in order: nothing goes by itself. Returns the
   // newest version, as find() would.
-  const Entry& put(Table& table, Key key, std::string_view value, Revision revision,
+  const Entry& put(Table& table, const Key& key, std::string_view value, Revision revision,
                    uint8_t type = 0, const std::optional<End>& end = std::nullopt);
   // The same with a tree for a value; commits `draft`. Requires: the draft is not empty, and its
   // blocks are from tree_allocator(). If it was opened from another key's entry, the same record
   // erases, overwrites or clears that key, before or after this. No tick() since it was opened.
-  const Entry& put(Table& table, Key key, tree::Draft& draft, Revision revision, uint8_t type,
-                   const std::optional<End>& end = std::nullopt);
+  const Entry& put(Table& table, const Key& key, tree::Draft& draft, Revision revision,
+                   uint8_t type, const std::optional<End>& end = std::nullopt);
   // Discards a draft of a new tree in O(1); tick() frees its blocks.
   void abandon(tree::Draft& draft);
   tree::Allocator& tree_allocator() { return trees_; }
