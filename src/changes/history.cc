@@ -1,7 +1,6 @@
 #include "changes/history.h"
 
 #include <algorithm>
-#include <functional>
 #include <iterator>
 #include <string>
 #include <utility>
@@ -24,12 +23,6 @@ uint32_t mark_of(ClusterId cluster) {
   return std::max<uint32_t>(static_cast<uint32_t>(cluster.high), 1);
 }
 
-bool is_within(std::string_view text, std::string_view whole) {
-  const std::less_equal<const char*> is_at_most;
-  return is_at_most(whole.data(), text.data()) &&
-         is_at_most(text.data() + text.size(), whole.data() + whole.size());
-}
-
 Status not_known() {
   return Status::invalid(
       "this watch position is no longer in this node's history, or belongs to another cluster; "
@@ -45,26 +38,13 @@ void History::begin(SharedBytes record) {
 }
 
 void History::note(Revision revision, std::string_view table, std::string_view key,
-                   std::optional<std::string_view> value, Cause cause, const SharedBytes* whole) {
-  if (!keeps_any()) return;
-  Change& change = noted_.emplace_back();
-  change.table = keep(table);
-  change.key = keep(key);
-  if (value) change.value = keep(*value, whole);
-  change.cause = cause;
-  change.place.revision = revision.value;
-}
-
-void History::note(Revision revision, std::string_view table, std::string_view key,
                    std::unique_ptr<DeferredValue> value) {
   if (!keeps_any()) return;
   note(revision, table, key, std::nullopt, Cause::kPut);
   noted_.back().value = deferred_.emplace_back(std::move(value))->as_view();
 }
 
-std::string_view History::keep(std::string_view text, const SharedBytes* whole) {
-  if (text.empty()) return {};
-  if (is_within(text, record_.view())) return text;
+std::string_view History::keep_apart(std::string_view text, const SharedBytes* whole) {
   copied_ += text.size();
   if (whole != nullptr) {
     values_.push_back(*whole);
@@ -105,7 +85,7 @@ void History::add(Revision revision) {
                                                    std::move(copies_),
                                                    std::exchange(values_, {}),
                                                    std::exchange(deferred_, {})});
-  if (noted_.size() > kNotedKept) noted_ = {};
+  if (noted_.size() > kNotedKept) noted_ = decltype(noted_)();
   noted_.clear();
   {
     const std::lock_guard lock(mutex_);

@@ -14,6 +14,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <memory_resource>
 #include <mutex>
@@ -76,7 +77,16 @@ class History {
   // is gone. The views need not outlive the call; `whole` has the value, too, if it is not null,
   // and spares a copy.
   void note(Revision revision, std::string_view table, std::string_view key,
-            std::optional<std::string_view> value, Cause cause, const SharedBytes* whole = nullptr);
+            std::optional<std::string_view> value, Cause cause,
+            const SharedBytes* whole = nullptr) {
+    if (!keeps_any()) return;
+    Change& change = noted_.emplace_back();
+    change.table = keep(table);
+    change.key = keep(key);
+    if (value) change.value.emplace(keep(*value, whole));
+    change.cause = cause;
+    change.place.revision = revision.value;
+  }
   // The same for a put whose value is read on demand.
   void note(Revision revision, std::string_view table, std::string_view key,
             std::unique_ptr<DeferredValue> value);
@@ -135,7 +145,16 @@ class History {
     size_t bytes = 0;
   };
 
-  std::string_view keep(std::string_view text, const SharedBytes* whole = nullptr);
+  // A view of `text` that lives as long as the block.
+  std::string_view keep(std::string_view text, const SharedBytes* whole = nullptr) {
+    if (text.empty()) return {};
+    const std::string_view record = record_.view();
+    const std::less_equal<> is_at_most;
+    const bool is_within = is_at_most(record.data(), text.data()) &&
+                           is_at_most(text.data() + text.size(), record.data() + record.size());
+    return is_within ? text : keep_apart(text, whole);
+  }
+  std::string_view keep_apart(std::string_view text, const SharedBytes* whole);
   Place end() const { return {.revision = revision_, .left = 0, .cluster = cluster_}; }
   uint64_t next_number() const { return first_ + slots_.size(); }
   void forget(const Status& why);

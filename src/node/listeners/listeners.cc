@@ -117,8 +117,8 @@ void Listeners::on_done(const value::KeyEffect& deed) {
   deeds_.push_back(deed);
 }
 
-void Listeners::on_changed(Revision revision, std::string_view table, std::string_view key,
-                           const value::Cell& cell) {
+[[gnu::flatten]] void Listeners::on_changed(Revision revision, std::string_view table,
+                                            std::string_view key, const value::Cell& cell) {
   if (is_system_table(table)) return;
   if (!waiters_.empty()) waiters_.on_changed(table, key);
   if (cell.is_tree() && !cell.is_collection()) {
