@@ -273,7 +273,7 @@ void EntryDigest(benchmark::State& state) {
   const std::string value(static_cast<size_t>(state.range(0)), 'v');
   uint64_t revision = 0;
   for (auto _ : state) {
-    benchmark::DoNotOptimize(entry_digest(1, key, Revision(++revision), 0, value));
+    benchmark::DoNotOptimize(entry_digest(digest_of(key, 1), Revision(++revision), 0, value));
   }
 }
 BENCHMARK(EntryDigest)->Arg(100)->Arg(1000);

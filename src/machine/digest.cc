@@ -11,16 +11,14 @@
 
 namespace ram::machine {
 
-uint64_t digest_of(std::string_view bytes, uint64_t seed) {
+[[gnu::noinline]] uint64_t digest_of(std::string_view bytes, uint64_t seed) {
   return XXH3_64bits_withSeed(bytes.data(), bytes.size(), seed);
 }
 
-uint64_t entry_digest(uint64_t table_hash, std::string_view key, Revision revision, uint8_t type,
-                      std::string_view value, const std::optional<End>& end,
-                      std::optional<uint64_t>* value_hash) {
+uint64_t entry_digest(uint64_t key_digest, Revision revision, uint8_t type, std::string_view value,
+                      const std::optional<End>& end, std::optional<uint64_t>* value_hash) {
   // Each part seeds the next, so that the borders between them count.
-  const uint64_t of_key = digest_of(key, table_hash);
-  const uint64_t of_version = mix64(mix64(of_key ^ revision.value) + type);
+  const uint64_t of_version = mix64(mix64(key_digest ^ revision.value) + type);
   if (!end) return digest_of(value, of_version);
   uint64_t of_value = 0;
   if (value.size() < kLargeValueBytes) {
@@ -34,10 +32,10 @@ uint64_t entry_digest(uint64_t table_hash, std::string_view key, Revision revisi
   return mix64(mix64(of_value ^ static_cast<uint64_t>(end->at)) ^ static_cast<uint64_t>(end->wall));
 }
 
-uint64_t tree_digest(uint64_t table_hash, std::string_view key, Revision revision, uint8_t type,
-                     uint64_t count, uint64_t sum, const std::optional<End>& end) {
+uint64_t tree_digest(uint64_t key_digest, Revision revision, uint8_t type, uint64_t count,
+                     uint64_t sum, const std::optional<End>& end) {
   const auto value = std::bit_cast<std::array<char, 16>>(std::array{count, sum});
-  return entry_digest(table_hash, key, revision, type, {value.data(), value.size()}, end);
+  return entry_digest(key_digest, revision, type, {value.data(), value.size()}, end);
 }
 
 }  // namespace ram::machine

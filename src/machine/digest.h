@@ -34,15 +34,16 @@ inline uint64_t mark_hash(uint64_t table_hash, std::string_view key) {
   return digest_of(key, table_hash);
 }
 
-// The share of one entry. `table_hash` is digest_of(name, kTableSeed).
+// The share of one entry. `key_digest` is digest_of(key, digest_of(table, kTableSeed)), the same
+// for all versions of a key.
 //
 // A large value that ends has a hash of its own in there, so that a new end costs no look at the
 // value: `value_hash`, if not null, has it from the first time on.
-uint64_t entry_digest(uint64_t table_hash, std::string_view key, Revision revision, uint8_t type,
-                      std::string_view value, const std::optional<End>& end = std::nullopt,
+uint64_t entry_digest(uint64_t key_digest, Revision revision, uint8_t type, std::string_view value,
+                      const std::optional<End>& end = std::nullopt,
                       std::optional<uint64_t>* value_hash = nullptr);
 // The same for a tree: its count and the sum over its elements stand for the value.
-uint64_t tree_digest(uint64_t table_hash, std::string_view key, Revision revision, uint8_t type,
-                     uint64_t count, uint64_t sum, const std::optional<End>& end);
+uint64_t tree_digest(uint64_t key_digest, Revision revision, uint8_t type, uint64_t count,
+                     uint64_t sum, const std::optional<End>& end);
 
 }  // namespace ram::machine

@@ -14,24 +14,30 @@
 namespace ram::machine {
 namespace {
 
-// The share of `entry`, which was just written.
-uint64_t sum_up(const Tables::Table& table, const store::Entry& entry) {
-  if (entry.is_tree()) {
-    const tree::Version tree = entry.tree();
-    return tree_digest(table.name_hash, entry.key(), entry.revision(), entry.type(), tree.count(),
-                       tree.digest(), entry.end());
-  }
+[[gnu::noinline]] uint64_t share_of_tree(uint64_t key_digest, const store::Entry& entry) {
+  const tree::Version tree = entry.tree();
+  return tree_digest(key_digest, entry.revision(), entry.type(), tree.count(), tree.digest(),
+                     entry.end());
+}
+
+// The share of `entry`, which was just written from `value`. That is hashed, not its fresh copy,
+// which may not have reached the cache yet.
+uint64_t sum_up(uint64_t key_digest, const store::Entry& entry, std::string_view value) {
   store::LargeValue* const large = entry.large();
-  const uint64_t share =
-      entry_digest(table.name_hash, entry.key(), entry.revision(), entry.type(), entry.value(),
-                   entry.end(), large == nullptr ? nullptr : &large->hash);
+  const uint64_t share = entry_digest(key_digest, entry.revision(), entry.type(), value,
+                                      entry.end(), large == nullptr ? nullptr : &large->hash);
   if (large != nullptr) large->share = share;
   return share;
 }
+uint64_t sum_up(uint64_t key_digest, const store::Entry& entry, const tree::Draft& /*value*/) {
+  return share_of_tree(key_digest, entry);
+}
 
 // The same again.
-uint64_t share_of(const Tables::Table& table, const store::Entry& entry) {
-  return entry.large() == nullptr ? sum_up(table, entry) : entry.large()->share;
+uint64_t share_of(uint64_t key_digest, const store::Entry& entry) {
+  if (entry.is_tree()) return share_of_tree(key_digest, entry);
+  if (const store::LargeValue* const large = entry.large()) return large->share;
+  return entry_digest(key_digest, entry.revision(), entry.type(), entry.value(), entry.end());
 }
 
 [[gnu::always_inline]] inline uint64_t bytes_of(const store::Entry& entry) {
@@ -49,14 +55,14 @@ Tables::Tables(store::Store& store)
   RAM_CHECK(store.table_count() == 0);
 }
 
-Tables::Table* Tables::find_other(std::string_view name) {
+[[gnu::noinline]] Tables::Table* Tables::find_other(std::string_view name) {
   const auto found = by_name_.find(name);
   if (found == by_name_.end()) return nullptr;
   last_ = found->second;
   return last_;
 }
 
-Tables::Table& Tables::make(std::string_view name) {
+[[gnu::noinline]] Tables::Table& Tables::make(std::string_view name) {
   store::Table* const stored = store_.make_table(name);
   RAM_CHECK(stored != nullptr);
   const uint64_t name_hash = digest_of(name, kTableSeed);
@@ -72,15 +78,16 @@ Tables::Table& Tables::make(std::string_view name) {
 }
 
 template <class Value>
-[[gnu::always_inline]] inline void Tables::write(Table& table, store::Key key,
+[[gnu::always_inline]] inline void Tables::write(Table& table, const store::Key& key,
                                                  const store::Entry* old, Value& value,
                                                  Revision revision, uint8_t type,
                                                  const std::optional<End>& end) {
-  const uint64_t gone = old == nullptr ? 0 : share_of(table, *old);
+  const uint64_t key_digest = digest_of(key.bytes, table.name_hash);
+  const uint64_t gone = old == nullptr ? 0 : share_of(key_digest, *old);
   const uint64_t less = old == nullptr ? 0 : bytes_of(*old);
   if (old == nullptr) ++entries_;
   const store::Entry& entry = store_.put(*table.stored, key, value, revision, type, end);
-  const uint64_t change = sum_up(table, entry) - gone;
+  const uint64_t change = sum_up(key_digest, entry, value) - gone;
   const uint64_t more = bytes_of(entry) - less;
   table.sum += change;
   entries_sum_ += change;
@@ -88,32 +95,36 @@ template <class Value>
   bytes_ += more;
 }
 
-void Tables::put(Table& table, store::Key key, const store::Entry* old, std::string_view value,
-                 Revision revision, uint8_t type, const std::optional<End>& end) {
+[[gnu::noinline, gnu::flatten]] void Tables::put(Table& table, const store::Key& key,
+                                                 const store::Entry* old, std::string_view value,
+                                                 Revision revision, uint8_t type,
+                                                 const std::optional<End>& end) {
   mark(table.name_hash, revision);
   if (table.is_ordered && old == nullptr) add_to_order(table, key.bytes);
   write(table, key, old, value, revision, type, end);
 }
 
-void Tables::put(Table& table, store::Key key, const store::Entry* old, tree::Draft& draft,
-                 Revision revision, uint8_t type, const std::optional<End>& end) {
+[[gnu::noinline]] void Tables::put(Table& table, const store::Key& key, const store::Entry* old,
+                                   tree::Draft& draft, Revision revision, uint8_t type,
+                                   const std::optional<End>& end) {
   mark(table.name_hash, revision);
   if (table.is_ordered && old == nullptr) add_to_order(table, key.bytes);
   write(table, key, old, draft, revision, type, end);
 }
 
-void Tables::restore(Table& table, store::Key key, std::string_view value, Revision revision,
+void Tables::restore(Table& table, const store::Key& key, std::string_view value, Revision revision,
                      uint8_t type, const std::optional<End>& end) {
   write(table, key, nullptr, value, revision, type, end);
 }
 
-void Tables::restore(Table& table, store::Key key, tree::Draft& draft, Revision revision,
+void Tables::restore(Table& table, const store::Key& key, tree::Draft& draft, Revision revision,
                      uint8_t type, const std::optional<End>& end) {
   write(table, key, nullptr, draft, revision, type, end);
 }
 
-void Tables::erase(Table& table, store::Key key, const store::Entry& old, Revision revision) {
-  const uint64_t gone = share_of(table, old);
+[[gnu::noinline]] void Tables::erase(Table& table, const store::Key& key, const store::Entry& old,
+                                     Revision revision) {
+  const uint64_t gone = share_of(digest_of(key.bytes, table.name_hash), old);
   table.sum -= gone;
   entries_sum_ -= gone;
   table.bytes -= bytes_of(old);
@@ -141,12 +152,15 @@ void Tables::clear(Table& table, Revision revision) {
 // ---- marks ----
 
 void Tables::mark(uint64_t hash, Revision revision) {
-  store::ChangeStamps& marks = store_.marks();
   const size_t mark = hash % store::ChangeStamps::kCount;
-  const Revision before = marks.own(mark);
-  if (before == revision) return;
-  marks_sum_ += mark_digest(mark, revision) - mark_digest(mark, before);
-  marks.set(mark, revision);
+  if (mark != open_mark_) open_mark(mark);
+  store_.marks().set(mark, revision);
+}
+
+[[gnu::noinline]] void Tables::open_mark(size_t mark) {
+  const store::ChangeStamps& marks = store_.marks();
+  marks_sum_ += mark_digest(open_mark_, marks.own(open_mark_)) - mark_digest(mark, marks.own(mark));
+  open_mark_ = mark;
 }
 
 void Tables::restore_mark(size_t mark, Revision revision) {
@@ -159,7 +173,9 @@ void Tables::mark_all(Revision revision) {
 }
 
 uint64_t Tables::marks_digest() const {
-  return marks_sum_ + mark_digest(store::ChangeStamps::kCount, store_.marks().all());
+  const store::ChangeStamps& marks = store_.marks();
+  return marks_sum_ + mark_digest(open_mark_, marks.own(open_mark_)) +
+         mark_digest(store::ChangeStamps::kCount, marks.all());
 }
 
 Revision Tables::changed(std::string_view table, std::string_view key) {
@@ -195,7 +211,7 @@ void Tables::drop_empty() {
   }
 }
 
-bool Tables::clients_have_some() const {
+[[gnu::noinline]] bool Tables::clients_have_some() const {
   return std::ranges::any_of(tables_, [this](const std::unique_ptr<Table>& table) {
     return !is_system_table(table->name) && size(*table) > 0;
   });

@@ -22,6 +22,7 @@
 #include <boost/unordered/unordered_flat_map.hpp>
 
 #include "base/ids.h"
+#include "store/same_bytes.h"
 #include "store/store.h"
 #include "tree/draft.h"
 
@@ -45,7 +46,7 @@ class Tables {
 
   // Null: there is none.
   Table* find(std::string_view name) {
-    if (last_ != nullptr && last_->name == name) return last_;
+    if (last_ != nullptr && store::same_bytes(name, last_->name)) return last_;
     return find_other(name);
   }
   // Requires: there is none, and fewer than kTablesMax.
@@ -53,23 +54,23 @@ class Tables {
 
   store::Key key(std::string_view bytes) const { return store_.key(bytes); }
   // The newest version, published or not.
-  const store::Entry* find(const Table& table, store::Key key) const {
+  const store::Entry* find(const Table& table, const store::Key& key) const {
     return store_.find(*table.stored, key);
   }
   size_t size(const Table& table) const { return store_.size(*table.stored); }
 
   // `old`: what find() says of `key` now.
-  void put(Table& table, store::Key key, const store::Entry* old, std::string_view value,
+  void put(Table& table, const store::Key& key, const store::Entry* old, std::string_view value,
            Revision revision, uint8_t type = 0, const std::optional<End>& end = std::nullopt);
   // The same for a tree, whose draft is committed.
-  void put(Table& table, store::Key key, const store::Entry* old, tree::Draft& draft,
+  void put(Table& table, const store::Key& key, const store::Entry* old, tree::Draft& draft,
            Revision revision, uint8_t type, const std::optional<End>& end);
   // From a state, which brings its marks itself. There is no such key yet.
-  void restore(Table& table, store::Key key, std::string_view value, Revision revision,
+  void restore(Table& table, const store::Key& key, std::string_view value, Revision revision,
                uint8_t type, const std::optional<End>& end);
-  void restore(Table& table, store::Key key, tree::Draft& draft, Revision revision, uint8_t type,
-               const std::optional<End>& end);
-  void erase(Table& table, store::Key key, const store::Entry& old, Revision revision);
+  void restore(Table& table, const store::Key& key, tree::Draft& draft, Revision revision,
+               uint8_t type, const std::optional<End>& end);
+  void erase(Table& table, const store::Key& key, const store::Entry& old, Revision revision);
   void clear(Table& table, Revision revision);
 
   // Ordered tables. One that has no keys is not among all(), and is still ordered.
@@ -139,9 +140,10 @@ class Tables {
   Table* find_other(std::string_view name);
   // `value`: a string or a draft.
   template <class Value>
-  void write(Table& table, store::Key key, const store::Entry* old, Value& value, Revision revision,
-             uint8_t type, const std::optional<End>& end);
+  void write(Table& table, const store::Key& key, const store::Entry* old, Value& value,
+             Revision revision, uint8_t type, const std::optional<End>& end);
   void mark(uint64_t hash, Revision revision);
+  void open_mark(size_t mark);
 
   tree::Draft& order_draft(Table& table);
   void add_to_order(Table& table, std::string_view key);
@@ -162,6 +164,8 @@ class Tables {
   uint64_t bytes_ = 0;
   uint64_t names_sum_ = 0;
   uint64_t entries_sum_ = 0;
+  // Most writes set the same mark as the one before. So the last one set is left out of the sum.
+  size_t open_mark_ = 0;
   uint64_t marks_sum_ = 0;
 };
 

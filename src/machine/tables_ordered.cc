@@ -18,7 +18,8 @@ const store::Entry* Tables::key_order(std::string_view name) const {
   return orders_ == nullptr ? nullptr : find(*orders_, key(name));
 }
 
-void Tables::set_ordered(std::string_view name, bool is_ordered, Revision revision) {
+[[gnu::noinline]] void Tables::set_ordered(std::string_view name, bool is_ordered,
+                                           Revision revision) {
   const store::Entry* const old = key_order(name);
   if ((old != nullptr) == is_ordered) return;
   if (Table* const table = find(name)) {
@@ -45,7 +46,7 @@ tree::Draft& Tables::order_draft(Table& table) {
   return *table.order;
 }
 
-void Tables::add_to_order(Table& table, std::string_view key) {
+[[gnu::noinline]] void Tables::add_to_order(Table& table, std::string_view key) {
   const bool is_new = order_draft(table).put(key);
   RAM_CHECK(is_new);
 }
@@ -59,7 +60,7 @@ void Tables::clear_order(const Table& table, Revision revision) {
   put(*orders_, key(table.name), key_order(table.name), std::string_view(), revision);
 }
 
-void Tables::commit_order_drafts(Revision revision) {
+[[gnu::noinline]] void Tables::commit_order_drafts(Revision revision) {
   for (Table* const table : reordered_) {
     tree::Draft& draft = *std::exchange(table->order, nullptr);
     if (draft.version().empty()) {

@@ -155,8 +155,8 @@ class Node : public ReplySink, public ChangeSink {
     std::unique_ptr<store::FrozenView> view = store_->freeze();
     RAM_CHECK(view != nullptr);
     const auto add = [&](const store::Table& table, const store::Entry& entry) {
-      sum += entry_digest(digest_of(table.name(), kTableSeed), entry.key(), entry.revision(),
-                          entry.type(), entry.value(), entry.end());
+      sum += entry_digest(digest_of(entry.key(), digest_of(table.name(), kTableSeed)),
+                          entry.revision(), entry.type(), entry.value(), entry.end());
     };
     while (view->next(100, add)) {
     }
