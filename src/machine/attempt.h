@@ -204,9 +204,9 @@ class Attempt {
   }
   bool holds(const value::Condition& condition);
   Revision found(const value::Condition& condition, value::About about);
-  template <class Worker>
-  friend value::Outcome run_steps(value::TransactionReader& transaction,
-                                  value::AnswerWriter& answers, Worker& worker);
+  template <class Operations, class Worker>
+  friend value::Outcome run_steps(Operations& transaction, value::AnswerWriter& answers,
+                                  Worker& worker);
   value::Outcome operate(const value::Operation& operation, value::AnswerWriter& answers);
   void add(value::Operation edit);
   void note_ttl_read(const Item& item);

@@ -2,10 +2,7 @@
 
 #include <algorithm>
 #include <limits>
-#include <optional>
 #include <utility>
-
-#include <boost/container/static_vector.hpp>
 
 #include "base/check.h"
 #include "base/limits.h"
@@ -15,16 +12,9 @@
 #include "value/operation_table.h"
 
 namespace ram::machine {
-namespace {
-
-// Transactions whose memory is fetched together, and how many of their keys.
-constexpr uint32_t kPrefetchTransactions = 16;
-constexpr size_t kPrefetchKeys = 32;
-
-}  // namespace
 
 Machine::Machine(store::Store& store, const Parameters& parameters, Faults faults)
-    : tables_(store), staging_(tables_), faults_(faults) {
+    : tables_(store), parts_(tables_), portions_(tables_), staging_(tables_), faults_(faults) {
   set_parameters(parameters);
 }
 
@@ -108,7 +98,7 @@ void Machine::publish(LogIndex index) {
   tables_.store().publish(revision_, applied_);
 }
 
-void Machine::apply_transactions(LogIndex index, RecordReader& record, ReplySink* sink,
+void Machine::apply_transactions(LogIndex index, const RecordReader& record, ReplySink* sink,
                                  ChangeSink* changes) {
   const RecordHeader header = record.header();
   const Session* known = sessions_.find(header.origin);
@@ -130,20 +120,20 @@ void Machine::apply_transactions(LogIndex index, RecordReader& record, ReplySink
   const value::Now now = now_of(header);
   size_t work_left = kRecordWorkBytesMax;
   const Sequence first_new = session.last().next();
+  value::Reply of_repeat;
+  parts_.start(record);
   for (Sequence sequence = header.first; sequence <= header.last(); ++sequence) {
-    if ((sequence - header.first) % kPrefetchTransactions == 0) prefetch(record);
-    std::string_view bytes;
-    RAM_CHECK(record.next(bytes));
+    parts_.next_transaction();
     const bool repeat = session.judge(sequence) == Session::Verdict::kRepeat;
     if (repeat && !faults_.apply_repeats) continue;
-    value::Reply reply;
-    apply_transaction(bytes, now, header.origin, work_left, reply, changes);
+    value::Reply& reply = repeat ? of_repeat : session.next_reply();
+    apply_transaction(now, header.origin, work_left, reply, changes);
     if (staging_.work().has_captures() && !repeat && reply.answers > 0) {
       with_captures_.emplace_back(sequence, reply).second.answer_bytes =
           staging_.work().with_captures(reply.answer_bytes);
     }
     staging_.finish();
-    if (!repeat) session.add(std::move(reply));
+    if (!repeat) session.add();
   }
 
   publish(index);
@@ -151,14 +141,20 @@ void Machine::apply_transactions(LogIndex index, RecordReader& record, ReplySink
     if (header.first < first_new) {
       sink->on_repeat(header.first, std::min(header.last(), first_new.previous()));
     }
-    auto own = with_captures_.begin();
-    for (Sequence sequence = first_new; sequence <= header.last(); ++sequence) {
-      const bool has_captures = own != with_captures_.end() && own->first == sequence;
-      sink->on_reply(sequence, has_captures ? own++->second : *session.reply(sequence));
-    }
-    with_captures_.clear();
+    send_replies(session, first_new, *sink);
   }
   session.trim();
+}
+
+void Machine::send_replies(const Session& session, Sequence first, ReplySink& sink) {
+  auto own = with_captures_.begin();
+  const ReplyChunk* chunk = session.chunk_of(first);
+  for (Sequence sequence = first; sequence <= session.last(); ++sequence) {
+    if (sequence - chunk->first == chunk->size) chunk = chunk->next.get();
+    const bool has_captures = own != with_captures_.end() && own->first == sequence;
+    sink.on_reply(sequence, has_captures ? own++->second : chunk->at(sequence));
+  }
+  with_captures_.clear();
 }
 
 value::Now Machine::now_of(const RecordHeader& header) const {
@@ -169,25 +165,7 @@ value::Now Machine::now_of(const RecordHeader& header) const {
   return now;
 }
 
-void Machine::apply_transaction(std::string_view bytes, const value::Now& now, NodeId origin,
-                                size_t& work_left, value::Reply& reply, ChangeSink* changes) {
-  staging_.run(value::TransactionReader(bytes), now, origin, work_left, reply);
-  if (reply.outcome != value::Outcome::kApplied) return;
-  if (!staging_.has_portions()) return take_effect(reply, changes);
-  value::TransactionReader rest(bytes);
-  uint32_t number = 0;
-  while (const std::optional<value::TransactionReader> portion = rest.next_portion()) {
-    size_t paid_for = kTransactionBytesMax;
-    value::Reply answered;
-    staging_.run(*portion, now, origin, paid_for, answered);
-    if (changes != nullptr) changes->on_portion(number++);
-    take_effect(reply, changes);
-  }
-  staging_.finish();  // what a portion captures belongs to no answer of `reply`
-  if (changes != nullptr) changes->on_portion(0);
-}
-
-void Machine::take_effect(value::Reply& reply, ChangeSink* changes) {
+[[gnu::always_inline]] inline void Machine::take_effect(value::Reply& reply, ChangeSink* changes) {
   if (staging_.changes()) {
     reply.revision = ++revision_;
     staging_.apply(revision_, changes);
@@ -199,23 +177,27 @@ void Machine::take_effect(value::Reply& reply, ChangeSink* changes) {
   }
 }
 
-// All buckets are asked for, and then all entries: two waits for memory, and not two for each key.
-void Machine::prefetch(RecordReader record) {
-  const store::Store& store = tables_.store();
-  boost::container::static_vector<std::pair<const store::Table*, store::Key>, kPrefetchKeys> keys;
-  value::Operation operation;
-  std::string_view bytes;
-  for (uint32_t i = 0; i < kPrefetchTransactions && record.next(bytes); ++i) {
-    value::TransactionReader transaction(bytes);
-    while (keys.size() < kPrefetchKeys && transaction.next(operation)) {
-      if (!value::names_key(operation.kind)) continue;
-      const Tables::Table* const table = tables_.find(operation.table);
-      if (table == nullptr) continue;
-      keys.emplace_back(table->stored, store.key(operation.key));
-      store.prefetch(*table->stored, keys.back().second);
-    }
+void Machine::apply_transaction(const value::Now& now, NodeId origin, size_t& work_left,
+                                value::Reply& reply, ChangeSink* changes) {
+  staging_.run(parts_, now, origin, work_left, reply);
+  if (reply.outcome != value::Outcome::kApplied) return;
+  if (staging_.has_portions()) return apply_portions(now, origin, reply, changes);
+  take_effect(reply, changes);
+}
+
+[[gnu::noinline]] void Machine::apply_portions(const value::Now& now, NodeId origin,
+                                               value::Reply& reply, ChangeSink* changes) {
+  portions_.start_portions(parts_.transaction());
+  uint32_t number = 0;
+  while (portions_.next_portion()) {
+    size_t paid_for = kTransactionBytesMax;
+    value::Reply answered;
+    staging_.run(portions_, now, origin, paid_for, answered);
+    if (changes != nullptr) changes->on_portion(number++);
+    take_effect(reply, changes);
   }
-  for (const auto& [table, key] : keys) store.prefetch_entry(*table, key);
+  staging_.finish();  // what a portion captures belongs to no answer of `reply`
+  if (changes != nullptr) changes->on_portion(0);
 }
 
 value::KeyEvents Machine::key_events() const {

@@ -23,6 +23,7 @@
 #include "base/limits.h"
 #include "machine/change_sink.h"
 #include "machine/parameters.h"
+#include "machine/read_ahead.h"
 #include "machine/record.h"
 #include "machine/sessions.h"
 #include "machine/staging.h"
@@ -132,18 +133,23 @@ class Machine {
 
   void set_parameters(const Parameters& parameters);
   void rise_to(Level level);
-  void apply_transactions(LogIndex index, RecordReader& record, ReplySink* sink,
+  void apply_transactions(LogIndex index, const RecordReader& record, ReplySink* sink,
                           ChangeSink* changes);
-  void apply_transaction(std::string_view bytes, const value::Now& now, NodeId origin,
-                         size_t& work_left, value::Reply& reply, ChangeSink* changes);
+  // These apply the current transaction of parts_.
+  void apply_transaction(const value::Now& now, NodeId origin, size_t& work_left,
+                         value::Reply& reply, ChangeSink* changes);
+  void apply_portions(const value::Now& now, NodeId origin, value::Reply& reply,
+                      ChangeSink* changes);
   // Of what staging_ has worked out.
   void take_effect(value::Reply& reply, ChangeSink* changes);
   value::Now now_of(const RecordHeader& header) const;
-  // Has the memory fetched that its next transactions will look at first.
-  void prefetch(RecordReader record);
+  // Those of `session` from `first` on.
+  void send_replies(const Session& session, Sequence first, ReplySink& sink);
   void publish(LogIndex index);
 
   Tables tables_;
+  ReadAhead parts_;     // of the record at hand
+  ReadAhead portions_;  // of the transaction at hand, if it has portions
   Staging staging_;
   Parameters parameters_;
   const Faults faults_;

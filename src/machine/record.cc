@@ -142,13 +142,6 @@ RecordReader::RecordReader(std::string_view record) : reader_(record) {
   left_ = header.count;
 }
 
-bool RecordReader::next(std::string_view& transaction) {
-  if (left_ == 0 || !reader_.ok()) return false;
-  transaction = reader_.bytes();
-  --left_;
-  return reader_.ok();
-}
-
 Status check_record(std::string_view record) {
   RecordReader reader(record);
   if (!reader.ok()) return Status::invalid("record: bad header");

@@ -114,7 +114,12 @@ class RecordReader {
   // All zero if the header is bad.
   const RecordHeader& header() const { return header_; }
   // False: there is no further one, or the bytes are bad.
-  bool next(std::string_view& transaction);
+  [[gnu::always_inline]] bool next(std::string_view& transaction) {
+    if (left_ == 0 || !reader_.ok()) return false;
+    transaction = reader_.bytes();
+    --left_;
+    return reader_.ok();
+  }
 
   bool ok() const { return reader_.ok(); }
   bool finished() const { return left_ == 0 && reader_.finished(); }
@@ -135,10 +140,10 @@ Status check_record(std::string_view record);
 template <class F>
 bool for_each_change(std::string_view record, F&& touched) {
   RecordReader reader(record);
-  std::string_view bytes;
-  while (reader.next(bytes)) {
+  value::Operation operation;
+  for (std::string_view bytes; reader.next(bytes);) {
     value::TransactionReader transaction(bytes);
-    for (value::Operation operation; transaction.next(operation);) {
+    while (transaction.next(operation)) {
       if (value::may_change(operation.kind))
         touched(static_cast<const value::Operation&>(operation));
     }

@@ -22,7 +22,7 @@ bool Session::newest_is_full() const {
          added_bytes_ - places_.back().bytes_before >= ReplyChunk::kAnswerBytes;
 }
 
-void Session::begin_chunk() {
+[[gnu::noinline]] void Session::begin_chunk() {
   limbo_.give_back(kGivenBackPerChunk);
   boost::intrusive_ptr<ReplyChunk> chunk(new ReplyChunk(limbo_, last_.next()));
   ReplyChunk* const at = chunk.get();
@@ -31,12 +31,22 @@ void Session::begin_chunk() {
 }
 
 void Session::add(value::Reply reply) {
+  next_reply() = std::move(reply);
+  add();
+}
+
+value::Reply& Session::next_reply() {
   if (places_.empty() || newest_is_full()) begin_chunk();
   ReplyChunk& chunk = *places_.back().chunk;
-  added_bytes_ += reply.answer_bytes.size();
-  chunk.bytes += reply.answer_bytes.size();
-  limbo_.on_answer(reply.answer_bytes.size());
-  chunk.replies[chunk.size++] = std::move(reply);
+  return chunk.replies[chunk.size];
+}
+
+void Session::add() {
+  ReplyChunk& chunk = *places_.back().chunk;
+  const size_t bytes = chunk.replies[chunk.size++].answer_bytes.size();
+  added_bytes_ += bytes;
+  chunk.bytes += bytes;
+  limbo_.on_answer(bytes);
   ++last_;
 }
 
@@ -75,13 +85,18 @@ void Session::trim(size_t replies_max, size_t answer_bytes_max) {
 }
 
 const value::Reply* Session::reply(Sequence sequence) const {
+  const ReplyChunk* const chunk = chunk_of(sequence);
+  return chunk == nullptr ? nullptr : &chunk->at(sequence);
+}
+
+const ReplyChunk* Session::chunk_of(Sequence sequence) const {
   if (sequence <= floor_ || sequence > last_) return nullptr;
   // Mostly the newest are asked for.
-  if (sequence >= places_.back().first) return &places_.back().chunk->at(sequence);
+  if (sequence >= places_.back().first) return places_.back().chunk;
   const auto after =
       std::upper_bound(places_.begin(), places_.end(), sequence,
                        [](Sequence wanted, const Place& place) { return wanted < place.first; });
-  return &std::prev(after)->chunk->at(sequence);
+  return std::prev(after)->chunk;
 }
 
 void Session::skip_to(Sequence next) {

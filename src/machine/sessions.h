@@ -49,6 +49,9 @@ class Session {
 
   // The next transaction was applied, with this reply.
   void add(value::Reply reply);
+  // The same without a copy: fill in next_reply(), which is empty at first, and then call add().
+  value::Reply& next_reply();
+  void add();
   // The origin needs no reply at or below `floor`.
   void acknowledge(Sequence floor);
   // Brings the replies back within their bounds, which add() does not look at.
@@ -57,6 +60,8 @@ class Session {
 
   // The reply to `sequence`; null: not applied yet, or no longer kept.
   const value::Reply* reply(Sequence sequence) const;
+  // The chunk that has it.
+  const ReplyChunk* chunk_of(Sequence sequence) const;
 
   size_t replies() const { return last_ - floor_; }
   // Of all replies.

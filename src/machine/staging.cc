@@ -1,6 +1,8 @@
 #include "machine/staging.h"
 
 #include <algorithm>
+#include <memory>
+#include <string>
 #include <utility>
 
 #include "base/check.h"
@@ -22,31 +24,43 @@ constexpr size_t kFew = 8;
 // What a large transaction needed beyond this is given back.
 constexpr size_t kItemsKept = 4096;
 
-value::Cell cell_of(const store::Entry& entry, value::Work& work) {
-  const Kind kind = value::kind_of(entry.type());
-  if (entry.is_tree()) return {kind, work.keep(entry.tree()), entry.revision(), entry.end()};
-  const store::LargeValue* const large = entry.large();
-  return value::Cell(entry.value(), entry.revision(), entry.end(),
-                     large == nullptr ? nullptr : &large->bytes, kind);
+// Constructs in place: to copy a cell that was just written would wait for the cache.
+void load_cell(value::Cell& cell, const store::Entry* entry, value::Work& work) {
+  if (entry == nullptr) {
+    std::construct_at(&cell);
+    return;
+  }
+  const Kind kind = value::kind_of(entry->type());
+  if (entry->is_tree()) {
+    std::construct_at(&cell, kind, work.keep(entry->tree()), entry->revision(), entry->end());
+    return;
+  }
+  const store::LargeValue* const large = entry->large();
+  std::construct_at(&cell, entry->value(), entry->revision(), entry->end(),
+                    large == nullptr ? nullptr : &large->bytes, kind);
 }
 
 }  // namespace
 
-void Staging::reset(const value::Now& now) {
+[[gnu::noinline]] void Staging::reset_indexes() {
   if (items_.size() > kItemsKept || uses_.size() > kItemsKept) {
-    items_ = {};
-    uses_ = {};
-    saved_ = {};
-    saved_clears_ = {};
+    items_ = decltype(items_)();
+    uses_ = decltype(uses_)();
+    saved_ = decltype(saved_)();
+    saved_clears_ = decltype(saved_clears_)();
     item_of_name_ = decltype(item_of_name_)();
     use_of_name_ = decltype(use_of_name_)(0, NameHash{&tables_});
   } else {
-    items_.clear();
-    uses_.clear();
     if (!item_of_name_.empty()) item_of_name_.clear();
     if (!use_of_name_.empty()) use_of_name_.clear();
   }
-  if (deeds_.size() > kItemsKept) deeds_ = {};
+}
+
+void Staging::reset(const value::Now& now) {
+  if (!item_of_name_.empty() || !use_of_name_.empty()) reset_indexes();
+  items_.clear();
+  uses_.clear();
+  if (deeds_.size() > kItemsKept) deeds_ = decltype(deeds_)();
   deeds_.clear();
   called_ = {};
   work_.reset(now);
@@ -58,16 +72,19 @@ void Staging::reset(const value::Now& now) {
   step_at_ = 0;
 }
 
-void Staging::run(value::TransactionReader transaction, const value::Now& now, NodeId origin,
-                  size_t& work_left, value::Reply& reply) {
+// Flattened, like apply(), for tests/cost, "apply a SET". What is rare is marked noinline.
+[[gnu::noinline, gnu::flatten]] void Staging::run(ReadAhead& parts, const value::Now& now,
+                                                  NodeId origin, size_t& work_left,
+                                                  value::Reply& reply) {
   reset(now);
   origin_ = origin;
+  parts_ = &parts;
   reply.outcome = value::Outcome::kApplied;
   reply.answers = 0;
   reply.answer_bytes.clear();
 
-  for (value::Condition condition; transaction.next(condition);) {
-    if (!holds(condition)) {
+  while (const value::Condition* const condition = parts.next_condition()) {
+    if (!holds(*condition)) {
       reply.outcome = value::Outcome::kConditionFailed;
       return;
     }
@@ -75,22 +92,21 @@ void Staging::run(value::TransactionReader transaction, const value::Now& now, N
 
   value::AnswerWriter answers(reply.answer_bytes);
   work_left_ = work_left;
-  reply.outcome = run_steps(transaction, answers, *this);
-  RAM_CHECK(reply.outcome != value::Outcome::kApplied || transaction.finished());
+  reply.outcome = run_steps(parts, answers, *this);
   if (reply.outcome == value::Outcome::kApplied) reply.outcome = survey();
   const size_t work = work_.bytes() + reply.answer_bytes.size();
   const bool is_applied = reply.outcome == value::Outcome::kApplied;
   // At level 0 what fails counts for nothing, as members of 0.1 have it.
   if (is_applied || !tables_.empty_stay()) work_left -= std::min(work_left, work);
   if (is_applied) {
-    reply.answers = transaction.operations();
+    reply.answers = parts.operations();
   } else {
-    reply.answer_bytes = {};
+    std::string().swap(reply.answer_bytes);
     deeds_.clear();
   }
 }
 
-bool Staging::holds(const value::Condition& condition) {
+[[gnu::noinline]] bool Staging::holds(const value::Condition& condition) {
   const value::ConditionRow& row = value::row_of(condition.kind);
   value::Condition meant = condition;
   meant.revision = meant_by(condition.revision);
@@ -111,7 +127,7 @@ Revision Staging::found(const value::Condition& condition, value::About about) {
   if (about == value::About::kHistory) return tables_.changed(condition.table, condition.key);
   const Tables::Table* table = tables_.find(condition.table);
   const store::Entry* entry =
-      table == nullptr ? nullptr : tables_.find(*table, tables_.key(condition.key));
+      table == nullptr ? nullptr : tables_.find(*table, {condition.key, parts_->key_hash()});
   return entry == nullptr ? Revision() : entry->revision();
 }
 
@@ -130,14 +146,22 @@ value::Outcome Staging::operate(value::Operation& operation, value::AnswerWriter
   if (operation.step == value::Step::kPortion) portion_at_ = operation_;
   operation.revision = meant_by(operation.revision);
   const value::OperationRow& row = value::row_of(operation.kind);
-  if (row.run != nullptr) return operate_on(row, item_of(operation).cell, operation, answers);
+  if (row.run == nullptr) return operate_without_key(operation, answers);
+  value::Cell& cell = item_of(operation).cell;
+  if (step_at_ == 0) work_.forget_saved();
+  if (notes_deeds_) return operate_and_note(row, cell, operation, answers);
+  return value::run_operation(row, cell, operation, answers, work_);
+}
+
+[[gnu::noinline]] value::Outcome Staging::operate_without_key(const value::Operation& operation,
+                                                              value::AnswerWriter& answers) {
   if (value::is_message(operation.kind)) {
     if (operation.key == value::kCalledChannel) {
       called_ = operation.value;
     } else {
       deeds_.push_back({.operation = operation});
     }
-  } else if (row.names == value::Names::kEverything) {
+  } else if (value::row_of(operation.kind).names == value::Names::kEverything) {
     all_cleared_at_ = operation_;
   } else if (const auto outcome = operate_on_table(operation);
              outcome != value::Outcome::kApplied) {
@@ -164,11 +188,10 @@ value::Outcome Staging::operate_on_table(const value::Operation& operation) {
   return value::Outcome::kApplied;
 }
 
-value::Outcome Staging::operate_on(const value::OperationRow& row, value::Cell& cell,
-                                   const value::Operation& operation,
-                                   value::AnswerWriter& answers) {
-  if (step_at_ == 0) work_.forget_saved();
-  if (!notes_deeds_) return value::run_operation(row, cell, operation, answers, work_);
+[[gnu::noinline]] value::Outcome Staging::operate_and_note(const value::OperationRow& row,
+                                                           value::Cell& cell,
+                                                           const value::Operation& operation,
+                                                           value::AnswerWriter& answers) {
   const bool was_there = cell.exists();
   const uint32_t touches = cell.touches();
   const value::Outcome outcome = value::run_operation(row, cell, operation, answers, work_);
@@ -195,14 +218,14 @@ void Staging::begin_step(uint32_t alone) {
   work_.forget_saved();
 }
 
-void Staging::save(Item& item, bool is_new) {
+[[gnu::noinline]] void Staging::save(Item& item, bool is_new) {
   if (item.saved_for == step_at_) return;
   item.saved_for = step_at_;
   saved_.push_back({static_cast<uint32_t>(&item - items_.data()), item});
   saved_.back().item.is_stale |= is_new;
 }
 
-void Staging::undo_step(size_t answered) {
+[[gnu::noinline]] void Staging::undo_step(size_t answered) {
   for (const Saved& saved : saved_) items_[saved.number] = saved.item;
   work_.undo();
   // The last first: a table may have been cleared twice.
@@ -255,7 +278,7 @@ value::Outcome Staging::survey() {
 }
 
 // False: more than kTablesMax tables would be ordered. Empty ones count towards no other limit.
-bool Staging::survey_orders(size_t& new_tables) {
+[[gnu::noinline]] bool Staging::survey_orders(size_t& new_tables) {
   size_t created = 0;
   for (const TableUse& use : uses_) {
     const bool is_ordered = use.declared == Declared::kOrdered;
@@ -268,13 +291,13 @@ bool Staging::survey_orders(size_t& new_tables) {
   return tables_.ordered_count() + created <= kTablesMax;
 }
 
-void Staging::clear(Tables::Table& table, Revision revision, ChangeSink* sink) {
+[[gnu::noinline]] void Staging::clear(Tables::Table& table, Revision revision, ChangeSink* sink) {
   if (tables_.size(table) == 0) return;
   tables_.clear(table, revision);
   if (sink != nullptr) sink->on_cleared(revision, table.name);
 }
 
-void Staging::clear_all(Revision revision, ChangeSink* sink) {
+[[gnu::noinline]] void Staging::clear_all(Revision revision, ChangeSink* sink) {
   std::vector<Tables::Table*> all;
   for (const auto& table : tables_.all()) {
     if (!is_system_table(table->name)) all.push_back(table.get());
@@ -284,8 +307,7 @@ void Staging::clear_all(Revision revision, ChangeSink* sink) {
   for (Tables::Table* const table : all) clear(*table, revision, sink);
 }
 
-[[gnu::always_inline]] inline void Staging::put(Tables::Table& table, const Item& item,
-                                                Revision revision) {
+void Staging::put(Tables::Table& table, const Item& item, Revision revision) {
   const value::Cell& cell = item.cell;
   if (!cell.is_tree()) {
     return tables_.put(table, item.key, item.base, cell.value(), revision, cell.type(), cell.end());
@@ -294,12 +316,16 @@ void Staging::clear_all(Revision revision, ChangeSink* sink) {
   tables_.put(table, item.key, item.base, draft, revision, cell.type(), cell.end());
 }
 
-void Staging::apply(Revision revision, ChangeSink* sink) {
+[[gnu::noinline, gnu::flatten]] void Staging::apply(Revision revision, ChangeSink* sink) {
   RAM_CHECK(std::exchange(changes_, false));
+  bool removes_keys = all_cleared_at_ != 0;
   if (all_cleared_at_ != 0) clear_all(revision, sink);
   for (TableUse& use : uses_) {
     if (use.wanted) use.table = &tables_.make(use.name);
-    if (use.cleared_at != 0 && use.table != nullptr) clear(*use.table, revision, sink);
+    if (use.cleared_at != 0 && use.table != nullptr) {
+      clear(*use.table, revision, sink);
+      removes_keys = true;
+    }
     if (use.declared != Declared::kNothing) {
       tables_.set_ordered(use.name, use.declared == Declared::kOrdered, revision);
     }
@@ -313,6 +339,7 @@ void Staging::apply(Revision revision, ChangeSink* sink) {
     } else if (item.base != nullptr) {
       if (item.cell.why_gone() == value::Gone::kExpired) ++expired_;
       tables_.erase(*table, item.key, *item.base, revision);
+      removes_keys = true;
     } else {
       continue;
     }
@@ -321,10 +348,10 @@ void Staging::apply(Revision revision, ChangeSink* sink) {
     }
   }
   tables_.commit_orders(revision);
-  if (!tables_.empty_stay()) drop_emptied();
+  if (removes_keys && !tables_.empty_stay()) drop_emptied();
 }
 
-void Staging::note_owner(const Item& item, Revision revision) {
+[[gnu::noinline]] void Staging::note_owner(const Item& item, Revision revision) {
   const std::string name = value::owned_table(origin_);
   Tables::Table* const known = tables_.find(name);
   Tables::Table& rows = known == nullptr ? tables_.make(name) : *known;
@@ -333,7 +360,7 @@ void Staging::note_owner(const Item& item, Revision revision) {
   tables_.put(rows, key, tables_.find(rows, key), value::owned_value(item.cell.owner()), revision);
 }
 
-void Staging::drop_emptied() {
+[[gnu::noinline]] void Staging::drop_emptied() {
   if (all_cleared_at_ != 0) {
     tables_.drop_empty();
     return;
@@ -347,57 +374,69 @@ void Staging::drop_emptied() {
 
 uint32_t Staging::use_of(std::string_view table) {
   const auto number = static_cast<uint32_t>(uses_.size());
-  // Most transactions name one table; the codec then hands out the very same view.
-  if (number > 0 && uses_.back().name.data() == table.data() &&
-      uses_.back().name.size() == table.size()) {
-    return number - 1;
+  if (number > 0) {
+    // Most transactions name one table; the codec then hands out the very same view.
+    const std::string_view last = uses_.back().name;
+    if (last.data() == table.data() && last.size() == table.size()) return number - 1;
+    if (const std::optional<uint32_t> found = find_use(table)) return *found;
   }
+  uses_.emplace_back(table, tables_.find(table));
+  if (number >= kFew) index_last_use();
+  return number;
+}
+
+[[gnu::noinline]] std::optional<uint32_t> Staging::find_use(std::string_view table) const {
   if (use_of_name_.empty()) {
-    for (uint32_t i = 0; i < number; ++i) {
+    for (uint32_t i = 0; i < uses_.size(); ++i) {
       if (uses_[i].name == table) return i;
     }
   } else if (const auto found = use_of_name_.find(table); found != use_of_name_.end()) {
     return found->second;
   }
-  uses_.push_back({.name = table, .table = tables_.find(table)});
-  if (!use_of_name_.empty()) {
-    use_of_name_.emplace(table, number);
-  } else if (uses_.size() > kFew) {
-    for (uint32_t i = 0; i <= number; ++i) use_of_name_.emplace(uses_[i].name, i);
+  return std::nullopt;
+}
+
+// And those before it, if the index is still empty.
+[[gnu::noinline]] void Staging::index_last_use() {
+  for (auto i = static_cast<uint32_t>(use_of_name_.size()); i < uses_.size(); ++i) {
+    use_of_name_.emplace(uses_[i].name, i);
   }
-  return number;
+}
+
+[[gnu::noinline]] Staging::Item* Staging::find_item(uint32_t use, std::string_view key,
+                                                    uint64_t hash) {
+  if (item_of_name_.empty()) {
+    for (Item& item : items_) {
+      if (item.key.hash == hash && item.use == use && item.key.bytes == key) return &item;
+    }
+    return nullptr;
+  }
+  const auto found = item_of_name_.find({use, {key, hash}});
+  return found == item_of_name_.end() ? nullptr : &items_[found->second];
+}
+
+[[gnu::noinline]] void Staging::index_last_item() {
+  for (auto i = static_cast<uint32_t>(item_of_name_.size()); i < items_.size(); ++i) {
+    item_of_name_.emplace(ItemName{items_[i].use, items_[i].key}, i);
+  }
 }
 
 Staging::Item& Staging::item_of(const value::Operation& operation) {
   const uint32_t use = use_of(operation.table);
-  const ItemName name{use, tables_.key(operation.key)};
-  Item* item = nullptr;
-  if (item_of_name_.empty()) {
-    for (size_t i = 0; i < items_.size() && item == nullptr; ++i) {
-      if (name == ItemName{items_[i].use, items_[i].key}) item = &items_[i];
-    }
-  } else if (const auto found = item_of_name_.find(name); found != item_of_name_.end()) {
-    item = &items_[found->second];
-  }
-
+  const uint64_t hash = parts_->key_hash();
+  Item* item = items_.empty() ? nullptr : find_item(use, operation.key, hash);
   const bool is_new = item == nullptr;
   if (is_new) {
-    item = &items_.emplace_back(use, name.key);
-    if (!item_of_name_.empty()) {
-      item_of_name_.emplace(name, static_cast<uint32_t>(items_.size() - 1));
-    } else if (items_.size() > kFew) {
-      for (uint32_t i = 0; i < items_.size(); ++i) {
-        item_of_name_.emplace(ItemName{items_[i].use, items_[i].key}, i);
-      }
-    }
+    item = &items_.emplace_back(use, operation.key, hash);
+    if (items_.size() > kFew) index_last_item();
   }
   if (step_at_ != 0) save(*item, is_new);
   const uint32_t cleared = cleared_at(use);
   if (is_new || item->is_stale || item->at < cleared) {
     item->is_stale = false;
     const Tables::Table* table = uses_[use].table;
-    item->base = cleared != 0 || table == nullptr ? nullptr : tables_.find(*table, name.key);
-    item->cell = item->base == nullptr ? value::Cell() : cell_of(*item->base, work_);
+    item->base = cleared != 0 || table == nullptr ? nullptr : tables_.find(*table, item->key);
+    load_cell(item->cell, item->base, work_);
   }
   // Each portion leaves a version of its own.
   if (item->at < portion_at_ && item->cell.is_touched()) work_.spend(item->cell.value_bytes());
@@ -407,8 +446,8 @@ Staging::Item& Staging::item_of(const value::Operation& operation) {
 
 uint32_t Staging::cleared_at(uint32_t use) const {
   const TableUse& named = uses_[use];
-  return is_system_table(named.name) ? named.cleared_at
-                                     : std::max(named.cleared_at, all_cleared_at_);
+  if (all_cleared_at_ <= named.cleared_at || is_system_table(named.name)) return named.cleared_at;
+  return all_cleared_at_;
 }
 
 }  // namespace ram::machine

@@ -23,12 +23,12 @@
 
 #include "base/ids.h"
 #include "machine/change_sink.h"
+#include "machine/read_ahead.h"
 #include "machine/tables.h"
 #include "value/answer.h"
 #include "value/cell.h"
 #include "value/key_effect.h"
 #include "value/operation.h"
-#include "value/transaction_codec.h"
 
 namespace ram::machine {
 
@@ -43,12 +43,12 @@ class Staging {
   // every revision is itself.
   void tell_apart(std::optional<Revision> last) { last_kept_ = last; }
 
-  // Works out the transaction. Sets the outcome and the answers of `reply`, not its revision.
-  // `now`, `origin`: of its record. `work_left`: bytes of answers and appended values that the
-  // record may still make; is reduced. The bytes behind `transaction` live until apply(). Requires:
-  // they are a whole transaction.
-  void run(value::TransactionReader transaction, const value::Now& now, NodeId origin,
-           size_t& work_left, value::Reply& reply);
+  // Works out the current transaction or portion of `parts`. Sets the outcome and the answers of
+  // `reply`, not its revision. `now`, `origin`: of its record. `work_left`: bytes of answers and
+  // appended values that the record may still make; is reduced. The transaction's bytes live until
+  // apply().
+  void run(ReadAhead& parts, const value::Now& now, NodeId origin, size_t& work_left,
+           value::Reply& reply);
 
   // Whether deeds() are to have what is done to keys.
   void note_deeds(bool notes) { notes_deeds_ = notes; }
@@ -77,6 +77,8 @@ class Staging {
   enum class Declared : uint8_t { kNothing, kOrdered, kUnordered };
   // A table that the transaction names.
   struct TableUse {
+    TableUse(std::string_view its_name, Tables::Table* found) : name(its_name), table(found) {}
+
     std::string_view name;
     Tables::Table* table;     // null: there is none
     uint32_t cleared_at = 0;  // the operation that last cleared it, from 1; 0: none
@@ -85,7 +87,7 @@ class Staging {
   };
   // A key that it names in an operation.
   struct Item {
-    Item(uint32_t of_use, const store::Key& its_key) : use(of_use), key(its_key) {}
+    Item(uint32_t of_use, std::string_view bytes, uint64_t hash) : use(of_use), key{bytes, hash} {}
 
     uint32_t use;
     uint32_t at = 0;         // the operation that last looked here: what a later clear makes void
@@ -125,16 +127,19 @@ class Staging {
   };
 
   void reset(const value::Now& now);
+  void reset_indexes();
   bool holds(const value::Condition& condition);
   Revision found(const value::Condition& condition, value::About about);
   bool range_holds(const value::Condition& guard);
   Revision meant_by(Revision told) const;
-  template <class Worker>
-  friend value::Outcome run_steps(value::TransactionReader& transaction,
-                                  value::AnswerWriter& answers, Worker& worker);
+  template <class Operations, class Worker>
+  friend value::Outcome run_steps(Operations& transaction, value::AnswerWriter& answers,
+                                  Worker& worker);
   value::Outcome operate(value::Operation& operation, value::AnswerWriter& answers);
-  value::Outcome operate_on(const value::OperationRow& row, value::Cell& cell,
-                            const value::Operation& operation, value::AnswerWriter& answers);
+  value::Outcome operate_and_note(const value::OperationRow& row, value::Cell& cell,
+                                  const value::Operation& operation, value::AnswerWriter& answers);
+  value::Outcome operate_without_key(const value::Operation& operation,
+                                     value::AnswerWriter& answers);
   value::Outcome operate_on_table(const value::Operation& operation);
   value::Outcome room(size_t answered) const;
   void begin_step(uint32_t alone);
@@ -149,13 +154,18 @@ class Staging {
   void drop_emptied();
 
   uint32_t use_of(std::string_view table);
+  std::optional<uint32_t> find_use(std::string_view table) const;
+  void index_last_use();
   Item& item_of(const value::Operation& operation);
+  Item* find_item(uint32_t use, std::string_view key, uint64_t hash);
+  void index_last_item();
   uint32_t cleared_at(uint32_t use) const;
   bool is_void(const Item& item) const { return item.is_stale || item.at < cleared_at(item.use); }
 
   Tables& tables_;
   std::optional<Revision> last_kept_;
   NodeId origin_;
+  const ReadAhead* parts_ = nullptr;  // during run()
 
   std::vector<TableUse> uses_;
   std::vector<Item> items_;

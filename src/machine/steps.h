@@ -14,14 +14,13 @@
 
 namespace ram::machine {
 
-// `worker` does them:
+// `transaction` hands them out, as TransactionReader::next() does. `worker` does them:
 //   void begin_step(uint32_t alone)   the number of its first operation, from 1; 0: not alone
 //   Outcome operate(Operation& operation, AnswerWriter& answers)
 //   Outcome room(size_t answered)     with so many bytes of answers; kApplied: there is some left
 //   void undo_step(size_t answered)   it had so many
-template <class Worker>
-value::Outcome run_steps(value::TransactionReader& transaction, value::AnswerWriter& answers,
-                         Worker& worker) {
+template <class Operations, class Worker>
+value::Outcome run_steps(Operations& transaction, value::AnswerWriter& answers, Worker& worker) {
   value::AnswerWriter::Mark before = answers.mark();
   uint32_t number = 0;
   uint32_t alone = 0;

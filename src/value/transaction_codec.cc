@@ -73,23 +73,25 @@ Status bad(const char* what) {
   return Status::invalid(what);
 }
 
-// ---- reading: from a copy of the Reader, which can stay in registers while these are inlined ----
+// ---- reading ----
+//
+// Each function reads from a local Reader, which stays in registers as long as it is neither copied
+// as a whole nor passed to a function that is not inlined. A copy would load two words at once that
+// were just stored one by one, and so wait until all earlier stores have reached the cache.
 
-// The head of the next part, and its table.
-[[gnu::always_inline]] inline uint8_t read_head(Reader& in, Level level,
-                                                std::string_view& first_table, bool first,
-                                                std::string_view& table) {
-  const uint8_t head = in.u8();
+// The table of the part that begins with `head`. False: it is malformed.
+[[gnu::always_inline]] inline bool read_table(Reader& in, uint8_t head, Level level,
+                                              std::string_view& first_table, bool first,
+                                              std::string_view& table) {
   if ((head & kSameTable) != 0) {
-    if (first) in.fail();
     table = first_table;
-  } else {
-    const std::string_view named = in.bytes();
-    if (!is_table_name(named) || level_of_table(named) > level) in.fail();
-    if (first) first_table = named;
-    table = named;
+    return !first;
   }
-  return head;
+  const std::string_view named = in.bytes();
+  if (!in.ok() || !is_table_name(named) || level_of_table(named) > level) return false;
+  if (first) first_table = named;
+  table = named;
+  return true;
 }
 
 [[gnu::always_inline]] inline std::string_view read_key(Reader& in) {
@@ -98,20 +100,25 @@ Status bad(const char* what) {
   return key;
 }
 
-// By value, so that the caller's Reader can stay in registers.
-[[gnu::noinline]] Reader read_arguments(Reader in, Operation& operation) {
+[[gnu::always_inline]] inline std::string_view read_value(Reader& in) {
+  const std::string_view value = in.bytes();
+  if (value.size() > kValueBytesMax) in.fail();
+  return value;
+}
+
+[[gnu::always_inline]] inline void read_arguments(Reader& in, Operation& operation) {
   const uint64_t flags = in.varint();
   operation.delta = unzigzag(in.varint());
   operation.second = unzigzag(in.varint());
   const uint64_t count = in.varint();
-  operation.value = in.bytes();
-  if (flags > UINT32_MAX || count > operation.value.size()) in.fail();
+  const std::string_view strings = in.bytes();
+  if (flags > UINT32_MAX || count > strings.size()) in.fail();
+  operation.value = strings;
   operation.flags = static_cast<uint32_t>(flags);
   operation.count = static_cast<uint32_t>(count);
-  return in;
 }
 
-[[gnu::noinline]] Reader read_range(Reader in, Condition& condition) {
+[[gnu::always_inline]] inline void read_range(Reader& in, Condition& condition) {
   condition.key = in.bytes();
   condition.upper = in.bytes();
   condition.count = in.varint();
@@ -119,7 +126,6 @@ Status bad(const char* what) {
       condition.count > kGuardedRowsMax) {
     in.fail();
   }
-  return in;
 }
 
 [[gnu::noinline]] void put_range(std::string& section, const Condition& condition) {
@@ -140,8 +146,14 @@ Status bad(const char* what) {
   writer.bytes(operation.value);
 }
 
-[[gnu::always_inline]] inline void read_number(Reader& in, Operand operand, Operation& operation) {
+[[gnu::always_inline]] inline void read_operand(Reader& in, Operand operand, Operation& operation) {
   switch (operand) {
+    case Operand::kKey:
+      operation.key = read_key(in);
+      break;
+    case Operand::kValue:
+      operation.value = read_value(in);
+      break;
     case Operand::kDelta:
       operation.delta = unzigzag(in.varint());
       break;
@@ -175,10 +187,8 @@ Status bad(const char* what) {
       if (operation.table.size() + operation.key.size() > kOwnedNamesBytesMax) in.fail();
       break;
     case Operand::kArguments:
-      in = read_arguments(in, operation);
+      read_arguments(in, operation);
       break;
-    case Operand::kKey:
-    case Operand::kValue:
     case Operand::kRange:
     case Operand::kNone:
       break;
@@ -281,7 +291,7 @@ Level level_of(std::string_view transaction) {
   return Level{static_cast<uint8_t>(transaction[kLevelMark.size()])};
 }
 
-TransactionReader::TransactionReader(std::string_view bytes) : reader_({}) {
+[[gnu::flatten]] TransactionReader::TransactionReader(std::string_view bytes) : reader_({}) {
   Reader in(bytes);
   if (has_level(bytes)) {
     in.raw(kLevelMark.size());
@@ -291,34 +301,42 @@ TransactionReader::TransactionReader(std::string_view bytes) : reader_({}) {
   const uint64_t conditions = in.varint();
   const uint64_t operations = in.varint();
   // Each is checked alone first: the sum must not wrap.
-  if (bytes.size() > kTransactionBytesMax || conditions > kTransactionParts ||
+  if (!in.ok() || bytes.size() > kTransactionBytesMax || conditions > kTransactionParts ||
       operations > kTransactionParts || conditions + operations > kTransactionParts) {
-    in.fail();
+    fail();
+    return;
   }
-  reader_ = in;
-  if (!in.ok()) return;
+  reader_ = Reader(in.rest());
   conditions_ = conditions_left_ = static_cast<uint32_t>(conditions);
   operations_ = operations_left_ = static_cast<uint32_t>(operations);
 }
 
-bool TransactionReader::read(Condition& condition) {
-  Reader in = reader_;
-  condition = Condition();
+[[gnu::cold]] bool TransactionReader::fail() {
+  reader_.fail();
+  return false;
+}
+
+[[gnu::flatten]] bool TransactionReader::read(Condition& condition) {
+  Reader in(reader_.rest());
   const bool is_first = conditions_left_-- == conditions_;
-  const uint8_t head = read_head(in, level_, condition_table_, is_first, condition.table);
-  condition.kind = static_cast<ConditionKind>(head & kKindMask);
-  if (!is_known(condition.kind) || row_of(condition.kind).since > level_ ||
-      head >> kStepShift != 0) {
-    reader_.fail();
-    return false;
-  }
-  for (const Operand operand : row_of(condition.kind).operands) {
+  const uint8_t head = in.u8();
+  const auto kind = static_cast<ConditionKind>(head & kKindMask);
+  if (!is_known(kind) || row_of(kind).since > level_ || head >> kStepShift != 0) return fail();
+  if (!read_table(in, head, level_, condition_table_, is_first, condition.table)) return fail();
+  condition.kind = kind;
+  condition.key = {};
+  condition.revision = Revision();
+  condition.upper = {};
+  condition.count = 0;
+  for (const Operand operand : row_of(kind).operands) {
+    if (operand == Operand::kNone) break;
     if (operand == Operand::kKey) condition.key = read_key(in);
-    if (operand == Operand::kRange) in = read_range(in, condition);
+    if (operand == Operand::kRange) read_range(in, condition);
     if (operand == Operand::kRevision) condition.revision = Revision(in.varint());
   }
-  reader_ = in;
-  return in.ok();
+  if (!in.ok()) return fail();
+  reader_ = Reader(in.rest());
+  return true;
 }
 
 void TransactionReader::skip_conditions() {
@@ -326,15 +344,17 @@ void TransactionReader::skip_conditions() {
   }
 }
 
-bool TransactionReader::read(Operation& operation) {
-  Reader in = reader_;
+[[gnu::flatten]] bool TransactionReader::read(Operation& operation) {
+  Reader in(reader_.rest());
   const bool is_first = operations_left_-- == operations_;
-  std::string_view table;
-  const uint8_t head = read_head(in, level_, operation_table_, is_first, table);
+  const uint8_t head = in.u8();
+  if (!in.ok() || !read_table(in, head, level_, operation_table_, is_first, operation.table)) {
+    return fail();
+  }
   uint64_t number = head & kKindMask;
   if (number == kLongHead) [[unlikely]] {
     number = in.varint();
-    if (number <= kLongHead || number > UINT8_MAX) number = 0;
+    if (!in.ok() || number <= kLongHead || number > UINT8_MAX) return fail();
   }
   const auto kind = static_cast<OperationKind>(number);
   const auto step = static_cast<Step>(head >> kStepShift);
@@ -344,7 +364,6 @@ bool TransactionReader::read(Operation& operation) {
   operation.rule = EndRule::kAlways;
   operation.why = Gone::kErased;
   operation.flags = 0;
-  operation.table = table;
   operation.key = {};
   operation.value = {};
   operation.delta = 0;
@@ -354,36 +373,35 @@ bool TransactionReader::read(Operation& operation) {
   operation.revision = Revision();
   operation.owner = 0;
   const OperationRow& row = row_of(kind);
-  if (row.name.empty()) {
-    reader_.fail();
-    return false;
+  if (row.name.empty() || row.since > level_) return fail();
+  if (step != Step::kSame && level_ == kLevelZero) return fail();
+  if (row.names != Names::kOneKey && row.names != Names::kTable && !operation.table.empty()) {
+    return fail();
   }
-  if (row.since > level_ || (step != Step::kSame && level_ == kLevelZero)) in.fail();
-  if (row.names != Names::kOneKey && row.names != Names::kTable && !table.empty()) in.fail();
-  for (const Operand operand : row.operands) {
-    if (operand == Operand::kNone) break;
-    if (operand == Operand::kKey) {
-      operation.key = read_key(in);
-    } else if (operand == Operand::kValue) {
-      operation.value = in.bytes();
-      if (operation.value.size() > kValueBytesMax) in.fail();
-    } else {
-      read_number(in, operand, operation);
+  // Most operations begin with a key, and many have nothing else but a value.
+  const Operand* operand = row.operands.data();
+  if (*operand == Operand::kKey) {
+    operation.key = read_key(in);
+    if (!in.ok()) return fail();
+    if (*++operand == Operand::kValue) {
+      operation.value = read_value(in);
+      if (!in.ok()) return fail();
+      ++operand;
     }
   }
-  reader_ = in;
-  return in.ok();
+  reader_ = Reader(in.rest());
+  return *operand == Operand::kNone ||
+         read_operands(operand, row.operands.data() + row.operands.size(), operation);
 }
 
-std::optional<TransactionReader> TransactionReader::next_portion() {
-  skip_conditions();
-  TransactionReader portion = *this;
-  Operation operation;
-  if (!next(operation)) return std::nullopt;
-  for (auto ahead = *this; ahead.next(operation) && operation.step != Step::kPortion;)
-    *this = ahead;
-  portion.operations_beyond_ = operations_left_;
-  return portion;
+[[gnu::noinline, gnu::flatten]] bool TransactionReader::read_operands(const Operand* from,
+                                                                      const Operand* to,
+                                                                      Operation& operation) {
+  Reader in(reader_.rest());
+  for (; from != to && *from != Operand::kNone; ++from) read_operand(in, *from, operation);
+  if (!in.ok()) return fail();
+  reader_ = Reader(in.rest());
+  return true;
 }
 
 bool has_valid_arguments(const Operation& operation) {

@@ -27,7 +27,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -80,24 +79,22 @@ class TransactionReader {
   // Skips the conditions that were not read.
   bool next(Operation& operation) {
     if (conditions_left_ > 0) skip_conditions();
-    return operations_left_ != operations_beyond_ && ok() && read(operation);
+    return operations_left_ > 0 && ok() && read(operation);
   }
-  // A reader of the operations up to the next portion, which this one passes over. Nothing: there
-  // is no further one, or the bytes are bad.
-  std::optional<TransactionReader> next_portion();
+  void skip_conditions();
 
   // No error so far.
   bool ok() const { return reader_.ok(); }
   // All was read, and without an error.
   bool finished() const {
-    const bool is_at_end = operations_beyond_ > 0 ? reader_.ok() : reader_.finished();
-    return conditions_left_ == 0 && operations_left_ == operations_beyond_ && is_at_end;
+    return conditions_left_ == 0 && operations_left_ == 0 && reader_.finished();
   }
 
  private:
   bool read(Condition& condition);
   bool read(Operation& operation);
-  void skip_conditions();
+  bool read_operands(const Operand* from, const Operand* to, Operation& operation);
+  bool fail();
 
   Reader reader_;
   Level level_{};
@@ -105,7 +102,6 @@ class TransactionReader {
   uint32_t operations_ = 0;
   uint32_t conditions_left_ = 0;
   uint32_t operations_left_ = 0;
-  uint32_t operations_beyond_ = 0;  // of those: in portions that are not this reader's
   std::string_view condition_table_;
   std::string_view operation_table_;
 };

@@ -1,0 +1,91 @@
+#include "machine/read_ahead.h"
+
+#include <algorithm>
+
+#include "base/check.h"
+#include "value/operation_table.h"
+
+namespace ram::machine {
+
+void ReadAhead::start(const RecordReader& record) {
+  record_ = record;
+  undecoded_ = taken_ = prefetched_ = decoded_ = 0;
+  conditions_left_ = operations_left_ = 0;
+  stops_at_portions_ = false;
+  fill();
+}
+
+void ReadAhead::next_transaction() {
+  for (uint32_t left = conditions_left_ + operations_left_; left > 0; --left) take();
+  RAM_CHECK(taken_ < decoded_);
+  head_ = at(taken_).head;
+  conditions_left_ = head_.conditions;
+  operations_left_ = head_.operations;
+  if (conditions_left_ + operations_left_ == 0) take();
+}
+
+void ReadAhead::start_portions(std::string_view transaction) {
+  record_.reset();
+  taken_ = prefetched_ = decoded_ = 0;
+  value::TransactionReader& reader = reader_.emplace(transaction);
+  reader.skip_conditions();
+  head_ = {.bytes = transaction, .operations = reader.operations()};
+  undecoded_ = operations_left_ = reader.operations();
+  conditions_left_ = 0;
+  stops_at_portions_ = true;
+  portion_at_.reset();
+  fill();
+}
+
+bool ReadAhead::next_portion() {
+  if (portion_at_) {
+    for (value::Operation skipped; next(skipped);) {
+    }
+  }
+  portion_at_ = taken_;
+  return operations_left_ > 0;
+}
+
+[[gnu::noinline, gnu::flatten]] void ReadAhead::fill() {
+  for (; decoded_ - taken_ < kParts - 1; ++decoded_) {
+    Part& part = at(decoded_);
+    part.table = nullptr;
+    if (undecoded_ == 0) {
+      std::string_view bytes;
+      if (!record_ || !record_->next(bytes)) break;
+      part.head.bytes = bytes;
+      const value::TransactionReader& reader = reader_.emplace(bytes);
+      part.head.conditions = reader.conditions();
+      part.head.operations = reader.operations();
+      undecoded_ = reader.conditions() + reader.operations();
+    }
+    if (undecoded_ > 0) decode(part);
+  }
+  // A table that was dropped meanwhile is not freed before the store publishes.
+  for (; prefetched_ < std::min(decoded_, taken_ + kEntriesAhead); ++prefetched_) {
+    const Part& part = at(prefetched_);
+    if (part.table != nullptr) tables_.store().prefetch_entry(*part.table, {{}, part.key_hash});
+  }
+}
+
+void ReadAhead::decode(Part& part) {
+  --undecoded_;
+  if (reader_->next(part.condition)) {
+    if (value::row_of(part.condition.kind).operands[0] != value::Operand::kKey) return;
+    return prefetch_bucket(part, part.condition.table, part.condition.key);
+  }
+  RAM_CHECK(reader_->next(part.operation));
+  if (!value::names_key(part.operation.kind)) return;
+  prefetch_bucket(part, part.operation.table, part.operation.key);
+}
+
+void ReadAhead::prefetch_bucket(Part& part, std::string_view table, std::string_view key) {
+  const store::Key hashed = tables_.key(key);
+  part.key_hash = hashed.hash;
+  const Tables::Table* const found = tables_.find(table);
+  if (found == nullptr) return;
+  part.table = found->stored;
+  tables_.store().prefetch(*part.table, hashed);
+}
+
+}  // namespace ram::machine

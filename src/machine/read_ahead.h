@@ -1,0 +1,114 @@
+// The conditions and operations (the *parts*) of a record, each decoded and hashed once, some time
+// before it is applied.
+//
+// A lookup waits for memory twice: for the bucket, and for the entry. So a part's bucket is
+// prefetched when the part is decoded, and its entry when half of the parts before it are done.
+// Both arrive while other parts are applied.
+//
+//   parts.start(record);
+//   parts.next_transaction();   // for each transaction of the record
+//   while (const Condition* condition = parts.next_condition()) ...
+//   for (Operation operation; parts.next(operation);) ...
+//
+// The input has passed check_record(), and outlives its use here. Loop thread only.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+
+#include "machine/record.h"
+#include "machine/tables.h"
+#include "value/operation.h"
+#include "value/transaction_codec.h"
+
+namespace ram::machine {
+
+class ReadAhead {
+ public:
+  explicit ReadAhead(Tables& tables) : tables_(tables) {}
+
+  // The store must not publish until the last part of `record` has been taken.
+  void start(const RecordReader& record);
+  // Skips the rest of the current transaction. Requires: the record has another one.
+  void next_transaction();
+
+  // Reads the operations of one transaction, a portion at a time.
+  void start_portions(std::string_view transaction);
+  // Skips the rest of the current portion. False: there is no further one.
+  bool next_portion();
+
+  // Of the current transaction.
+  std::string_view transaction() const { return head_.bytes; }
+  uint32_t operations() const { return head_.operations; }
+
+  // Null: there is no further one. Valid until the next part is taken.
+  const value::Condition* next_condition() {
+    if (conditions_left_ == 0) return nullptr;
+    --conditions_left_;
+    return &take().condition;
+  }
+  // False: the transaction or portion has no further one. Requires: no condition is left.
+  bool next(value::Operation& operation) {
+    if (operations_left_ == 0) return false;
+    if (stops_at_portions_ && taken_ != portion_at_ &&
+        at(taken_).operation.step == value::Step::kPortion) {
+      return false;
+    }
+    --operations_left_;
+    operation = take().operation;
+    return true;
+  }
+  // The store's hash of the key of the part that was taken last. Requires: it names one key.
+  uint64_t key_hash() const { return parts_[(taken_ - 1) % kParts].key_hash; }
+
+ private:
+  static constexpr size_t kParts = 16;
+  static constexpr size_t kEntriesAhead = kParts / 2;
+
+  struct Head {
+    std::string_view bytes;
+    uint32_t conditions = 0;
+    uint32_t operations = 0;
+  };
+  // A condition or an operation. A transaction without any takes one of these, too.
+  struct Part {
+    value::Operation operation;
+    const store::Table* table = nullptr;  // null: there is nothing to prefetch
+    uint64_t key_hash = 0;
+    Head head;  // if it is the first of its transaction
+    value::Condition condition;
+  };
+
+  Part& at(size_t number) { return parts_[number % kParts]; }
+  const Part& take() {
+    const Part& part = at(taken_++);
+    fill();
+    return part;
+  }
+  void fill();
+  void decode(Part& part);
+  void prefetch_bucket(Part& part, std::string_view table, std::string_view key);
+
+  Tables& tables_;
+  std::optional<RecordReader> record_;
+  std::optional<value::TransactionReader> reader_;  // of the transaction that is being decoded
+  size_t undecoded_ = 0;                            // parts of that
+
+  // Counts of parts. The ring has those from taken_ - 1 up to decoded_.
+  size_t taken_ = 0;
+  size_t prefetched_ = 0;  // their entries
+  size_t decoded_ = 0;
+
+  Head head_;
+  uint32_t conditions_left_ = 0;
+  uint32_t operations_left_ = 0;
+  bool stops_at_portions_ = false;
+  std::optional<size_t> portion_at_;  // the number of the current portion's first part
+
+  std::array<Part, kParts> parts_;
+};
+
+}  // namespace ram::machine
