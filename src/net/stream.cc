@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <utility>
 
 #include "base/check.h"
@@ -121,6 +122,7 @@ struct Stream::Inside {
   size_t queued() const;
   uint64_t acknowledged() const;
   void written();
+  int try_write(size_t& wanted);
   void flush();
   void flush_or_end();
   void start_write();
@@ -491,21 +493,36 @@ void Stream::Inside::seal() {
   out.append(session->take_output());
 }
 
+// Offers the front of `out`, which is `wanted` bytes, to the kernel. Returns as uv_try_write().
+int Stream::Inside::try_write(size_t& wanted) {
+  // One piece is the usual case, and send() skips the file layer that write() goes through.
+  std::string_view first;
+  out.front({&first, 1}, kWriteBytesMax);
+  uv_os_fd_t fd = -1;
+  if (first.size() == out.bytes() && uv_fileno(reinterpret_cast<uv_handle_t*>(&tcp), &fd) == 0) {
+    wanted = first.size();
+    const ssize_t taken = ::send(fd, first.data(), first.size(), MSG_NOSIGNAL);
+    if (taken >= 0) return static_cast<int>(taken);
+    return errno == EINTR || errno == ENOBUFS ? UV_EAGAIN : uv_translate_sys_error(errno);
+  }
+  std::array<std::string_view, kWritePiecesMax> views;
+  std::array<uv_buf_t, kWritePiecesMax> buffers;
+  const size_t count = out.front(views, kWriteBytesMax);
+  for (size_t k = 0; k < count; ++k) {
+    buffers[k] =
+        uv_buf_init(const_cast<char*>(views[k].data()), static_cast<unsigned>(views[k].size()));
+    wanted += views[k].size();
+  }
+  return uv_try_write(handle(), buffers.data(), static_cast<unsigned>(count));
+}
+
 void Stream::Inside::flush() {
   if (closed || connecting || lent_bytes != 0 || write_error != 0) return;
   for (int i = 0; i < kWritesInARow; ++i) {
     if (session) seal();
     if (out.empty()) break;
-    std::array<std::string_view, kWritePiecesMax> views;
-    std::array<uv_buf_t, kWritePiecesMax> buffers;
-    const size_t count = out.front(views, kWriteBytesMax);
     size_t wanted = 0;
-    for (size_t k = 0; k < count; ++k) {
-      buffers[k] =
-          uv_buf_init(const_cast<char*>(views[k].data()), static_cast<unsigned>(views[k].size()));
-      wanted += views[k].size();
-    }
-    const int taken = uv_try_write(handle(), buffers.data(), static_cast<unsigned>(count));
+    const int taken = try_write(wanted);
     if (taken == UV_EAGAIN) break;
     if (taken < 0) {
       write_error = taken;
