@@ -139,10 +139,11 @@ uint64_t Node::Inside::readable(Reads asked, std::string_view table,
   // All these reads began before the lease is looked at, so one look serves them all.
   const LocalRead leased(gate);
   const bool is_leased = !fixed && leased.holds(runtime->now());
-  uint64_t open = fixed && fixed->open() ? ~uint64_t{0} : 0;
+  const bool is_stale = fixed && fixed->open();
+  uint64_t open = 0;
   for (size_t i = 0; i < keys.size(); ++i) {
-    // One key has no others to wait for memory with.
-    if (at != nullptr && keys.size() > 1) reading.prefetch_entry(*at, {keys[i], hashes[i]});
+    if (at != nullptr) reading.prefetch_entry(*at, {keys[i], hashes[i]});
+    if (is_stale) open |= uint64_t{1} << i;
     if (!is_leased || (overdue >> i & 1U) != 0) continue;
     LocalRead read = leased;
     read.touches(hashes[i]);

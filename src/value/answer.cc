@@ -43,7 +43,10 @@ void AnswerWriter::failed(Outcome outcome) {
 }
 
 bool AnswerReader::next(Answer& answer) {
-  answer = Answer();
+  // Field by field: copying a temporary stalls on the stores that have just made it.
+  answer.value.reset();
+  answer.number = 0;
+  answer.outcome = Outcome::kApplied;
   if (left_ == 0 || !reader_.ok()) return false;
   --left_;
   if (reader_.rest().empty()) return true;

@@ -81,8 +81,10 @@ class Deadlines(unittest.TestCase):
         client.call("EVAL", """
             for i = 1, 30000 do redis.call('SET', i, 0, 'PX', 1) end
             for _, key in ipairs(ARGV) do redis.call('SET', key, 7, 'PX', 2) end
-            redis.call('SET', 'clock', 0, 'PX', 100000)""", 0, *"abcdefghij")
+            redis.call('SET', 'clock', 0, 'PX', 100000)""", 0, *"abcdefghijk")
         nodes.wait_until(lambda: client.call("PTTL", "clock") < 99_990, "their deadline passes")
+        self.assertEqual(client.call_all([("GET", "clock")] * 70 + [("GET", "k")]),
+                         [b"0"] * 70 + [None])
         for words, expected in absent:
             self.assertEqual(client.call(*words), expected, words)
         client.call("MULTI")

@@ -63,7 +63,7 @@ void Connection::reset() {
 
 void Connection::filled(size_t bytes) {
   input_.filled(bytes);
-  client_.active_at = front_.clock().now();
+  client_.active_at = front_.arrival();
   front_.stats().input_bytes += bytes;
   front_.mark(*this);
 }

@@ -152,6 +152,7 @@ void Front::count_tracking() {
 
 void Front::turn() {
   in_turn_ = true;
+  arrival_.reset();
   acl_.begin_turn();
   output_budget_.begin_turn();
   calls_.begin_turn();

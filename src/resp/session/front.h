@@ -67,6 +67,12 @@ class Front {
   // Null: this front has no such client.
   Connection* find(uint64_t client) const;
   void for_each_connection(FunctionRef<void(Connection&)> each);
+  // When the input of the next turn arrived. The loop learns of all of it at once, so the clock is
+  // read only for the first connection.
+  Instant arrival() {
+    if (!arrival_) arrival_ = clock_.now();
+    return *arrival_;
+  }
   // Something happened to `connection`: it is pumped in this turn.
   void mark(Connection& connection) { run_queue_.mark(connection.run_entry()); }
   // Runs `connection` in the next turn, which follows at once.
@@ -139,6 +145,7 @@ class Front {
   FrontInbox inbox_;
   std::map<uint64_t, Connection*> connections_;
   bool in_turn_ = false;
+  std::optional<Instant> arrival_;
 
   RunQueue run_queue_;
   NodeCalls calls_;
