@@ -95,7 +95,7 @@ void Inbound::add(std::unique_ptr<Stream> stream) {
     const Handle self = weak.lock();
     return read(*self, unread);
   };
-  events.on_space = [weak] { return weak.lock()->reader.space(); };
+  events.on_space = [&connection] { return connection.reader.space(); };
   events.on_filled = [this, weak](size_t bytes) {
     const Handle self = weak.lock();
     self->reader.filled(bytes);

@@ -1,6 +1,7 @@
 #include "net/loop.h"
 
 #include <sys/eventfd.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -23,7 +24,7 @@ namespace {
 // One read takes at most this; a bigger one saves few calls and leaves the cache.
 constexpr size_t kScratchBytes = size_t{64} << 10;
 // Those of a loop, the first of a process, and of a listener at a name with a few addresses.
-constexpr size_t kFilesAtStart = 16;
+constexpr size_t kFilesAtStart = 17;
 
 // A library has no business with the signals of a process, save this one: its default is death.
 void ignore_sigpipe() {
@@ -34,9 +35,11 @@ void ignore_sigpipe() {
   RAM_CHECK(sigaction(SIGPIPE, &action, nullptr) == 0);
 }
 
-uint64_t whole_ms(Duration delay) {
-  if (delay <= Duration::zero()) return 0;
-  return static_cast<uint64_t>(std::chrono::ceil<std::chrono::milliseconds>(delay).count());
+// Makes the timerfd readable after `delay`, and not before. Zero: never.
+void set_timer(int fd, Duration delay) {
+  const auto seconds = std::chrono::floor<std::chrono::seconds>(delay);
+  const itimerspec setting{.it_value = {seconds.count(), (delay - seconds).count()}};
+  RAM_CHECK(timerfd_settime(fd, 0, &setting, nullptr) == 0);
 }
 
 }  // namespace
@@ -48,13 +51,16 @@ struct Loop::Inside {
   uv_prepare_t prepare;
   // Active while there is more to do than this pass did: then the loop does not wait.
   uv_idle_t idle;
-  uv_timer_t timer;
+  // Not uv_timer_t: that counts whole milliseconds, and makes the kernel start and cancel a timer
+  // for every wait.
+  const int timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+  uv_poll_t timer_poll;
   // Runs after all that one look at the kernel found was dispatched.
   uv_check_t check;
 
   BootClock clock;
   TimerQueue timers;
-  Instant timer_at = kNever;      // what `timer` is started for
+  Instant timer_at = kNever;      // what timer_fd is set to
   Instant ripe_at = kNever;       // timers up to this are due, once the kernel was asked again
   Instant asked_at;               // when the kernel was last asked for events, or before
   Instant dispatched = asked_at;  // Loop::dispatched_until
@@ -78,13 +84,13 @@ struct Loop::Inside {
   std::vector<std::function<void()>> taken;
 
   void on_bell();
+  void on_timer();
   void on_prepare();
   void on_check();
   void end_pass();
   void run_deferred(Deferred::When when);
   void run_newcomers();
   bool has_deferred() const;
-  void arm_timer();
   std::vector<Deferred*>& list(Deferred::When when) { return deferred[static_cast<size_t>(when)]; }
 
   template <class Handle>
@@ -151,32 +157,25 @@ void Loop::Inside::end_pass() {
 
 void Loop::Inside::on_prepare() {
   if (!by_hand) end_pass();
-  if (ripe_at == kNever) arm_timer();
+  asked_at = clock.now();
+  if (const Instant next = timers.next(); next <= asked_at) {
+    ripe_at = asked_at;
+  } else if (next != timer_at) {
+    set_timer(timer_fd, next == kNever ? Duration::zero() : next - asked_at);
+    timer_at = next;
+  }
   if (ripe_at == kNever && !has_deferred() && bell.may_wait()) {
     uv_idle_stop(&idle);
   } else {
     uv_idle_start(&idle, [](uv_idle_t*) {});
   }
-  asked_at = clock.now();
 }
 
-void Loop::Inside::arm_timer() {
-  const Instant next = timers.next();
-  if (next == timer_at) return;
-  timer_at = next;
-  if (next == kNever) {
-    uv_timer_stop(&timer);
-    return;
-  }
-  uv_update_time(&uv);  // libuv counts from its last look at the clock
-  uv_timer_start(
-      &timer,
-      [](uv_timer_t* handle) {
-        Inside& in = of(handle);
-        in.timer_at = kNever;
-        in.ripe_at = in.clock.now();
-      },
-      whole_ms(next - clock.now()), 0);
+// This only ends the wait: on_prepare() finds what is due.
+void Loop::Inside::on_timer() {
+  uint64_t expirations = 0;
+  (void)!::read(timer_fd, &expirations, sizeof expirations);
+  timer_at = kNever;
 }
 
 Status Loop::check_room() {
@@ -195,7 +194,7 @@ Loop::Loop() : inside_(std::make_unique<Inside>()) {
   ignore_sigpipe();
   Inside& in = *inside_;
   RAM_CHECK(uv_loop_init(&in.uv) == 0);
-  in.bell_poll.data = in.prepare.data = in.idle.data = in.timer.data = in.check.data = &in;
+  in.bell_poll.data = in.prepare.data = in.idle.data = in.timer_poll.data = in.check.data = &in;
   RAM_CHECK(uv_poll_init(&in.uv, &in.bell_poll, in.bell.fd()) == 0);
   const auto silence = [](uv_poll_t* handle, int, int) { Inside::of(handle).bell.silence(); };
   RAM_CHECK(uv_poll_start(&in.bell_poll, UV_READABLE, silence) == 0);
@@ -203,7 +202,10 @@ Loop::Loop() : inside_(std::make_unique<Inside>()) {
   RAM_CHECK(uv_prepare_start(&in.prepare,
                              [](uv_prepare_t* handle) { Inside::of(handle).on_prepare(); }) == 0);
   RAM_CHECK(uv_idle_init(&in.uv, &in.idle) == 0);
-  RAM_CHECK(uv_timer_init(&in.uv, &in.timer) == 0);
+  RAM_CHECK(in.timer_fd >= 0);  // check_room()
+  RAM_CHECK(uv_poll_init(&in.uv, &in.timer_poll, in.timer_fd) == 0);
+  const auto on_timer = [](uv_poll_t* handle, int, int) { Inside::of(handle).on_timer(); };
+  RAM_CHECK(uv_poll_start(&in.timer_poll, UV_READABLE, on_timer) == 0);
   RAM_CHECK(uv_check_init(&in.uv, &in.check) == 0);
   RAM_CHECK(uv_check_start(&in.check, [](uv_check_t* handle) { Inside::of(handle).on_check(); }) ==
             0);
@@ -214,7 +216,7 @@ Loop::~Loop() {
   Inside& in = *inside_;
   for (uv_handle_t* handle :
        {reinterpret_cast<uv_handle_t*>(&in.bell_poll), reinterpret_cast<uv_handle_t*>(&in.prepare),
-        reinterpret_cast<uv_handle_t*>(&in.idle), reinterpret_cast<uv_handle_t*>(&in.timer),
+        reinterpret_cast<uv_handle_t*>(&in.idle), reinterpret_cast<uv_handle_t*>(&in.timer_poll),
         reinterpret_cast<uv_handle_t*>(&in.check)}) {
     uv_close(handle, nullptr);
   }
@@ -227,6 +229,7 @@ Loop::~Loop() {
       nullptr);
   uv_run(&in.uv, UV_RUN_DEFAULT);  // the close callbacks
   RAM_CHECK(uv_loop_close(&in.uv) == 0);
+  ::close(in.timer_fd);
 }
 
 void Loop::run() {
@@ -271,6 +274,9 @@ void Loop::on_wake(std::function<void()> fn) {
 }
 void Loop::on_pass(std::function<void()> fn) {
   inside_->pass = std::move(fn);
+}
+void Loop::flush() {
+  inside_->run_deferred(Deferred::When::kAfterOnPass);
 }
 Instant Loop::now() const {
   return inside_->clock.now();

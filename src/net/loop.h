@@ -69,6 +69,9 @@ class Loop {
 
   // Called once in each pass, after all that the pass dispatched and before waiting.
   void on_pass(std::function<void()> fn);
+  // Hands what was written to streams to the kernel now, and not at the end of the pass. A stream
+  // that fails calls its on_closed. Requires: called from on_pass.
+  void flush();
 
   // CLOCK_BOOTTIME, read at each call.
   Instant now() const;

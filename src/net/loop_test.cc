@@ -138,6 +138,22 @@ TEST(Loop, DeferredWorkRunsOnceAroundOnPass) {
   EXPECT_EQ(order, "abc");
 }
 
+TEST(Loop, FlushRunsWhatWaitsForTheEndOfThePass) {
+  Loop loop;
+  std::string order;
+  Deferred write(loop, Deferred::When::kAfterOnPass, [&] { order += "w"; });
+  loop.on_pass([&] {
+    if (!order.empty()) return;
+    write.ask();
+    loop.flush();
+    order += "p";
+    write.ask();
+    loop.stop();
+  });
+  loop.run();
+  EXPECT_EQ(order, "wpw");
+}
+
 TEST(Loop, TimersAreNeverEarlyOnTheClockOfTheLoop) {
   Loop loop;
   std::vector<std::unique_ptr<Timer>> timers;
