@@ -104,26 +104,26 @@ std::optional<Message> read_append(Reader& in, const SharedBytes& frame) {
   const uint64_t count = in.varint();
   if (count > kMessageEntriesMax) in.fail();
 
-  std::vector<size_t> sizes;
+  Reader heads = in;
   size_t bytes = 0;
   for (uint64_t i = 0; i < count && in.ok(); ++i) {
-    LogEntry entry;
-    entry.term = Term(in.varint());
+    (void)in.varint();
     const uint8_t kind = in.u8();
     const uint64_t size = in.varint();
     if (kind < 1 || kind > 3 || size > in.rest().size()) in.fail();
     if (!in.ok()) return std::nullopt;
-    entry.kind = static_cast<EntryKind>(kind);
-    sizes.push_back(static_cast<size_t>(size));
-    bytes += sizes.back();  // at most kMessageEntriesMax frames: no overflow
-    m.entries.push_back(std::move(entry));
+    bytes += size;  // at most kMessageEntriesMax frames: no overflow
   }
   if (!in.ok() || bytes != in.rest().size()) return std::nullopt;
 
+  m.entries.resize(count);
   size_t at = frame.size() - bytes;
-  for (size_t i = 0; i < sizes.size(); ++i) {
-    if (sizes[i] > 0) m.entries[i].payload = frame.part(at, sizes[i]);
-    at += sizes[i];
+  for (LogEntry& entry : m.entries) {
+    entry.term = Term(heads.varint());
+    entry.kind = static_cast<EntryKind>(heads.u8());
+    const size_t size = heads.varint();
+    if (size > 0) entry.payload = frame.part(at, size);
+    at += size;
   }
   in.raw(bytes);
   return m;

@@ -57,6 +57,7 @@ Owner Owners::begin(std::function<void()> lost) {
   // What was said of those before it is not about this one, which has nothing yet.
   if (there_.empty()) until_ = Instant::max();
   there_.emplace(owner->number, owner);
+  is_empty_ = false;
   return Owner(std::move(owner));
 }
 
@@ -67,26 +68,17 @@ uint64_t Owners::number_of(const Owner& owner) {
 void Owners::end(const Owner::Inside& owner) {
   const std::lock_guard lock(mutex_);
   there_.erase(owner.number);
-  if (!std::exchange(ended_, true) && wake_) wake_();
+  is_empty_ = there_.empty();
+  if (!ended_.exchange(true) && wake_) wake_();
 }
 
 bool Owners::is_vouched_for() const {
   return now_() < until_.load();
 }
 
-bool Owners::is_empty() const {
-  const std::lock_guard lock(mutex_);
-  return there_.empty();
-}
-
 bool Owners::has(uint64_t number) const {
   const std::lock_guard lock(mutex_);
   return there_.contains(number);
-}
-
-bool Owners::take_ended() {
-  const std::lock_guard lock(mutex_);
-  return std::exchange(ended_, false);
 }
 
 void Owners::vouch(Instant until) {
@@ -113,6 +105,7 @@ bool Owners::lose(uint64_t number) {
     if (found == there_.end()) return false;
     owner = std::move(found->second);
     there_.erase(found);
+    is_empty_ = there_.empty();
     owner->has_lost = true;
   }
   tell(*owner);
@@ -124,6 +117,7 @@ size_t Owners::lose_all() {
   {
     const std::lock_guard lock(mutex_);
     all.swap(there_);
+    is_empty_ = true;
     // Before anybody is told: whoever begins now is another matter.
     for (const auto& [_, owner] : all) owner->has_lost = true;
   }

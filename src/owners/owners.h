@@ -40,12 +40,12 @@ class Owners : public std::enable_shared_from_this<Owners> {
   // ---- the node's thread ----
 
   // Nobody has anything to lose.
-  bool is_empty() const;
+  bool is_empty() const { return is_empty_.load(); }
   // Whether that one is there, and has lost nothing. If not, it never will be again.
   bool has(uint64_t number) const;
   // Whether some have gone since the last call. Who asks this before it takes in writes has all
   // that they wrote when it is done.
-  bool take_ended();
+  bool take_ended() { return ended_.load() && ended_.exchange(false); }
   // Nobody else can end what they have before `until`.
   void vouch(Instant until);
   // Owner::require_written_by().
@@ -66,13 +66,15 @@ class Owners : public std::enable_shared_from_this<Owners> {
 
   const std::function<Instant()> now_;
   std::atomic<Instant> until_{Instant::max()};
+  // Every pass of the node asks for these, so they need no lock. Set under mutex_.
+  std::atomic<bool> is_empty_{true};  // there_
+  std::atomic<bool> ended_{false};
 
   mutable std::mutex mutex_;
   // Under mutex_, wake_ while it is called as well: so that it is not called after close().
   std::function<void()> wake_;
   uint64_t last_;                                             // that was given
   std::map<uint64_t, std::shared_ptr<Owner::Inside>> there_;  // that have lost nothing
-  bool ended_ = false;
 };
 
 }  // namespace ram::owners

@@ -174,6 +174,7 @@ Status Runtime::stop() {
 void Runtime::run() {
   thread_id_.store(std::this_thread::get_id());
   timer_ = std::make_unique<net::Timer>(*loop_);
+  timer_->start(loop_->now(), [this] { news_ = true; });
   loop_->on_wake([] {});  // being awake is all: each pass empties the mailbox
   loop_->on_pass([this] { pass(); });
   audience_->set_wake([this] { loop_->wake(); });
@@ -273,8 +274,7 @@ void Runtime::adopt_join_list() {
 void Runtime::pass() {
   const bool owners_ended = owners_->take_ended();
   mailbox_.take(taken_);
-  look_at_clocks();
-  const Instant now = loop_->now();
+  const Instant now = look_at_clocks();
   for (Call& call : taken_) feed(now, std::move(call));
   if (owners_ended) {
     core_->end_owners();
@@ -349,12 +349,13 @@ void Runtime::turn_leaving(Instant now) {
   }
 }
 
-// With each heartbeat of the core, and whenever our clock went back.
-void Runtime::look_at_clocks() {
+// With each heartbeat of the core, and whenever our clock went back. Returns the time afterwards.
+Instant Runtime::look_at_clocks() {
   const Instant now = loop_->now();
-  if (now >= clocks_read_ && now - core_->heartbeat() < clocks_read_) return;
+  if (now >= clocks_read_ && now - core_->heartbeat() < clocks_read_) return now;
   clocks_read_ = now;
   core_->look_at_clocks(read_clocks_());
+  return loop_->now();
 }
 
 void Runtime::feed(Instant now, Call call) {
@@ -434,6 +435,7 @@ void Runtime::turn_ok_waits(Instant now) {
 }
 
 void Runtime::ring_alarms(Instant now) {
+  if (alarms_.empty()) return;
   const auto due = std::partition(alarms_.begin(), alarms_.end(),
                                   [now](const Alarm& alarm) { return alarm.when > now; });
   std::vector<Alarm> ringing(std::make_move_iterator(due), std::make_move_iterator(alarms_.end()));
@@ -448,8 +450,8 @@ void Runtime::arm_timer(Instant now) {
   next = std::min(next, leave_deadline_);
   if (next == kNever) {
     timer_->cancel();
-  } else if (timer_->due() != next) {
-    timer_->start(next, [this] { news_ = true; });
+  } else {
+    timer_->restart(next);
   }
 }
 

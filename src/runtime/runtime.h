@@ -198,7 +198,7 @@ class Runtime {
   void adopt_join_list();
   bool waits_for_join_list() const { return options_.wait_for_join && join_.empty(); }
   void pass();
-  void look_at_clocks();
+  Instant look_at_clocks();
   void feed(Instant now, Call call);
   void turn_ok_waits(Instant now);
   void turn_leaving(Instant now);

@@ -46,6 +46,7 @@ void AdminRequests::add(Pending pending) {
 }
 
 void AdminRequests::settle(const std::function<bool(const Pending&)>& is_done) {
+  if (open_.empty() && refusals_.empty()) return;
   end_refused();
   std::vector<Done> done;
   std::erase_if(open_, [&](auto& entry) {

@@ -363,16 +363,15 @@ Pieces encode_frame(const Heading& heading, const PeerMessage& message) {
 std::optional<Frame> decode_frame(const SharedBytes& bytes) {
   Reader in(bytes.view());
   if (in.u8() != kWireVersion) return std::nullopt;
-  Frame frame;
-  frame.heading.cluster = read_cluster(in);
-  frame.heading.source = NodeId(in.u64());
-  frame.heading.destination = NodeId(in.u64());
+  Heading heading;
+  heading.cluster = read_cluster(in);
+  heading.source = NodeId(in.u64());
+  heading.destination = NodeId(in.u64());
   const uint8_t kind = in.u8();
   if (!in.ok()) return std::nullopt;
   std::optional<PeerMessage> message = read_body(kind, in, bytes);
   if (!message || !in.finished()) return std::nullopt;
-  frame.message = std::move(*message);
-  return frame;
+  return Frame{heading, std::move(*message)};
 }
 
 }  // namespace ram::node
