@@ -117,6 +117,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void submit_record(Instant now, SharedBytes& record);
   void turn_ephemeral(Instant now);
   void turn_leases(Instant now);
+  void send_messages(Instant now);
   void apply_visible();
   void apply_up_to(LogIndex visible);
   void turn_fences(Instant now);
@@ -129,7 +130,7 @@ class NodeCore::Inside final : public consensus::Transport,
 
   // ---- messages (core_receive.cc) ----
   // What came from `from`, straight or not.
-  void take(Instant now, const Peer& from, Frame frame);
+  void take(Instant now, const Peer& from, Frame&& frame);
   template <class Message>
   void route(Instant now, const Peer& from, const Heading& heading, Message&& message);
   void on_message(Instant now, const Peer& from, const Heading& heading, RaftMessage&& message);

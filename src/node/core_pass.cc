@@ -58,6 +58,11 @@ void NodeCore::Inside::turn(Instant now) {
     node_.replica().flush(now);
     membership_.turn_hand_over(now, [&](SharedBytes& record) { submit_record(now, record); });
     turn_leases(now);
+    if (!node_.leads() && node_.applied() < node_.stable()) {
+      // Writers wait for a follower's acknowledgement, and that does not depend on its store.
+      send_messages(now);
+      node_.peers().flush();
+    }
     apply_visible();
     node_.wake_if(own_.note_log(node_.applied(), node_.replica().last()));
     node_.wake_if(may_start_reservation());
@@ -69,9 +74,7 @@ void NodeCore::Inside::turn(Instant now) {
     admin_.settle();
     replication_waits_.turn(node_.replica());
     subscriber_counts_.turn(node_.context(now), node_.machine().level() != kLevelZero);
-    ReadGate::barrier();
-    outbox_.send(node_.context(now),
-                 {node_.stable(), rounds_.latest(), node_.leases(), snapshots_.backpressure()});
+    send_messages(now);
     node_.wake_if(snapshots_.give_out_states());
     compact(now);
   } else if (snapshots_.has_arrived()) {
@@ -238,6 +241,12 @@ void NodeCore::Inside::turn_leases(Instant now) {
   node_.set_stable(node_.leases().turn(now, node_.replica(), node_.stable()));
 }
 
+void NodeCore::Inside::send_messages(Instant now) {
+  ReadGate::barrier();
+  outbox_.send(node_.context(now),
+               {node_.stable(), rounds_.latest(), node_.leases(), snapshots_.backpressure()});
+}
+
 void NodeCore::Inside::apply_visible() {
   if (node_.replica().installing()) return;
   LogIndex visible = node_.stable();
@@ -271,6 +280,7 @@ void NodeCore::Inside::apply_up_to(LogIndex visible) {
           index, record.view(), this, node_.id(),
           ephemeral_.begin_record(header.origin, listeners_.begin(record, node_.machine())));
       listeners_.end();
+      outbox_.expedite(header.origin);  // its clients wait
       ephemeral_.losses().end();
       const bool keeps_marks = node_.options().mistakes.ignores_silence_mark;
       if (!keeps_marks || header.kind == machine::RecordKind::kSilence) {

@@ -70,7 +70,7 @@ void NodeCore::Inside::receive(Instant now, const Peer& from, SharedBytes bytes)
   take(now, from, std::move(*frame));
 }
 
-void NodeCore::Inside::take(Instant now, const Peer& from, Frame frame) {
+void NodeCore::Inside::take(Instant now, const Peer& from, Frame&& frame) {
   // A new owner counts on its write being heard (ephemeral/owner_lease.h).
   if (node_.leads() && node_.replica().latest().find(from.id) != nullptr &&
       (answers_leader(frame.message) || std::holds_alternative<RecordForward>(frame.message))) {
@@ -217,6 +217,7 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   if (!node_.accepts(heading) || !node_.leads()) return;
   membership_.heard(now, from.id);  // it counts on that, member or not (ephemeral/owner_lease.h)
   rounds_.add({from.id, request.nonce, request.quorum});
+  outbox_.expedite(from.id);
 }
 
 void NodeCore::Inside::on_message(Instant, const Peer& /*from*/, const Heading& heading,

@@ -18,6 +18,9 @@ class Network {
   virtual ~Network() = default;
   // To whoever listens at `address`, ourselves included. Returns at once.
   virtual void send(const std::string& address, Lane lane, Pieces frame) = 0;
+  // Sends at once what send() has gathered for the end of the pass, if it gathers. Requires: called
+  // from NodeCore::turn().
+  virtual void flush() {}
   // No one there is of interest any more: links to `address` may be closed.
   virtual void forget(const std::string& address) = 0;
 };

@@ -219,7 +219,7 @@ Instant NodeCore::Inside::next_deadline() const {
   if (node_.has_replica()) {
     next = std::min({next, node_.replica().next_deadline(), node_.leases().next_deadline(),
                      ephemeral_.next_deadline(), own_reservations_.next_deadline(),
-                     grants_.next_deadline()});
+                     grants_.next_deadline(), outbox_.next_deadline()});
   }
   return next;
 }

@@ -1,5 +1,6 @@
 #include "node/outbox.h"
 
+#include <algorithm>
 #include <utility>
 #include <variant>
 
@@ -9,7 +10,29 @@ void Outbox::keep(const consensus::Configuration& members) {
   std::erase_if(told_, [&](const auto& told) { return members.find(told.first) == nullptr; });
 }
 
+void Outbox::expedite(NodeId member) {
+  if (const auto told = told_.find(member); told != told_.end()) told->second.is_waiting = true;
+}
+
+void Outbox::restart() {
+  told_.clear();
+  credits_ = 0;
+}
+
+void Outbox::note_stable(Instant now, LogIndex stable) {
+  if (std::exchange(stable_, stable) != stable) stable_moved_ = std::min(stable_moved_, now);
+}
+
+void Outbox::note_write(Instant now) {
+  if (stable_moved_ == kNever) return;
+  const bool is_close = now - std::exchange(stable_moved_, kNever) < kCloseWriteGap;
+  credits_ =
+      is_close ? std::min(credits_ + 1, kCreditsMax) : credits_ - std::min(credits_, kCreditsMin);
+}
+
 void Outbox::send(const Context& context, const News& news) {
+  delayed_until_ = kNever;
+  note_stable(context.now, news.stable);
   send_messages(context, news);
   if (context.replica.is_leader()) tell_members(context, news);
   answer_leader(context, news);
@@ -19,6 +42,7 @@ LeaderNews Outbox::news_for(Instant now, NodeId member, const News& news) {
   Told& told = told_[member];
   told.stable = news.stable;
   told.round = news.round;
+  told.is_waiting = false;
   return {now, news.round, news.stable, news.leases.grant(member)};
 }
 
@@ -35,6 +59,8 @@ void Outbox::send_messages(const Context& context, const News& news) {
       if (!of_now || !replica.is_leader()) continue;
       if (const auto* install = std::get_if<consensus::InstallSnapshot>(&message)) {
         news.backpressure.on_token(now, to, install->token.index);
+      } else if (!std::get<consensus::AppendEntries>(message).entries.empty()) {
+        note_write(now);
       }
       raft.news = news_for(now, to, news);
       told_[to].asked = now;
@@ -53,13 +79,19 @@ void Outbox::send_messages(const Context& context, const News& news) {
 void Outbox::tell_members(const Context& context, const News& news) {
   const Instant now = context.now;
   const consensus::Replica& replica = context.replica;
+  const bool expects_write =
+      credits_ >= kCreditsMin && stable_moved_ != kNever && now - stable_moved_ < kStableDelayMax;
   for (const consensus::Server& server : replica.latest().servers) {
     if (server.id == replica.id()) continue;
     Told& told = told_[server.id];
     const bool round = told.round < news.round;
     const bool idle = now - heartbeat_of(context.failover_after) >= told.asked;
-    if (!round && !idle && told.stable >= news.stable && !news.leases.wants_word(now, server.id)) {
-      continue;
+    if (!round && !idle && !news.leases.wants_word(now, server.id)) {
+      if (told.stable >= news.stable) continue;
+      if (expects_write && !told.is_waiting) {
+        delayed_until_ = stable_moved_ + kStableDelayMax;
+        continue;
+      }
     }
     const bool answer = round || idle;
     if (answer) told.asked = now;

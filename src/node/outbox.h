@@ -4,9 +4,14 @@
 // A leader tells what is stable and which round it is in, a member what it has; so that under load
 // no message is sent for the news alone (docs/internals/read-leases.md section 3).
 //
+// While each write closely follows the previous one, the leader expects another, and lets a new
+// stable index wait for it, for at most kStableDelayMax. That saves a message and a wake-up for
+// each follower. A member that is known to wait for the index is told at once.
+//
 // One thread.
 #pragma once
 
+#include <chrono>
 #include <map>
 #include <utility>
 #include <vector>
@@ -23,6 +28,15 @@ namespace ram::node {
 
 class Outbox {
  public:
+  // Several writes long: setting the timer for each of them would cost as much as a message.
+  static constexpr Duration kStableDelayMax = std::chrono::microseconds(500);
+  // A write that comes within kCloseWriteGap of the stable index earns one credit, and a later one
+  // costs kCreditsMin. The index waits only while there are that many. So a client that reads each
+  // of its writes at a follower is delayed at most once in kCreditsMin writes.
+  static constexpr Duration kCloseWriteGap = std::chrono::microseconds(200);
+  static constexpr size_t kCreditsMin = 32;
+  static constexpr size_t kCreditsMax = 3 * kCreditsMin;
+
   struct News {
     LogIndex stable;
     Round round;
@@ -36,23 +50,31 @@ class Outbox {
   // `leader`, who leads this node, wants an answer.
   void owe(NodeId leader) { owed_ = leader; }
 
+  // `member` waits for the stable index: it gets that without delay, once.
+  void expedite(NodeId member);
+
   // We lead since now: nobody was told anything.
-  void restart() { told_.clear(); }
+  void restart();
   // Who is not among the members needs not be remembered.
   void keep(const consensus::Configuration& members);
   // This node is of that cluster no more.
   void discard() { *this = {}; }
 
   void send(const Context& context, const News& news);
+  // When send() must be called next.
+  Instant next_deadline() const { return delayed_until_; }
 
  private:
   struct Told {
     LogIndex stable;
     Round round;
     Instant asked = Instant::min();  // something that will be answered
+    bool is_waiting = false;         // for the stable index
   };
 
   LeaderNews news_for(Instant now, NodeId member, const News& news);
+  void note_stable(Instant now, LogIndex stable);
+  void note_write(Instant now);
   void send_messages(const Context& context, const News& news);
   void tell_members(const Context& context, const News& news);
   void answer_leader(const Context& context, const News& news);
@@ -60,6 +82,12 @@ class Outbox {
   std::vector<std::pair<NodeId, consensus::Message>> messages_;
   std::map<NodeId, Told> told_;  // what was sent to each member last
   NodeId owed_;                  // none: nobody
+
+  LogIndex stable_;
+  // When stable_ first moved after the latest write was sent; kNever: it has not.
+  Instant stable_moved_ = kNever;
+  size_t credits_ = 0;
+  Instant delayed_until_ = kNever;  // kNever: no member's index is delayed
 };
 
 }  // namespace ram::node

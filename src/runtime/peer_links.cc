@@ -70,8 +70,12 @@ void PeerLinks::send(const std::string& address, Lane lane, Pieces frame) {
   if (net::Link* link = link_to(address, lane)) (void)link->send(frame);
 }
 
+void PeerLinks::flush() {
+  loop_.flush();
+}
+
 net::Link* PeerLinks::link_to(const std::string& address, Lane lane) {
-  const Instant now = loop_.now();
+  const Instant now = loop_.dispatched_until();  // exact enough, and reads no clock
   ByAddress& links = lane_of(lane);
   auto found = links.find(address);
   if (found == links.end()) {

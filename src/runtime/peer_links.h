@@ -64,6 +64,7 @@ class PeerLinks final : public Network {
   std::string refusals() const;
 
   void send(const std::string& address, Lane lane, Pieces frame) override;
+  void flush() override;
   void forget(const std::string& address) override;
 
  private:

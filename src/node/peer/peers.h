@@ -56,6 +56,8 @@ class Peers {
   // The rest requires that we entered a cluster.
   // Also to one who is no member, if it was heard.
   void post_to(NodeId node, const PeerMessage& message);
+  // See Network::flush().
+  void flush() { network_.flush(); }
   // What `source`, which may not reach the leader, says to it.
   void carry_to_leader(NodeId source, const PeerMessage& message);
 

@@ -59,7 +59,7 @@ class Hamlet {
   static std::string address(size_t at) { return "n" + std::to_string(at) + ":1"; }
 
   void run(Duration time) {
-    for (const Instant end = now_ + time; now_ < end; now_ += 1ms) {
+    for (const Instant end = now_ + time; now_ < end; now_ += step) {
       deliver();
       for (size_t at = 0; at < houses_.size(); ++at) {
         NodeCore* core = houses_[at]->core.get();
@@ -76,9 +76,9 @@ class Hamlet {
   }
   template <class Holds>
   ::testing::AssertionResult until(Holds holds) {
-    for (int i = 0; i < 10'000; ++i) {
+    for (const Instant end = now_ + 10s; now_ < end;) {
       if (holds()) return ::testing::AssertionSuccess();
-      run(1ms);
+      run(step);
     }
     return ::testing::AssertionFailure() << "not within ten seconds";
   }
@@ -164,9 +164,13 @@ class Hamlet {
                      frame_of({core(to).cluster(), from, houses_[to]->id}, message));
   }
 
+  // The time between two passes, and for which a letter travels.
+  Duration step = 1ms;
+
   // False: lost. It may be changed.
   using Passes = std::function<bool(size_t from, size_t to, PeerMessage& message)>;
   Passes passes = [](size_t, size_t, PeerMessage&) { return true; };
+  std::function<void(size_t at)> on_flush = [](size_t) {};
 
  private:
   struct Letter {
@@ -178,6 +182,7 @@ class Hamlet {
     void send(const std::string& to, Lane, Pieces frame) override {
       hamlet->post(at, to, std::move(frame));
     }
+    void flush() override { hamlet->on_flush(at); }
     void forget(const std::string&) override {}
 
     Hamlet* hamlet = nullptr;
@@ -217,7 +222,7 @@ class Hamlet {
       std::optional<Frame> sent = decode_frame(joined(frame));
       if (!sent || !passes(from, to, sent->message)) return;
       letters_.emplace(
-          now_ + 1ms,
+          now_ + step,
           Letter{{houses_[from]->id, address(from)}, to, frame_of(sent->heading, sent->message)});
     }
   }
