@@ -15,7 +15,7 @@ inline constexpr size_t kDescriptorsReserved = kPeerLinksMax + kUnnamedConnectio
 inline constexpr size_t kDescriptorsWanted =
     kClientsMax + kClientsRejectedMax + kDescriptorsReserved;
 // An event loop's, with those that newer versions of libuv open for io_uring.
-inline constexpr size_t kDescriptorsPerIoThread = 8;
+inline constexpr size_t kDescriptorsPerIoThread = 9;
 // What the I/O threads need beyond kDescriptorsReserved, which covers the first.
 constexpr size_t io_thread_descriptors(size_t io_threads) {
   return (io_threads - 1) * kDescriptorsPerIoThread;
