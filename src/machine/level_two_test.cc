@@ -436,6 +436,49 @@ Transaction random_transaction(Generator& generator, char family) {
   return transaction;
 }
 
+// What random transactions seldom reach: the rules for claims, for trimming in batches, and for
+// deleting a consumer whose pending entries take several operations to erase.
+void log_long_stream(Transcript& log) {
+  const auto id = [](uint64_t ms) { return value::id_bytes({ms, 0}); };
+  const auto run = [&log](OperationKind kind, const Strings& words, uint32_t flags = 0,
+                          int64_t delta = 0, int64_t second = 0) {
+    log.run("", {calls({{kind, "long stream", words, flags, delta, second}})});
+  };
+  std::vector<Call> entries;
+  for (int64_t ms = 1; ms <= 1'300; ++ms) {
+    entries.push_back({value::kStreamAdd, "long stream", {"f", "v"}, 0, ms});
+  }
+  log.run("", {calls(entries)});
+  run(value::kStreamCreateGroup, {"g", id(0)});
+  run(value::kStreamDeliver, {"g", "few", id(0)}, 0, 50, 9'999);
+  run(value::kStreamDeliver, {"g", "many", id(0)}, 0, 1'200, 9'999);
+  run(value::kStreamErase, {id(2), id(21)});
+  run(value::kStreamDeliver, {"g", "few", id(0)}, value::kStreamRedeliver, 3, 9'999);
+  run(value::kStreamAutoClaim, {"g", "other", id(0)}, 0, 0, 3);
+  run(value::kStreamAutoClaim, {"g", "other", id(5)}, 0, 1'000, 1);
+  for (uint32_t flags = 0; flags < 64; flags += 2) {
+    const std::string time = value::claim_time(flags % 4 == 0 ? log.wall() - 2 : 2);
+    for (const int64_t idle : {0, 2, 3}) {
+      run(value::kStreamClaim, {"g", "other", id(0), time, id(20), id(21), id(1'260 + flags / 2)},
+          flags, idle, -1);
+    }
+  }
+  run(value::kStreamEraseConsumer, {"g", "many"});
+  for (uint64_t ms = 30; ms < 45; ++ms) run(value::kStreamAcknowledge, {"g", id(ms)});
+  run(value::kStreamTrim, {id(0)}, value::kStreamTrimInBatches, 1'000, 250);
+}
+
+// It becomes dense by its size.
+void log_growing_hyperloglog(Transcript& log) {
+  for (uint16_t first = 0; first < 16'000; first += 100) {
+    std::string updates;
+    for (uint16_t index = first; index < first + 100; index += 10) {
+      value::hll::append_update({.index = index, .value = 1}, updates);
+    }
+    log.run("", {calls({{value::kRaiseRegisters, "growing", {updates}}})});
+  }
+}
+
 TEST(LevelTwo, TheGoldenSnapshotLoadsAndRandomTransactionsHaveTheirGoldenEffect) {
   store::Store store(2);
   StateLoader loader(store);
@@ -449,26 +492,40 @@ TEST(LevelTwo, TheGoldenSnapshotLoadsAndRandomTransactionsHaveTheirGoldenEffect)
   log.begin_measuring();
   Generator generator;
   Strings rounds;
+  log.lines.clear();
+  const auto end_round = [&](const std::string& title) {
+    rounds.push_back(title);
+    for (const std::string topic : {"  record", "  reply", "  work", "  digest"}) {
+      uint64_t hash = 0;
+      for (const std::string& line : log.lines) {
+        if (line.starts_with(topic)) hash = digest_of(line, hash);
+      }
+      rounds.push_back(topic + " hash " + std::to_string(hash));
+    }
+    log.lines.clear();
+  };
   for (const uint64_t words : {uint64_t{20}, uint64_t{2'000}}) {
     for (const char family : std::string_view("hszlxxbp")) {
       generator.words = words;
-      log.lines.clear();
       for (int record = 0; record < 120; ++record) {
         generator.wall = log.wall();
         log.measures_work = record % 8 == 0;
         log.run("", {random_transaction(generator, family), random_transaction(generator, family),
                      random_transaction(generator, family)});
       }
-      rounds.push_back(std::string("keys ") + family + ", " + std::to_string(words) + " words");
-      for (const std::string topic : {"  record", "  reply", "  work", "  digest"}) {
-        uint64_t hash = 0;
-        for (const std::string& line : log.lines) {
-          if (line.starts_with(topic)) hash = digest_of(line, hash);
-        }
-        rounds.push_back(topic + " hash " + std::to_string(hash));
-      }
+      end_round(std::string("keys ") + family + ", " + std::to_string(words) + " words");
     }
   }
+  log.measures_work = false;
+  log_long_stream(log);
+  end_round("a long stream");
+  log_growing_hyperloglog(log);
+  end_round("a growing HyperLogLog");
+  for (uint32_t flags = 0; flags < 32; flags += 2) {
+    log.run("", {calls({{value::kSortedSetAdd, "same", {score(1), "m"}},
+                        {value::kSortedSetIncrement, "same", {score(0), "m"}, flags}})});
+  }
+  end_round("conditions on a score that stays the same");
   testing::expect_golden("level-2-random.txt", rounds);
   store.check_invariants();
 }
