@@ -182,6 +182,27 @@ class Refusing(FullCluster):
         self.fill()
         self.assertEqual(ask("RAM.ONCE", "clean-up", "DEL", "20000:5"), 1)
 
+    def exec_error(self, *commands):
+        with self.node.connect() as client:
+            for command in (("MULTI",), *commands):
+                client.call(*command)
+            with self.assertRaises(resp.NotApplied) as refused:
+                client.call("EXEC")
+        return str(refused.exception)
+
+    def test_extending_a_paged_string_after_renaming_it_is_growth(self):
+        self.node.ask("SETRANGE", "paged", MIB, "x")
+        self.fill()
+        self.assertRegex(
+            self.exec_error(("RENAME", "paged", "moved"), ("SETRANGE", "moved", MIB + 999, "x")),
+            "^OOM")
+
+    def test_padding_a_string_in_the_place_of_a_renamed_one_is_growth(self):
+        self.node.ask("SETRANGE", "paged", 3 * MIB, "x")
+        self.assertRegex(
+            self.exec_error(("RENAME", "paged", "moved"), ("SETRANGE", "paged", 3 * MIB, "x")),
+            "^OOM")
+
     def test_the_dump_of_a_full_cluster_restores_under_the_same_limit(self):
         self.fill()
         others = self.enterContext(nodes.Nodes())

@@ -58,7 +58,11 @@ class SizeOverlay {
   Growth total() const;
 
  private:
-  using Size = std::optional<int64_t>;  // of a value; nothing if the key is absent
+  struct Value {
+    int64_t bytes = 0;  // of memory
+    int64_t slack = 0;  // the part of that by which a paged string exceeds its length
+  };
+  using Size = std::optional<Value>;  // nothing if the key is absent
   struct TableUse {
     const store::Table* stored = nullptr;  // null if it does not exist, or was cleared
     bool is_ordered = false;               // its keys are stored twice
@@ -94,20 +98,15 @@ class SizeOverlay {
     }
     const store::Entry* const entry = stored(use, key);
     if (entry == nullptr) return std::nullopt;
-    return static_cast<int64_t>(entry->is_tree() ? entry->tree().memory_bytes()
-                                                 : entry->value().size());
-  }
-  // The length of a string. That of a paged one is less than its size.
-  int64_t length_of(const TableUse& use, std::string_view key) const {
-    const store::Entry* const entry = use.written.contains(key) ? nullptr : stored(use, key);
-    if (entry == nullptr || !entry->is_tree()) return size_of(use, key).value_or(0);
-    return static_cast<int64_t>(entry->tree().bytes());
+    if (!entry->is_tree()) return Value{.bytes = std::ssize(entry->value())};
+    const auto bytes = static_cast<int64_t>(entry->tree().memory_bytes());
+    return Value{.bytes = bytes, .slack = bytes - static_cast<int64_t>(entry->tree().bytes())};
   }
   static void resize(TableUse& use, std::string_view key, Size before, Size after) {
     const int64_t keys = (after ? 1 : 0) - (before ? 1 : 0);
     use.keys += keys;
     use.name_bytes += keys * (std::ssize(key) * (use.is_ordered ? 2 : 1) + kKeyOverheadBytes);
-    use.value_bytes += after.value_or(0) - before.value_or(0);
+    use.value_bytes += after.value_or(Value()).bytes - before.value_or(Value()).bytes;
     use.written[key] = after;
   }
   bool apply_to_key(const value::Operation& operation);
@@ -134,6 +133,10 @@ bool SizeOverlay::apply_to_key(const value::Operation& operation) {
   TableUse& use = use_of(operation.table);
   const std::string_view key = operation.key;
   const Size before = size_of(use, key);
+  const Value old = before.value_or(Value());
+  const auto grow = [&](int64_t added) {
+    resize(use, key, before, Value{.bytes = old.bytes + added, .slack = old.slack});
+  };
   if (operation.kind == value::kLift) {
     lifted_ = before;
     resize(use, key, before, std::nullopt);
@@ -153,10 +156,10 @@ bool SizeOverlay::apply_to_key(const value::Operation& operation) {
     case OperationKind::kExchange:
     case OperationKind::kPutUntil:
     case OperationKind::kPutKeeping:
-      resize(use, key, before, std::ssize(operation.value));
+      resize(use, key, before, Value{.bytes = std::ssize(operation.value)});
       break;
     case OperationKind::kAdd:
-      resize(use, key, before, before.value_or(kNumberBytes));
+      grow(before ? 0 : kNumberBytes);
       break;
     case OperationKind::kErase:
     case OperationKind::kTake:
@@ -168,11 +171,10 @@ bool SizeOverlay::apply_to_key(const value::Operation& operation) {
     default:
       if (value::is_patch(operation.kind)) {
         const int64_t added =
-            static_cast<int64_t>(value::size_after_patch(operation)) - length_of(use, key);
-        if (added > 0) resize(use, key, before, before.value_or(0) + added);
+            static_cast<int64_t>(value::size_after_patch(operation)) - (old.bytes - old.slack);
+        if (added > 0) grow(added);
       } else if (value::may_grow(operation.kind) || claims_any_id(operation)) {
-        resize(use, key, before,
-               before.value_or(0) + std::ssize(operation.value) + overhead_of(operation));
+        grow(std::ssize(operation.value) + overhead_of(operation));
       }
   }
   return true;
@@ -243,12 +245,14 @@ int64_t growth_bound_of(const store::Store& store, std::string_view transaction)
   value::TransactionReader reader(transaction);
   int64_t bound = std::ssize(transaction) + reader.operations() * kKeyOverheadBytes;
   if (reader.level() < kLevelTwo) return bound;
+  bool has_renamed = false;  // then a key may have lost its stored value without freeing it
   for (value::Operation operation; reader.next(operation);) {
     bound += overhead_of(operation);
+    has_renamed |= operation.kind == value::kLift;
     if (!value::is_patch(operation.kind)) continue;
     const uint64_t size = value::size_after_patch(operation);
-    bound += static_cast<int64_t>(
-        size - std::min(size, string_bytes(store, operation.table, operation.key)));
+    const uint64_t stored = has_renamed ? 0 : string_bytes(store, operation.table, operation.key);
+    bound += static_cast<int64_t>(size - std::min(size, stored));
   }
   return bound;
 }
