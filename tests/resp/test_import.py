@@ -133,6 +133,22 @@ class Import(unittest.TestCase):
                 self.assertEqual(self.run_in_ram("HMGET", "packed", "a", "b"), [b"1", b"2"])
                 self.assertEqual(self.run_in_ram("HLEN", "plain"), 3)
 
+    def test_loads_a_stream_of_redis_8_6(self):
+        # Type 26, from its DUMP: two entries, one pending, and an id of XADD IDMP.
+        stream = bytes.fromhex(
+            "0110000000000000000100000000000000002e2e0000000f0002010001010181610200010201000100"
+            "01010104010201f46bfdecb2a201000009000102010401ff0281000001a2b2ecfd6c00010000000201"
+            "016701000101000000000000000100000000000000005cfdecb2a2010000010101635cfdecb2a20100"
+            "005cfdecb2a2010000010000000000000001000000000000000040644064010870726f647563657201"
+            "02696481000001a2b2ecfd6c000100")
+        file = self.write(rdb(b"\x1a", string(b"s"), stream, expiring(FUTURE, b"after")))
+        self.assertIn("1 deduplication id of XADD IDMP", self.load(file, code=1))
+        run = self.run_in_ram
+        self.assertEqual(
+            [run("XRANGE", "s", "-", "+"), run("XPENDING", "s", "g"), run("GET", "after")],
+            [[[b"1-0", [b"a", b"1"]], [b"1798298205548-0", [b"a", b"2"]]],
+             [1, b"1-0", b"1-0", [[b"c", b"1"]]], b"1"])
+
     def test_a_field_that_has_expired_is_not_loaded_from_a_snapshot(self):
         fields = (length(later) + string(name) + string(b"1") for later, name in
                   ((1, b"expired"), (0, b"lasting")))
@@ -348,6 +364,23 @@ class Import(unittest.TestCase):
         self.assertIn("1 truncated command at the end", self.load("--partial", parts, code=1))
         self.assertEqual(self.run_in_ram("GET", "a"), b"2")
 
+    def test_a_manifest_that_is_cut_at_the_end_of_a_line_is_refused(self):
+        command = support.encode("INCR", "a")
+        parts = self.directory_of(rdb(expiring(FUTURE, b"a")), command, command)
+        manifest = parts / "a b.manifest"
+        lines = manifest.read_text().splitlines(keepends=True)
+        for kept in (1, 2):
+            manifest.write_text("".join(lines[:kept]))
+            self.assertIn(f"does not list a b.{kept}.incr.aof", self.load(parts, code=2))
+        self.assertEqual(self.run_in_ram("RAM.TABLES"), [])
+        (parts / "a b.2.incr.aof").write_bytes(b"")  # as after a crash
+        (parts / "other.3.incr.aof").write_bytes(command)
+        self.load(parts)
+        self.assertEqual(self.run_in_ram("GET", "a"), b"2")
+        manifest.write_text(lines[0] + lines[1].replace("type i", "type h"))
+        self.load(parts)
+        self.assertEqual(self.run_in_ram("GET", "a"), b"1")
+
     def test_a_file_of_an_empty_server_is_no_error(self):
         self.assertIn("0 writes", self.load(self.write(rdb())))
 
@@ -434,9 +467,22 @@ class Import(unittest.TestCase):
         self.assertIn("something was removed", self.load(self.write(part), code=2))
         self.assertEqual(self.run_in_ram("RAM.TABLES"), [])
 
-    def test_the_second_dump_format_stays_readable(self):
-        self.load(SAVED.parent.parent / "cluster" / "dump-2.ram")
+    def test_the_second_dump_format_stays_readable_and_is_still_written(self):
+        golden = SAVED.parent.parent / "cluster" / "dump-2.ram"
         run = self.run_in_ram
+        self.addCleanup(run, "ACL", "DELUSER", "reader")
+        for table in ("sorted", "vacant"):
+            self.addCleanup(run, "RAM.DROP", table)
+        self.load("--users", golden)
+        # The head has the time, and the order of keys is arbitrary.
+        self.assertCountEqual(*(file.read_bytes().split(b"\r\n*")[1:]
+                                for file in (self.dump(), golden)))
+        with self.node.connect() as client:
+            for table, rows in (("sorted", [b"a", b"1", b"b", b"2"]), ("vacant", [])):
+                client.call("SELECT", table)
+                self.assertEqual(client.call("RAM.RANGE", "-", "+"), rows)
+        self.assertEqual([run("TYPE", "empty"), run("XLEN", "empty"),
+                          run("ACL", "DRYRUN", "reader", "GET", "string")], [b"stream", 0, b"OK"])
         self.assertEqual(
             [run("GET", "string"), run("HGETALL", "hash"), run("PEXPIRETIME", "hash"),
              run("SMEMBERS", "set"), run("ZRANGE", "zset", 0, -1, "WITHSCORES"),

@@ -1,6 +1,8 @@
 #include "cli/backup/load_manifest.h"
 
 #include <algorithm>
+#include <charconv>
+#include <cstdint>
 #include <fstream>
 #include <iterator>
 #include <map>
@@ -80,6 +82,39 @@ Result<fs::path> manifest_in(const fs::path& directory) {
   return Status::invalid("this directory has several append-only files; name one's manifest");
 }
 
+// The NUMBER of the part `name`, if that is an incr file of the append-only file `prefix`; else 0.
+uint64_t incr_number(const fs::path& name, const fs::path& prefix) {
+  if (!name.string().ends_with(".incr.aof") || name.stem().stem().stem() != prefix) return 0;
+  const std::string digits = name.stem().stem().extension().string();  // with the dot
+  uint64_t number = 0;
+  if (!digits.empty()) std::from_chars(digits.data() + 1, digits.data() + digits.size(), number);
+  return number;
+}
+
+// A manifest that was cut at the end of a line is well-formed, so only the files beside it show
+// that. A server that crashes may leave an empty file that it has not listed yet.
+Status check_no_later_part(const fs::path& manifest, std::string_view text,
+                           const std::vector<std::string>& listed) {
+  const fs::path prefix = fs::path(listed.front()).stem().stem().stem();
+  const uint64_t last = incr_number(listed.back(), prefix);
+  const Result<std::vector<fs::path>> entries = entries_of(manifest.parent_path() / ".");
+  if (!entries.ok()) return {};
+  for (const fs::path& entry : *entries) {
+    const std::string name = entry.filename().string();
+    std::error_code ignored;
+    // The text also names the parts that a rewrite has replaced.
+    if (incr_number(name, prefix) <= last || text.find(name) != std::string_view::npos ||
+        fs::is_empty(entry, ignored)) {
+      continue;
+    }
+    return Status::invalid(printable(manifest.filename().string()) + " does not list " +
+                           printable(name) +
+                           ", so it is truncated or outdated; copy it again, or move that part "
+                           "elsewhere to load only the listed ones");
+  }
+  return {};
+}
+
 Result<std::vector<fs::path>> read_manifest(const fs::path& manifest) {
   const std::string name = printable(manifest.filename().string());
   std::ifstream file(manifest, std::ios::binary);
@@ -89,6 +124,7 @@ Result<std::vector<fs::path>> read_manifest(const fs::path& manifest) {
   text.resize(static_cast<size_t>(file.gcount()));
   const Result<std::vector<std::string>> names = parse_manifest(text);
   if (!names.ok()) return Status::invalid(name + ": " + names.status().message());
+  if (Status whole = check_no_later_part(manifest, text, *names); !whole.ok()) return whole;
   std::vector<fs::path> parts;
   for (const std::string& part : *names) parts.push_back(manifest.parent_path() / part);
   return parts;
