@@ -47,6 +47,30 @@ class Lists(unittest.TestCase):
         self.assertEqual(self.client.call("EXISTS", "done"), 0)
         self.assertEqual(self.client.call("LLEN", "long"), LONG)
 
+    def test_a_transaction_that_copies_too_many_strings_applies_nothing(self):
+        size = 12 << 20
+        keys = ("big1", "big2", "big3")
+        self.addCleanup(self.client.call, "DEL", *keys)
+        with Raw(self.nodes[0].client_port) as raw:
+            def refused(*commands):
+                for command in (("MULTI",), ("SET", "done", 1), *commands):
+                    raw.ask(*command)
+                self.assertRegex(raw.ask("EXEC"), rb"^-ERR .*nothing was applied")
+                self.assertEqual(self.client.call("EXISTS", "done"), 0)
+
+            refused(*(("SETRANGE", key, size, "x") for key in keys))
+            for key in keys:
+                raw.ask("SET", key, b"x" * size)
+            refused(*(("APPEND", key, "x") for key in keys))
+            refused(*(("RENAME", key, "moved") for key in keys))
+            script = ("redis.call('SET', 'done', 1) "
+                      "for _, key in ipairs(KEYS) do redis.pcall('APPEND', key, 'x') end")
+            self.assertRegex(raw.ask("EVAL", script, 3, *keys), rb"^-ERR .*nothing was applied")
+            self.assertEqual(self.client.call("EXISTS", "done"), 0)
+            # This limit is that of one command.
+            script = "return redis.pcall('SET', string.rep('k', 65536), 1).err and 'caught'"
+            self.assertEqual(raw.ask("EVAL", script, 0), b"$6\r\ncaught\r\n")
+
     def test_many_searches_in_a_pipeline_all_succeed(self):
         self.client.call("RPUSH", "medium", *range(100_000))
         self.assertEqual(self.client.call_all([("LREM", "medium", 0, "no")] * 24), [0] * 24)

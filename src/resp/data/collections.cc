@@ -9,6 +9,7 @@
 #include "base/random.h"
 #include "ram/attempt.h"
 #include "ram/detail.h"
+#include "resp/data/edits.h"
 #include "resp/data/scan_args.h"
 #include "resp/registry/stream.h"
 #include "value/editor.h"
@@ -170,11 +171,7 @@ bool Replacement::store(std::string_view event, Reply& error, const std::optiona
     name_event(value::kNoEvent);
     batch.expire(table_, key_, *ttl);
   }
-  const Result<BatchResult> done = call_.attempt.apply(std::move(batch));
-  if (done.ok()) return true;
-  call_.over_limit = error_line(done.status());
-  error.error(call_.over_limit);
-  return false;
+  return apply_within_limits(call_, std::move(batch), error);
 }
 
 }  // namespace ram::resp

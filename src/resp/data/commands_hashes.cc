@@ -156,8 +156,7 @@ void hincrbyfloat(UpdateCall& call, Reply& reply) {
   Batch batch;
   Detail::add(batch, value::ArgumentWriter().add(field).add(sum).in(
                          {.kind = value::kHashSet, .table = call.table, .key = key}));
-  const Result<BatchResult> done = call.attempt.apply(std::move(batch));
-  done.ok() ? reply.bulk(sum) : reply.error(done.status());
+  if (apply_within_limits(call, std::move(batch), reply)) reply.bulk(sum);
 }
 
 constexpr uint32_t kGrows = kWrite | kDenyOom | kFast;

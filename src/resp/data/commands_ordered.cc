@@ -8,6 +8,7 @@
 #include "ram/attempt.h"
 #include "ram/detail.h"
 #include "resp/data/common_replies.h"
+#include "resp/data/edits.h"
 #include "resp/data/row_source.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
@@ -159,8 +160,7 @@ void delrange(UpdateCall& call, Reply& reply) {
                        " rows; nothing was deleted. Add LIMIT " + most +
                        ", and repeat the command until it returns 0");
   }
-  const Result<BatchResult> done = call.attempt.apply(std::move(erases));
-  done.ok() ? reply.integer(erased) : reply.error(done.status());
+  if (apply_within_limits(call, std::move(erases), reply)) reply.integer(erased);
 }
 
 constexpr uint32_t kDeclares = kWrite | kSolo | kUnqueued | kNamesTable;

@@ -62,9 +62,7 @@ bool move_value(UpdateCall& call, std::string_view from, std::string_view event,
   Detail::add(batch, {.kind = value::kLift, .table = call.table, .key = from});
   if (call.names_events) batch.publish(value::kCalledChannel, to.event);
   Detail::add(batch, {.kind = value::kPlace, .table = to.table, .key = to.key});
-  const Result<BatchResult> done = call.attempt.apply(std::move(batch));
-  if (!done.ok()) error.error(done.status());
-  return done.ok();
+  return apply_within_limits(call, std::move(batch), error);
 }
 
 bool copy_value(UpdateCall& call, std::string_view from, const Target& to, Reply& error) {

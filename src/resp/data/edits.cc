@@ -1,6 +1,7 @@
 #include "resp/data/edits.h"
 
 #include <optional>
+#include <utility>
 
 #include "base/limits.h"
 #include "resp/protocol/words.h"
@@ -29,6 +30,14 @@ void set_value(UpdateCall& call, std::string_view key, std::string_view value,
   if (call.attempt.apply(Batch().put_keeping_end(call.table, key, value)).ok()) return;
   // The attempt has no room left: not for this either, which makes all of it fail.
   call.attempt.put(call.table, key, value);
+}
+
+bool apply_within_limits(UpdateCall& call, Batch batch, Reply& reply) {
+  const Result<BatchResult> done = call.attempt.apply(std::move(batch));
+  if (done.ok()) return true;
+  call.over_limit = error_line(done.status());
+  reply.error(call.over_limit);
+  return false;
 }
 
 bool fits(uint64_t size, Reply& reply) {

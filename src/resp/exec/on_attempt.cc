@@ -1,11 +1,13 @@
 #include "resp/exec/on_attempt.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
 #include <variant>
 
 #include "base/ascii.h"
 #include "base/check.h"
+#include "base/limits.h"
 #include "ram/attempt.h"
 #include "ram/detail.h"
 #include "resp/registry/command_table.h"
@@ -21,11 +23,11 @@ const Command& command_meant(const Command& command, Words words) {
   return inner == nullptr ? command : *inner;
 }
 
-bool edits_collection(const Command& command) {
-  using enum Group;
-  const Group group = command.group;
-  return group == kHash || group == kList || group == kSet || group == kSortedSet ||
-         group == kStream;
+// A script can make such words, and may catch the error. Other limits are those of the transaction.
+bool has_oversized_word(const Command& command, Words words) {
+  bool found = std::ranges::any_of(words, [](auto word) { return word.size() > kValueBytesMax; });
+  for_each_key(command, words, [&](std::string_view key) { found |= key.size() > kKeyBytesMax; });
+  return found;
 }
 
 }  // namespace
@@ -92,9 +94,7 @@ bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimit
   Result<BatchResult> result = call.attempt.apply(std::move(batch));
   if (!result.ok()) {
     reply.error(result.status());
-    if (edits_collection(command_meant(command, call.words))) {
-      call.over_limit = error_line(result.status());
-    }
+    if (!has_oversized_word(command, call.words)) call.over_limit = error_line(result.status());
     return true;
   }
   written.answer = writing.answer;

@@ -238,8 +238,8 @@ struct UpdateCall {
   std::string_view user = {};             // the name of the user who sent it
   bool is_on_loop = false;                // other clients wait while the handler runs
   bool needs_worker = false;              // set by moves_to_worker()
-  // Not empty: an edit of a collection has exceeded a limit of the transaction. None of it may be
-  // committed, and this is its error.
+  // Not empty: an edit has exceeded a limit of the transaction. None of it may be committed, and
+  // this is its error.
   std::string over_limit = {};
 
   // Call it before work on many elements. If it returns true, return without a reply or an edit:
