@@ -7,11 +7,14 @@
 #include <array>
 #include <atomic>
 #include <future>
+#include <memory>
 #include <mutex>
 #include <string>
+#include <string_view>
 #include <thread>
 #include <vector>
 
+#include "ram/detail_pipeline.h"
 #include "tests/api/test_cluster.h"
 
 namespace ram {
@@ -32,6 +35,50 @@ TEST(Cluster, EveryNodeTakesWritesAndSeesThoseOfAll) {
     }
   }
   cluster.expect_equal_digests();
+}
+
+// Blocks the loop of a node for as long as it lives.
+class PausedLoop {
+ public:
+  explicit PausedLoop(const Node& node) {
+    const auto paused = std::make_shared<std::promise<void>>();
+    node.status([paused, resumed = resume_.get_future().share()](const Result<NodeStatus>&) {
+      paused->set_value();
+      resumed.wait();
+    });
+    paused->get_future().wait();
+  }
+  PausedLoop(const PausedLoop&) = delete;
+  PausedLoop& operator=(const PausedLoop&) = delete;
+  ~PausedLoop() { resume_.set_value(); }
+
+ private:
+  std::promise<void> resume_;
+};
+
+TEST(Cluster, ACheckOfManyKeysRefusesOnlyThoseWithAWriteUnderWay) {
+  TestCluster cluster(3);
+  std::vector<std::string> names;
+  while (names.size() < kReadableKeysMax) names.push_back("k" + std::to_string(names.size()));
+  const std::vector<std::string_view> keys(names.begin(), names.end());
+  // A try fails if the lease ends during it.
+  EXPECT_TRUE(eventually([&] {
+    const size_t leader = cluster.leader();
+    Node& node = cluster[leader];
+    if (!node.table("t").put("other", "1").ok()) return false;
+    const PausedLoop first(cluster[(leader + 1) % 3]);
+    const PausedLoop second(cluster[(leader + 2) % 3]);
+    node.commit(Batch().put("t", keys[37], "1"), {}, nullptr);
+    if (!eventually([&] { return !node.may_read("t", keys[37]); })) return false;
+    uint64_t one_by_one = 0;
+    for (size_t i = 0; i < keys.size(); ++i) {
+      if (node.may_read("t", keys[i])) one_by_one |= uint64_t{1} << i;
+    }
+    return one_by_one != 0 && (one_by_one >> 37U & 1U) == 0 &&
+           readable_keys(node, "t", keys, Reads::kLocal) == one_by_one;
+  }));
+  EXPECT_EQ(readable_keys(cluster[0], "t", keys, Reads::kQuorum), 0U);
+  EXPECT_EQ(readable_keys(cluster[0], "t", keys, Reads::kStale), ~uint64_t{0});
 }
 
 TEST(Cluster, EveryNodeNamesTheSameMembersAndLeader) {
