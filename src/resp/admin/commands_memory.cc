@@ -10,6 +10,7 @@
 #include "resp/push/completions.h"
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
+#include "resp/session/every_front.h"
 #include "resp/session/front.h"
 #include "resp/stats/process_memory.h"
 
@@ -35,26 +36,28 @@ void stats(ControlCall& call, Reply&) {
   const Front* const front = &call.front();  // outlives the reply, which is made on its thread
   Node* const node = &call.node();
   const Finish finish = call.later();
-  node->status([front, node, finish](const Result<NodeStatus>& status) {
-    if (!status.ok()) {
-      return finish([why = status.status()](Reply& reply) { reply.error(why); });
-    }
-    node->tables(answer_with(finish, [front, used = status->memory_bytes](
-                                         const std::vector<TableInfo>& tables, Reply& reply) {
-      uint64_t keys = 0;
-      for (const TableInfo& table : tables) keys += table.size;
-      const std::pair<std::string_view, uint64_t> fields[] = {
-          {"peak.allocated", std::max(front->server().memory()->peak(), used)},
-          {"total.allocated", used},
-          {"startup.allocated", 0},  // the data alone are counted
-          {"clients.normal", front->server().totals().unread_bytes.get()},
-          {"keys.count", keys},
-          {"keys.bytes-per-key", keys == 0 ? 0 : used / keys},
-          {"dataset.bytes", used},
-      };
-      reply.map(std::size(fields));
-      for (const auto& [name, number] : fields) reply.field(name, number);
-    }));
+  collect_reports(call, FrontReport::Detail::kTotals, [=](const ServerReport& report) {
+    node->status([=](const Result<NodeStatus>& status) {
+      if (!status.ok()) {
+        return finish([why = status.status()](Reply& reply) { reply.error(why); });
+      }
+      node->tables(answer_with(finish, [front, report, used = status->memory_bytes](
+                                           const std::vector<TableInfo>& tables, Reply& reply) {
+        uint64_t keys = 0;
+        for (const TableInfo& table : tables) keys += table.size;
+        const std::pair<std::string_view, uint64_t> fields[] = {
+            {"peak.allocated", std::max(front->server().memory()->peak(), used)},
+            {"total.allocated", used},
+            {"startup.allocated", 0},  // the data alone are counted
+            {"clients.normal", report().unread_bytes},
+            {"keys.count", keys},
+            {"keys.bytes-per-key", keys == 0 ? 0 : used / keys},
+            {"dataset.bytes", used},
+        };
+        reply.map(std::size(fields));
+        for (const auto& [name, number] : fields) reply.field(name, number);
+      }));
+    });
   });
 }
 

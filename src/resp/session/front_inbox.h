@@ -1,7 +1,8 @@
 // Tasks that other threads have posted to one front.
 //
-// The queue is bounded. A caller of post() waits for the result before it posts again, post_once()
-// queues one task for each key, and try_post() has a limit in bytes.
+// What a client can cause in any amount uses post_once(), which queues one task for each key, or
+// try_post(), which has a limit in bytes. post() is for questions, of which a connection or a timer
+// asks one at a time.
 //
 // Thread-safe, except where noted.
 #pragma once
@@ -30,6 +31,8 @@ class FrontInbox {
 
   bool belongs_to(const Front* front) const { return &front_ == front; }
 
+  // Causes a turn.
+  void wake() const { wake_(); }
   void post(Task task) {
     const std::lock_guard lock(mutex_);
     add(std::move(task));

@@ -1,5 +1,6 @@
 #include "resp/session/output_budget.h"
 
+#include <bit>
 #include <utility>
 #include <vector>
 
@@ -15,15 +16,39 @@ OutputBudget::OutputBudget(ServerState& server, const FrontOptions& options,
       options_(options),
       channels_(channels),
       connections_(connections),
-      all_(server.totals().unread_bytes) {}
+      all_(server.totals().unread_bytes),
+      stuck_(server.fronts()->stuck_bytes()) {}
 
 size_t OutputBudget::allowance() const {
-  return all_.allowance(options_.all_unread_bytes_max, server_.front_count());
+  return all_.allowance(options_.all_unread_bytes_max, server_.front_count(), stuck_.others());
+}
+
+// The total is rounded down to about a thousandth of the limit. So the replies of an ordinary turn,
+// which the kernel is about to take, cause no write to memory that the threads share.
+void OutputBudget::end_turn() {
+  const size_t step = std::bit_floor((options_.all_unread_bytes_max >> 10U) | 1U);
+  const size_t rounded = unread_bytes() & ~(step - 1);
+  const bool has_grown = rounded > all_.published();
+  all_.publish(rounded);
+  if (has_grown && all_unread_bytes() > options_.all_unread_bytes_max) {
+    server_.fronts()->for_each(nullptr, [](FrontInbox& front) { front.wake(); });
+  }
+}
+
+// A client that has left only a little does not count.
+bool OutputBudget::is_stuck(const Connection& connection, Instant now) const {
+  return connection.unread_bytes() > connection_bytes_min() && connection.reads_nothing(now);
 }
 
 // A client that reads shrinks its output without an event for this front.
 void OutputBudget::count_all() {
-  for (const auto& [id, connection] : connections_) connection->count_unread();
+  const Instant now = server_.clock().now();
+  size_t stuck = 0;
+  for (const auto& [id, connection] : connections_) {
+    connection->count_unread();
+    if (is_stuck(*connection, now)) stuck += connection->unread_bytes();
+  }
+  stuck_.publish(std::min(stuck, unread_bytes()));  // a shared message counts once
 }
 
 uint64_t OutputBudget::evict() {
@@ -37,12 +62,8 @@ uint64_t OutputBudget::evict() {
   };
   std::vector<Candidate> candidates;
   for (const auto& [id, connection] : connections_) {
-    const size_t unread = connection->unread_bytes();
-    if (unread == 0) continue;
-    // A client that reads nothing goes first, unless it has left only a little.
-    const bool much = unread > connection_bytes_min();
-    candidates.push_back(
-        {much && connection->reads_nothing(now), connection->burden(), connection});
+    if (connection->unread_bytes() == 0) continue;
+    candidates.push_back({is_stuck(*connection, now), connection->burden(), connection});
   }
   std::stable_sort(
       candidates.begin(), candidates.end(), [](const Candidate& a, const Candidate& b) {
@@ -53,7 +74,8 @@ uint64_t OutputBudget::evict() {
   size_t leaving = 0;
   uint64_t closed = 0;
   for (const auto& [reads_nothing, burden, connection] : candidates) {
-    if (unread_bytes() <= allowance() + leaving) break;
+    if (all_unread_bytes() <= options_.all_unread_bytes_max + leaving) break;
+    if (!reads_nothing && unread_bytes() <= allowance() + leaving) break;
     leaving += connection->shared_bytes();
     ++closed;
     last_evicted_ =
@@ -61,6 +83,7 @@ uint64_t OutputBudget::evict() {
     connection->evict();
     connection->count_unread();
   }
+  count_all();
   evicted_ += closed;
   return closed;
 }

@@ -4,14 +4,13 @@
 // replies to read. If that is not enough, connections are closed: clients that read nothing before
 // those that do read, and the largest first.
 //
-// The limit is for the whole server, but a front closes its connections only while it also holds
-// more than an equal share of the limit. So it never pays for the clients of another front.
+// The limit is for the whole server. Above it, every front closes its clients that read nothing. It
+// closes others only if that is not enough, and while it holds more than an equal share.
 //
 // Loop thread only.
 #pragma once
 
 #include <algorithm>
-#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <map>
@@ -43,7 +42,8 @@ class OutputBudget {
   size_t unread_bytes() const { return counted_ + channels_.unread_bytes(); }
   bool is_tight() const { return all_unread_bytes() > options_.all_unread_bytes_max / 4; }
   bool is_exceeded() const {
-    return all_unread_bytes() > options_.all_unread_bytes_max && unread_bytes() > allowance();
+    return all_unread_bytes() > options_.all_unread_bytes_max &&
+           (stuck_.published() > 0 || unread_bytes() > allowance());
   }
   // What one connection may leave unread before its commands wait: now, and when memory is tight.
   size_t connection_bytes_max() const {
@@ -57,13 +57,11 @@ class OutputBudget {
     counted_ = counted_ - account.bytes + bytes;
     account.bytes = bytes;
   }
-  void begin_turn() { all_.refresh(); }
-  // Rounded down to about a thousandth of the limit. So the replies of an ordinary turn, which the
-  // kernel is about to take, cause no write to memory that the threads share.
-  void end_turn() {
-    const size_t step = std::bit_floor((options_.all_unread_bytes_max >> 10U) | 1U);
-    all_.publish(unread_bytes() & ~(step - 1));
+  void begin_turn() {
+    all_.refresh();
+    stuck_.refresh();
   }
+  void end_turn();
   // Closes connections until the limit holds, and returns how many.
   uint64_t evict();
   // For connections that client-output-buffer-limit has closed.
@@ -73,8 +71,9 @@ class OutputBudget {
 
  private:
   size_t all_unread_bytes() const { return unread_bytes() + all_.others(); }
-  // What this front may hold.
+  // What this front may hold for clients that read.
   size_t allowance() const;
+  bool is_stuck(const Connection& connection, Instant now) const;
   void count_all();
 
   ServerState& server_;
@@ -83,6 +82,7 @@ class OutputBudget {
   const std::map<uint64_t, Connection*>& connections_;
   size_t counted_ = 0;  // the sum of all accounts
   SharedTotal::Part all_;
+  SharedTotal::Part stuck_;   // the part of clients that read nothing, as of count_all()
   uint64_t evicted_ = 0;      // since the last log line
   std::string last_evicted_;  // its address and size
   SlowClientLog slow_clients_;

@@ -185,6 +185,8 @@ TEST_F(TwoFronts, OrdinaryRepliesAreNotPublishedToTheOther) {
   here("SET k " + std::string(10'000, 'x') + "\r\nGET k");
   ASSERT_GT(front_->output_budget().unread_bytes(), 10'000U);
   EXPECT_EQ(server_->totals().unread_bytes.get(), 0U);
+  const std::string unread = std::to_string(front_->output_budget().unread_bytes());
+  EXPECT_TRUE(has(there("MEMORY STATS"), "clients.normal\r\n:" + unread + "\r\n"));
 }
 
 TEST_F(TwoFronts, OnlyOneClientDumps) {
@@ -213,6 +215,22 @@ TEST_F(TwoFronts, UnreadOutputHasOneLimitAndTheFrontOverItsShareEvicts) {
   there("GET large");
   EXPECT_FALSE(there_->wire.closed);
   here("GET small");
+  EXPECT_TRUE(there_->wire.closed);
+  EXPECT_FALSE(here_->wire.closed);
+}
+
+TEST_F(TwoFronts, AClientThatReadsNothingIsClosedBeforeAReaderOfTheOther) {
+  here("SET large " + std::string(900, 'x') + "\r\nSET small " + std::string(400, 'x'));
+  front_->change_options([](FrontOptions& options) {
+    options.all_unread_bytes_max = 1'000;
+    options.turn_bytes_max = 100;
+  });
+  here_->wire.reads = there_->wire.reads = false;
+  there("GET small");
+  clock_.pass(std::chrono::seconds(3));
+  front_->sweep();
+  second_->sweep();
+  here("GET large");
   EXPECT_TRUE(there_->wire.closed);
   EXPECT_FALSE(here_->wire.closed);
 }

@@ -37,9 +37,12 @@ class SharedTotal::Part {
   void refresh() { others_ = total_.get() - published_; }
   // The part of the other fronts, as of the last refresh().
   size_t others() const { return others_; }
+  size_t published() const { return published_; }
   // What this front may hold of `limit`: all that the others leave, and at least an equal share.
-  size_t allowance(size_t limit, size_t fronts) const {
-    return std::max({limit - std::min(limit, others_), limit / fronts, size_t{1}});
+  // `leaving` is the part of others() that they will give up.
+  size_t allowance(size_t limit, size_t fronts, size_t leaving = 0) const {
+    const size_t staying = others_ - std::min(others_, leaving);
+    return std::max({limit - std::min(limit, staying), limit / fronts, size_t{1}});
   }
 
  private:
