@@ -1,7 +1,8 @@
 // A node that does nothing: with three such, clients and nodes send and receive what they would at
 // ram, and that is all. No table, no log, no checksum, no clock, one thread, and messages without
 // the values. So they take what the kernel takes for these messages: bench/compare and bench/ways
-// set them beside the others.
+// set them beside the others. Their leader announces every stable write; a busy leader of ram saves
+// those messages (node/outbox.h).
 //
 //   bench_hollow PLACE CLIENT_PORT LEADER_PORT      places 0 and 1 follow, 2 leads; on loopback
 //
