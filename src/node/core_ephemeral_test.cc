@@ -349,6 +349,29 @@ TEST_F(Owned, WritesThroughItsNodeAreItsOwnUnlessTheyNameAnotherOwner) {
   EXPECT_TRUE(other.holds());
 }
 
+TEST_F(Owned, AMessageComesAfterTheLossesOfItsRecordAndBeforeTheReply) {
+  const size_t at = follower();
+  const Owner one = owner(at);
+  const Owner other = owner(at);
+  write(at, own(one, "a"));
+  const LogIndex before = village.visible(at);
+  const auto ended = village.write(
+      at, own(other, "a").operation({.kind = OperationKind::kPublish, .key = "c"}).bytes());
+  int messages = 0;
+  const auto listener = [&](const Result<Message>& message) {
+    if (!message.ok()) return;
+    ++messages;
+    EXPECT_GT(village.visible(at), before);  // a read in the listener does not wait
+    EXPECT_FALSE(one.holds());
+    EXPECT_FALSE(ended->has_value());
+  };
+  const Result<Subscription> subscription =
+      village.audience(at).subscribe({ChannelKind::kPlain, "c"}, listener);
+  ASSERT_TRUE(village.until([&] { return ended->has_value(); }));
+  EXPECT_EQ(messages, 1);
+  EXPECT_TRUE(other.holds());
+}
+
 TEST_F(Owned, EachPortionHasItsOwnWriter) {
   const size_t at = follower();
   Owner one = owner(at);

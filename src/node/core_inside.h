@@ -91,6 +91,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void on_committed(LogIndex commit) override;
   void on_install(const consensus::SnapshotToken& token, NodeId from) override;
   void on_reply(Sequence sequence, const value::Reply& reply) override;
+  void complete_write(Sequence sequence, const value::Reply& reply);
   void on_gap(Sequence first, Sequence last) override;
 
  private:
@@ -195,6 +196,9 @@ class NodeCore::Inside final : public consensus::Transport,
   TouchedKeys touched_;
   LogIndex claimed_;  // for the mistake earlyapplied
   OwnRecords own_;
+  // The replies of a record that has messages wait until those are delivered. Otherwise a
+  // subscriber could unsubscribe after the publisher has its reply, and miss the message.
+  std::vector<std::pair<Sequence, value::Reply>> held_replies_;
   OwnReservations own_reservations_;
   ReservationGrants grants_;
   WaitingReads reads_;

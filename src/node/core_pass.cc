@@ -292,6 +292,8 @@ void NodeCore::Inside::apply_up_to(LogIndex visible) {
     node_.set_applied(index, entry.term);
     gate_.publish_applied(index);
     listeners_.tell();
+    for (const auto& [sequence, reply] : held_replies_) complete_write(sequence, reply);
+    held_replies_.clear();
   }
   listeners_.ring();
   reads_.on_applied(node_.applied());

@@ -170,14 +170,16 @@ void NodeCore::Inside::on_install(const consensus::SnapshotToken& token, NodeId 
 }
 
 void NodeCore::Inside::on_reply(Sequence sequence, const value::Reply& reply) {
-  // Replies come when the record is in the store. Its messages go first, so that a subscriber
-  // cannot unsubscribe in between.
+  ephemeral_.losses().on_reply(reply.revision, own_.writers_of(sequence));
   if (listeners_.has_messages()) {
-    gate_.publish_applied(node_.machine().applied());
-    listeners_.tell();
+    held_replies_.emplace_back(sequence, reply);
+  } else {
+    complete_write(sequence, reply);
   }
+}
+
+void NodeCore::Inside::complete_write(Sequence sequence, const value::Reply& reply) {
   reporter_.count_write();
-  ephemeral_.losses().on_reply(reply.revision, own_.next_writers());
   own_.on_reply(sequence, reply);
   node_.wake_if(own_.waiting() > 0 || memory_.must_evict(node_.slot().current()));
 }

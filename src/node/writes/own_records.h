@@ -77,8 +77,10 @@ class OwnRecords {
   // When the oldest record in flight was last sent; kNever: nothing is in flight.
   Instant oldest_sent() const { return records_.empty() ? kNever : records_.front().sent; }
 
-  // Who made the write whose reply comes next. Requires: one is in flight.
-  const owners::Writers& next_writers() const { return unanswered_.front().writers; }
+  // Who made that write. Requires: it is in flight.
+  const owners::Writers& writers_of(Sequence sequence) const {
+    return unanswered_[sequence - applied_.next()].writers;
+  }
   // The reply to one of our writes, in order of their numbers.
   void on_reply(Sequence sequence, const value::Reply& reply);
 
