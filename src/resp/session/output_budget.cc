@@ -30,6 +30,9 @@ void OutputBudget::end_turn() {
   const size_t rounded = unread_bytes() & ~(step - 1);
   const bool has_grown = rounded > all_.published();
   all_.publish(rounded);
+  // After the total. Another front must not take the bytes of closed clients for those of clients
+  // that read, or it would close its own.
+  stuck_.publish(own_stuck_bytes_);
   if (has_grown && all_unread_bytes() > options_.all_unread_bytes_max) {
     server_.fronts()->for_each(nullptr, [](FrontInbox& front) { front.wake(); });
   }
@@ -48,7 +51,7 @@ void OutputBudget::count_all() {
     connection->count_unread();
     if (is_stuck(*connection, now)) stuck += connection->unread_bytes();
   }
-  stuck_.publish(std::min(stuck, unread_bytes()));  // a shared message counts once
+  own_stuck_bytes_ = std::min(stuck, unread_bytes());  // a shared message counts once
 }
 
 uint64_t OutputBudget::evict() {
@@ -90,6 +93,7 @@ uint64_t OutputBudget::evict() {
 
 void OutputBudget::sweep() {
   count_all();
+  end_turn();
   // One line for all, as there may be thousands.
   if (const uint64_t closed = std::exchange(evicted_, 0); closed > 0) {
     server_.log().warning("closed clients=" + std::to_string(closed) +

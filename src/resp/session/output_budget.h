@@ -43,7 +43,7 @@ class OutputBudget {
   bool is_tight() const { return all_unread_bytes() > options_.all_unread_bytes_max / 4; }
   bool is_exceeded() const {
     return all_unread_bytes() > options_.all_unread_bytes_max &&
-           (stuck_.published() > 0 || unread_bytes() > allowance());
+           (own_stuck_bytes_ > 0 || unread_bytes() > allowance());
   }
   // What one connection may leave unread before its commands wait: now, and when memory is tight.
   size_t connection_bytes_max() const {
@@ -58,8 +58,8 @@ class OutputBudget {
     account.bytes = bytes;
   }
   void begin_turn() {
+    stuck_.refresh();  // first: see end_turn()
     all_.refresh();
-    stuck_.refresh();
   }
   void end_turn();
   // Closes connections until the limit holds, and returns how many.
@@ -82,9 +82,10 @@ class OutputBudget {
   const std::map<uint64_t, Connection*>& connections_;
   size_t counted_ = 0;  // the sum of all accounts
   SharedTotal::Part all_;
-  SharedTotal::Part stuck_;   // the part of clients that read nothing, as of count_all()
-  uint64_t evicted_ = 0;      // since the last log line
-  std::string last_evicted_;  // its address and size
+  SharedTotal::Part stuck_;     // the part of clients that read nothing
+  size_t own_stuck_bytes_ = 0;  // as of count_all()
+  uint64_t evicted_ = 0;        // since the last log line
+  std::string last_evicted_;    // its address and size
   SlowClientLog slow_clients_;
 };
 

@@ -10,12 +10,12 @@
 
 namespace ram::resp {
 
-// Thread-safe. Relaxed: the sum guards no other memory.
+// Thread-safe. A thread that sees a front's update also sees its earlier updates of other sums.
 class SharedTotal {
  public:
   class Part;
 
-  size_t get() const { return sum_.load(std::memory_order_relaxed); }
+  size_t get() const { return sum_.load(std::memory_order_acquire); }
 
  private:
   alignas(128) std::atomic<size_t> sum_ = 0;  // shares no cache line with what reads need
@@ -31,7 +31,7 @@ class SharedTotal::Part {
 
   void publish(size_t own) {
     if (own == published_) return;
-    total_.sum_.fetch_add(own - published_, std::memory_order_relaxed);  // wraps for a decrease
+    total_.sum_.fetch_add(own - published_, std::memory_order_release);  // wraps for a decrease
     published_ = own;
   }
   void refresh() { others_ = total_.get() - published_; }
