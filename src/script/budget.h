@@ -35,7 +35,7 @@ class Budget {
     left_ = 0;
     note_collection();
   }
-  // Call it after begin() if the deadline has not passed, to spare the first look.
+  // Skips the first deadline check. Call it after begin() if the deadline has not passed.
   void note_in_time() { left_ = kWorkBetweenLooks; }
   End end() const { return end_; }
   Instant deadline() const { return deadline_; }

@@ -72,7 +72,7 @@ void Output::push() const {
 void Output::grow(size_t more) {
   constexpr size_t kFirst = 256;
   const size_t needed = bytes_.size() + more;
-  // The shortest fit into the string itself.
+  // A short output fits into the string's own buffer, and needs no allocation.
   const size_t wanted =
       needed <= bytes_.capacity() ? bytes_.capacity() : std::max({kFirst, 2 * taken_, needed});
   if (!inside_of(lua_).budget.take(wanted - taken_)) end(lua_);
