@@ -260,7 +260,7 @@ constexpr OptionRow kRows[] = {
     {"io-threads", kLimits, &ServeOptions::io_threads, "N",
      "The threads that serve Redis clients. Default: one less\n"
      "than the CPUs that this node may use, from 1 to 8",
-     "from 1 to 64 (in C++, 0 is the default)",
+     "from 1 to 64",
      [](const ServeOptions& options) { return options.io_threads <= kIoThreadsMax; }},
     {"client-output-buffer-limit", kLimits, &ServeOptions::client_output_buffer_limit, "LIMITS",
      "Close a client that has more than HARD unread, or more\n"

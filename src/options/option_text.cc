@@ -97,6 +97,7 @@ struct Reader {
     return bad;
   }
   std::string operator()(NumberField field) const {
+    if (typed == "auto") return wrong("is not a number; leave the option out for its default");
     size_t value = 0;
     if (std::string bad = number(value); !bad.empty()) return bad;
     // Where 0 is the default it says that there is none.

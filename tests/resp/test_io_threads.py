@@ -108,6 +108,8 @@ class Option(unittest.TestCase):
             code, _, error = nodes.run("serve", f"--io-threads={wrong}")
             self.assertEqual(code, 2, wrong)
             self.assertIn("io-threads", error)
+        self.assertIn("leave the option out", nodes.run("serve", "--io-threads", "auto")[2])
+        self.assertIn("takes no value", nodes.run("serve", "--redis-cluster", "yes")[2])
 
 
 class Connections(Threaded):

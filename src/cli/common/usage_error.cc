@@ -59,6 +59,9 @@ std::string explain_extra_word(const std::string& word, const CLI::App& app) {
   if (word.ends_with(".toml") || word.ends_with(".conf") || word.find('/') != std::string::npos) {
     return what + "for a configuration file, write --config " + shell_word(word);
   }
+  if (word == "yes" || word == "no" || word == "true" || word == "false") {
+    return what + "a switch takes no value: write it alone, or leave it out";
+  }
   if (word.find(':') == std::string::npos)
     return what + "put quotes around a value that has spaces";
   if (join->count() == 0) return what + "write --listen or --join before an address";
