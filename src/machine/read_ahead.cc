@@ -3,13 +3,26 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "value/collection_prefetch.h"
+#include "value/kind.h"
 #include "value/operation_table.h"
+#include "value/views.h"
 
 namespace ram::machine {
+namespace {
+
+View view_of(const store::Entry* entry) {
+  if (entry == nullptr) return {};
+  const Kind kind = value::kind_of(entry->type());
+  return entry->is_tree() ? value::Views::of(kind, entry->tree())
+                          : value::Views::of(kind, entry->value());
+}
+
+}  // namespace
 
 void ReadAhead::start(const RecordReader& record) {
   record_ = record;
-  undecoded_ = taken_ = prefetched_ = decoded_ = 0;
+  undecoded_ = taken_ = prefetched_ = decoded_ = collections_prefetched_ = 0;
   conditions_left_ = operations_left_ = 0;
   stops_at_portions_ = false;
   fill();
@@ -18,6 +31,7 @@ void ReadAhead::start(const RecordReader& record) {
 void ReadAhead::next_transaction() {
   for (uint32_t left = conditions_left_ + operations_left_; left > 0; --left) take();
   RAM_CHECK(taken_ < decoded_);
+  if (at(taken_).is_of_family && collections_prefetched_ <= taken_) prefetch_collections();
   head_ = at(taken_).head;
   conditions_left_ = head_.conditions;
   operations_left_ = head_.operations;
@@ -26,7 +40,7 @@ void ReadAhead::next_transaction() {
 
 void ReadAhead::start_portions(std::string_view transaction) {
   record_.reset();
-  taken_ = prefetched_ = decoded_ = 0;
+  taken_ = prefetched_ = decoded_ = collections_prefetched_ = 0;
   value::TransactionReader& reader = reader_.emplace(transaction);
   reader.skip_conditions();
   head_ = {.bytes = transaction, .operations = reader.operations()};
@@ -50,6 +64,7 @@ bool ReadAhead::next_portion() {
   for (; decoded_ - taken_ < kParts - 1; ++decoded_) {
     Part& part = at(decoded_);
     part.table = nullptr;
+    part.is_of_family = false;
     if (undecoded_ == 0) {
       std::string_view bytes;
       if (!record_ || !record_->next(bytes)) break;
@@ -61,8 +76,12 @@ bool ReadAhead::next_portion() {
     }
     if (undecoded_ > 0) decode(part);
   }
-  // A table that was dropped meanwhile is not freed before the store publishes.
-  for (; prefetched_ < std::min(decoded_, taken_ + kEntriesAhead); ++prefetched_) {
+  prefetch_entries(std::min(decoded_, taken_ + kEntriesAhead));
+}
+
+// A table that was dropped meanwhile is not freed before the store publishes.
+void ReadAhead::prefetch_entries(size_t end) {
+  for (; prefetched_ < end; ++prefetched_) {
     const Part& part = at(prefetched_);
     if (part.table != nullptr) tables_.store().prefetch_entry(*part.table, {{}, part.key_hash});
   }
@@ -76,6 +95,7 @@ void ReadAhead::decode(Part& part) {
   }
   RAM_CHECK(reader_->next(part.operation));
   if (!value::names_key(part.operation.kind)) return;
+  part.is_of_family = value::is_of_family(part.operation.kind);
   prefetch_bucket(part, part.operation.table, part.operation.key);
 }
 
@@ -86,6 +106,25 @@ void ReadAhead::prefetch_bucket(Part& part, std::string_view table, std::string_
   if (found == nullptr) return;
   part.table = found->stored;
   tables_.store().prefetch(*part.table, hashed);
+}
+
+[[gnu::noinline]] void ReadAhead::prefetch_collections() {
+  collections_prefetched_ = decoded_;
+  if (decoded_ - taken_ == 1) return;  // it has no others to wait for memory with
+  prefetch_entries(decoded_);
+  value::CollectionPrefetch prefetch;
+  const Part* last = nullptr;
+  View view;
+  for (size_t number = taken_; number < decoded_; ++number) {
+    const Part& part = at(number);
+    if (!part.is_of_family || part.table == nullptr) continue;
+    if (last == nullptr || last->table != part.table || last->key_hash != part.key_hash) {
+      view = view_of(tables_.store().find(*part.table, {part.operation.key, part.key_hash}));
+    }
+    last = &part;
+    prefetch.add_write(view, part.operation);
+  }
+  prefetch.run();
 }
 
 }  // namespace ram::machine

@@ -3,7 +3,8 @@
 //
 // A lookup waits for memory twice: for the bucket, and for the entry. So a part's bucket is
 // prefetched when the part is decoded, and its entry when half of the parts before it are done.
-// Both arrive while other parts are applied.
+// Both arrive while other parts are applied. The blocks of collections are prefetched for all
+// decoded parts at once, between two transactions, because a transaction frees blocks.
 //
 //   parts.start(record);
 //   parts.next_transaction();   // for each transaction of the record
@@ -78,7 +79,8 @@ class ReadAhead {
     value::Operation operation;
     const store::Table* table = nullptr;  // null: there is nothing to prefetch
     uint64_t key_hash = 0;
-    Head head;  // if it is the first of its transaction
+    bool is_of_family = false;  // an operation, probably on a collection
+    Head head;                  // if it is the first of its transaction
     value::Condition condition;
   };
 
@@ -90,6 +92,8 @@ class ReadAhead {
   }
   void fill();
   void decode(Part& part);
+  void prefetch_entries(size_t end);
+  void prefetch_collections();
   void prefetch_bucket(Part& part, std::string_view table, std::string_view key);
 
   Tables& tables_;
@@ -101,6 +105,7 @@ class ReadAhead {
   size_t taken_ = 0;
   size_t prefetched_ = 0;  // their entries
   size_t decoded_ = 0;
+  size_t collections_prefetched_ = 0;
 
   Head head_;
   uint32_t conditions_left_ = 0;

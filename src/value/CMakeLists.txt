@@ -3,7 +3,7 @@ ram_layer(NAME value
           list.cc set.cc sorted_set.cc
           stream.cc stream_editor.cc stream_groups.cc stream_rows.cc stream_view.cc stream_walk.cc
           editor.cc generic.cc inline_collection.cc operation_families.cc views.cc work.cc
-          hash.cc
+          collection_prefetch.cc hash.cc
           hyperloglog.cc ordered_tables.cc value_condition.cc
           bits.cc paged_string.cc patch.cc
   DEPENDS tree base

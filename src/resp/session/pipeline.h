@@ -138,6 +138,7 @@ class Pipeline {
   // Whether the reply was written; false: it is not known yet.
   bool answer(Queued& queued, std::optional<Taken>& taken);
   bool answer_read(Queued& read, std::optional<Taken>& taken);
+  void prefetch_collections(const Moment& moment);
   bool answer_write(Queued& write);
   bool answer_call(Queued& call);
   bool answer_exec(const Queued& exec);
@@ -181,6 +182,7 @@ class Pipeline {
   Fifo<SlowLogArguments> arguments_;  // of the other queued commands
   uint64_t number_ = 0;               // of the last command queued
   uint64_t done_ = 0;                 // of the last command answered
+  uint64_t prefetched_ = 0;           // of the last command that prefetch_collections() has covered
   // A read waits for writes, a write for reads: the log orders writes, and reads need no order.
   PendingKeys reads_;
   PendingKeys writes_;

@@ -12,8 +12,21 @@
 #include "resp/session/failed_watch.h"
 #include "resp/session/front.h"
 #include "resp/session/pipeline.h"
+#include "value/collection_prefetch.h"
 
 namespace ram::resp {
+namespace {
+
+// The blocks of this many reads fit into the first-level cache.
+constexpr size_t kCollectionReadsPrefetched = 32;
+
+bool is_on_collection(const Command& command) {
+  return (command.group == Group::kHash || command.group == Group::kList ||
+          command.group == Group::kSet || command.group == Group::kSortedSet) &&
+         command.keys.first == 1;
+}
+
+}  // namespace
 
 bool Pipeline::reply(FunctionRef<bool(Reply&)> write) {
   const size_t before = output_.tail().size();
@@ -117,6 +130,9 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
   if (own_moment && slow_ == nullptr) slow_ = std::make_unique<Taken>(front_.node());
   if (!own_moment && !taken.has_value()) taken.emplace(front_.node());
   Taken& state = own_moment ? *slow_ : *taken;
+  if (is_on_collection(*read.command) && prefetched_ <= done_ && queue_.size() > 1) {
+    prefetch_collections(state.moment);
+  }
   ReadCall call{.moment = &state.moment,
                 .table = client_.table,
                 .words = words_of(read),
@@ -151,6 +167,27 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
   }
   slow_.reset();
   return true;
+}
+
+// The next reads of a pipeline wait for memory together. A single argument after the key is taken
+// for a field or member.
+void Pipeline::prefetch_collections(const Moment& moment) {
+  const size_t commands = std::min(queue_.size(), kCollectionReadsPrefetched);
+  prefetched_ = done_ + commands;
+  value::CollectionPrefetch prefetch;
+  std::optional<std::string_view> key;
+  View view;
+  for (size_t i = 0, first_word = 0; i < commands; first_word += queue_[i++].words) {
+    const Queued& read = queue_[i];
+    if (read.kind != Kind::kRead || read.words < 2 || !is_on_collection(*read.command)) continue;
+    const auto word = [&](size_t number) {
+      const Span span = words_[first_word + number];
+      return std::string_view(input_.from(read.begin).data() + span.offset, span.size);
+    };
+    if (key != word(1)) view = moment.find(client_.table, key.emplace(word(1)));
+    prefetch.add_read(view, read.words == 3 ? std::optional(word(2)) : std::nullopt);
+  }
+  prefetch.run();
 }
 
 bool Pipeline::answer_write(Queued& write) {

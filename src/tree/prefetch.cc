@@ -1,0 +1,63 @@
+#include "tree/prefetch.h"
+
+#include <utility>
+
+#include "tree/node.h"
+
+namespace ram::tree {
+namespace {
+
+// A tree of this size stays in the cache while one operation after another uses it.
+constexpr uint64_t kCachedTreeBytes = 256 << 10;
+
+}  // namespace
+
+void Prefetch::add(const Version& version, const Target& target) {
+  const bool is_keyed = target.key && version.order != Order::kPosition;
+  if (std::exchange(last_root_, version.root) == version.root) {
+    if (!is_keyed || version.root->memory <= kCachedTreeBytes) return;
+  }
+  if (!is_keyed) {
+    return start(version.root, target.at_back ? Descent::To::kBack : Descent::To::kFront, {});
+  }
+  if (version.order != Order::kScored) {
+    return start(version.root, Descent::To::kBound, bound_of(version.order, *target.key));
+  }
+  start(version.index, Descent::To::kBound, bound_of(Order::kHashed, *target.key));
+  if (target.score) {
+    start(version.root, Descent::To::kBound, {score_prefix(*target.score), *target.key});
+  }
+}
+
+void Prefetch::start(const Node* root, Descent::To to, const Bound& bound) {
+  if (size_ == descents_.size()) run();
+  // The roots of most trees are short.
+  __builtin_prefetch(root);
+  __builtin_prefetch(reinterpret_cast<const char*>(root) + 64);
+  __builtin_prefetch(reinterpret_cast<const char*>(root) + 128);
+  descents_[size_++] = {root, to, bound.prefix, bound.key.data(), bound.key.size()};
+}
+
+void Prefetch::run() {
+  while (size_ > 0) {
+    size_t unfinished = 0;
+    for (size_t i = 0; i < size_; ++i) {
+      Descent& descent = descents_[i];
+      if (descent.node->level == 0) {
+        prefetch(descent.node);
+        continue;
+      }
+      const Inner& node = descent.node->inner();
+      size_t child = descent.to == Descent::To::kBack ? node.slots - size_t{1} : 0;
+      if (descent.to == Descent::To::kBound) {
+        child = child_for(node, {descent.prefix, {descent.key, descent.key_bytes}});
+      }
+      descent.node = node.children()[child];
+      prefetch(descent.node);
+      if (node.level > 1) descents_[unfinished++] = descent;
+    }
+    size_ = unfinished;
+  }
+}
+
+}  // namespace ram::tree

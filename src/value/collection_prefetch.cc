@@ -1,0 +1,42 @@
+#include "value/collection_prefetch.h"
+
+#include <cstddef>
+
+#include "value/arguments.h"
+#include "value/list.h"
+#include "value/sorted_set.h"
+#include "value/views.h"
+
+namespace ram::value {
+namespace {
+
+// Its first line has come with its entry.
+void prefetch_inline(std::string_view bytes) {
+  constexpr size_t kLineBytes = 64;
+  for (size_t end = bytes.size(); end > kLineBytes; end -= kLineBytes) {
+    __builtin_prefetch(bytes.data() + end - 1);
+  }
+}
+
+}  // namespace
+
+void CollectionPrefetch::add_read(const View& view, std::optional<std::string_view> key) {
+  if (view.kind() == Kind::kString) return;
+  if (!Views::is_tree(view)) return prefetch_inline(Views::inline_bytes(view));
+  trees_.add(Views::tree_of(view), {.key = key});
+}
+
+void CollectionPrefetch::add_write(const View& view, const Operation& operation) {
+  if (view.kind() == Kind::kString) return;
+  if (!Views::is_tree(view)) return prefetch_inline(Views::inline_bytes(view));
+  tree::Target target{.at_back = (operation.flags & kListAtTail) != 0};
+  ArgumentReader arguments(operation);
+  if (operation.kind == kSortedSetAdd) target.score = arguments.next_score();
+  if (operation.kind == kSortedSetIncrement) (void)arguments.next_score();
+  if (arguments.more()) target.key = arguments.next();
+  const tree::Version tree = Views::tree_of(view);
+  __builtin_prefetch(tree.owner);  // the commit counts a holder there
+  trees_.add(tree, target);
+}
+
+}  // namespace ram::value
