@@ -65,7 +65,7 @@ class Store {
   // neither readers nor views can want it. Requires: it has no keys; nothing is written to it.
   void drop_table(Table& table);
 
-  // The newest version, published or not. Valid until a later publish or tick.
+  // The newest version, published or not. Valid until a later publish or tick; its tree: trees.h.
   const Entry* find(const Table& table, const Key& key) const {
     return table.root().index.find_newest(key);
   }
