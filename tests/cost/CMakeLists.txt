@@ -21,3 +21,7 @@ ram_script_test(NAME scaling_costs COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/t
                 LABELS quick TIMEOUT 120)
 ram_script_test(NAME costs COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_costs.py
                 LABELS quick TIMEOUT 120)
+add_executable(ram-collection-costs collection_costs.cc collection_reply_costs.cc)
+ram_target_basics(ram-collection-costs)
+add_dependencies(unit_tests ram-collection-costs)
+ram_link(ram-collection-costs PRIVATE "resp;resp_fake;machine" GTest::gtest_main)

@@ -17,7 +17,8 @@ import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 BUILD = pathlib.Path(os.environ.get("RAM_BUILD_DIR", HERE.parent.parent / "build" / "release"))
-PROGRAMS = [str(BUILD / "tests" / "cost" / name) for name in ("ram-costs", "ram-connection-costs")]
+PROGRAMS = [str(BUILD / "tests" / "cost" / name)
+            for name in ("ram-costs", "ram-connection-costs", "ram-collection-costs")]
 BUDGETS = HERE / "budgets.txt"
 # So much may a path grow unnoticed: addresses differ from run to run, and with them some branches.
 SLACK = 1.03
