@@ -74,6 +74,8 @@ class ScriptCommands {
   End run(ScriptJob& job);
   // Whether the last job has, or might have, changed the attempt.
   bool has_begun() const { return has_begun_; }
+  // Whether the last script has exceeded a limit of the transaction.
+  bool is_too_much() const { return host_.is_too_much(); }
   // Call it for a job that overran its slice repeatedly. Marks its script and its client as slow.
   void remember_slow(const ScriptJob& job);
   // The size of all commands that scripts have run since begin().

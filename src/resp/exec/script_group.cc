@@ -119,7 +119,8 @@ bool ScriptGroup::stays(ScriptJob& job, Attempt& attempt, bool is_first, bool ha
   is_clean_ &= !commands_.has_begun();
   if (is_row) {
     pass_on_(std::move(job), ScriptPool::kOneByOne);
-  } else if (end == End::kDone) {
+  } else if (end == End::kDone || (end == End::kRefused && has_others && commands_.is_too_much())) {
+    // It may fit when it is the first of a group.
     later.push_back(std::move(job));
   } else if (end == End::kWrites) {
     pass_on_(std::move(job), ScriptPool::kWriting);
