@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "base/table_name.h"
+#include "resp/exec/function_store.h"
 #include "resp/testing/fake_cluster.h"
 #include "resp/testing/fake_node.h"
 #include "script/program.h"
@@ -46,6 +48,29 @@ class ScriptStore : public testing::Test {
 
   std::unique_ptr<Node> node_ = std::move(*Node::start({.name = "n1"}));
 };
+
+// Nodes of later versions read these rows (docs/formats/record.md).
+TEST_F(ScriptStore, RowsOfScriptsAndFunctionsHaveTheirGoldenBytes) {
+  using namespace std::string_literals;
+  ASSERT_TRUE(load(0, 300));
+  ASSERT_TRUE(cache(1, 2));
+  change([](Attempt& attempt) {
+    const script::Flags flags = script::flag_named("no-writes") | script::flag_named("no-cluster");
+    store_library(attempt, "lib", {"1", {{.name = "Fn", .description = "text", .flags = flags}}});
+    return true;
+  });
+  const Moment moment = node_->moment();
+  const auto row = [&moment](std::string_view table, std::string_view key) {
+    const auto name = system_table_name(table);
+    return std::string(moment.get({name.data(), name.size()}, key).value_or(Found()).value);
+  };
+  EXPECT_EQ(row("scripts", "usage"), "\1\xac\2\0"s);
+  EXPECT_EQ(row("script cache", sha_of(1)), "  ");
+  EXPECT_EQ(row("script queue", "0"), sha_of(1));
+  EXPECT_EQ(row("script queue", "usage"), "\1\2\0"s);
+  EXPECT_EQ(row("libraries", "lib"), "1");
+  EXPECT_EQ(row("functions", "fn"), "\3lib\50" + sha_of(1) + "\2Fn\11\1text");
+}
 
 TEST_F(ScriptStore, TheOldestCachedScriptsAreEvictedAndLoadedOnesStay) {
   ASSERT_TRUE(load(0));
