@@ -103,11 +103,13 @@ void FakeCluster::on_changed(Revision revision, std::string_view table, std::str
   if (cell.is_collection()) {
     return watches_->history().note(revision, table, key, std::nullopt, Cause::kEdited);
   }
+  if (!cell.exists()) {
+    const Cause gone = cell.why_gone() == value::Gone::kExpired ? Cause::kExpired : Cause::kErased;
+    return watches_->history().note(revision, table, key, std::nullopt, gone);
+  }
   std::string copy;
-  const auto value = cell.exists() ? std::optional(value::whole_string(cell, copy)) : std::nullopt;
-  const bool is_expired = cell.why_gone() == value::Gone::kExpired;
-  const Cause gone = is_expired ? Cause::kExpired : Cause::kErased;
-  watches_->history().note(revision, table, key, value, value ? Cause::kPut : gone, cell.whole());
+  watches_->history().note(revision, table, key, value::whole_string(cell, copy), Cause::kPut,
+                           cell.whole());
 }
 
 void FakeCluster::miss_changes() {
