@@ -5,6 +5,7 @@
 #include <latch>
 #include <mutex>
 #include <optional>
+#include <thread>
 #include <utility>
 #include <vector>
 
@@ -16,14 +17,19 @@
 #include "net/stranger_log.h"
 #include "net/stream.h"
 #include "net/timer.h"
+#include "resp/admin/shard.h"
 #include "resp/io_thread.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/session/front.h"
+#include "resp/session/redirect.h"
 #include "resp/stats/rejection_log.h"
 #include "tls/live_context.h"
 
 namespace ram::resp {
 namespace {
+
+// How long a node that has left still answers MOVED, so that busy clients move before it closes.
+constexpr Duration kRedirectTime = std::chrono::milliseconds(200);
 
 // Clients carry ids between connections, which may reach different nodes, or a node that has
 // restarted. Starting at a random point keeps the ids of all these apart. Below 10^14 they are
@@ -84,7 +90,9 @@ struct Server::Inside {
   std::vector<std::unique_ptr<IoThread>> threads;
   size_t next_thread = 0;
   net::Loop& loop;  // of the first thread
+  const Node* node = nullptr;
   std::unique_ptr<ServerState> state;
+  std::shared_ptr<Redirect> redirect;  // that of `state`, which stop() destroys
   std::unique_ptr<net::Listener> listener, tls_listener;
   std::string local_address, tls_address;
   std::optional<tls::LiveContext> tls_context;
@@ -236,6 +244,8 @@ Result<std::unique_ptr<Server>> Server::start(Node& node, ServerOptions options)
     in->tls_address = in->tls_listener->endpoints().front().text();
   }
   in->state = std::make_unique<ServerState>(node, in->loop.clock(), in->log, in->limits);
+  in->node = &node;
+  in->redirect = in->state->redirect();
   in->sweep_timer.start(IoThread::kSweepEvery, [in] { in->sweep(); });
   in->log.info("clients at " + in->local_address +
                (in->tls_listener ? ", with TLS at " + in->tls_address : ""));
@@ -252,8 +262,20 @@ Server::~Server() {
   stop();
 }
 
+void Server::redirect_clients() {
+  if (!inside_->limits.redis_cluster) return;
+  const Result<NodeStatus> status = inside_->node->status();
+  const Result<std::vector<Member>> members = inside_->node->members();
+  if (!status.ok() || !members.ok()) return;
+  std::string address = successor_of(status->id, *members);
+  if (!address.empty()) inside_->redirect->begin(std::move(address));
+}
+
 void Server::stop(Duration patience) {
   std::call_once(inside_->stopped, [&] {
+    if (inside_->redirect->has_begun() && inside_->state->client_count() > 0) {
+      std::this_thread::sleep_for(kRedirectTime);  // tidy: sleep: clients say nothing when they go
+    }
     std::latch drained(std::ssize(inside_->threads));
     inside_->loop.post([in = inside_.get(), patience, &drained] {
       in->listener.reset();

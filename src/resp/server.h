@@ -66,6 +66,10 @@ class Server {
   Server(const Server&) = delete;
   Server& operator=(const Server&) = delete;
 
+  // Call it right before the node leaves. With FrontOptions::redis_cluster, commands with keys are
+  // then answered with MOVED, and stop() first gives clients a moment to follow. Blocks.
+  void redirect_clients();
+
   // Takes no more connections and no more requests, answers what is under way for at most
   // `patience`, then closes everything. Blocks until that is done. Called again: nothing happens.
   void stop(Duration patience = std::chrono::seconds(1));

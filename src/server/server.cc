@@ -42,6 +42,7 @@ Node& Server::node() {
 }
 
 Status Server::stop() {
+  inside_->service->front().redirect_clients();
   Status left = node().stop();
   // In a callback and in a child of fork(), the node has refused and still runs.
   if (left.code() == Code::kInvalid || inside_->home.is_elsewhere()) return left;

@@ -229,6 +229,27 @@ class Members(unittest.TestCase):
         standby.kill(signal.SIGTERM)
         wait_listed([first], first, [])
 
+    def test_a_leaving_leader_redirects_commands_with_keys(self):
+        cluster = self.nodes.cluster(2, (*FLAG, "--failover-after", "3s"))
+        leader, (other,) = settled(cluster)
+        nodes.wait_until(lambda: leader.status()["voters"] == 2, "both vote")
+        moved = b"-MOVED %d %b:%d\r\n" % (redis.crc.key_slot(b"a"), HOST.encode(),
+                                          other.client_port)
+        with Raw(leader.client_port) as raw:
+            other.pause()  # so the leader cannot hand over yet
+            leader.process.terminate()
+            nodes.wait_until(lambda: leader.status()["state"] == "leaving", "it leaves")
+            for line in ("GET a", "MSET a 1 b 2", "EVAL return 1 a", "BLPOP a 0", "SPUBLISH a m",
+                         "RAM.ONCE {a}token INCR a"):
+                self.assertEqual(raw.ask(*line.split()), moved, line)
+            self.assertEqual(slots(leader), [other.client_port])
+            self.assertEqual([raw.ask(*line.split()) for line in ("ECHO a", "MULTI", "INCR a")],
+                             [b"$1\r\na\r\n", b"+OK\r\n", moved])
+            self.assertRegex(raw.ask("EXEC"), b"^-EXECABORT")
+        other.resume()
+        self.assertEqual(leader.process.wait(nodes.PATIENCE), 0)
+        self.assertEqual(other.ask("DBSIZE"), 0)
+
     def test_a_node_without_a_quorum_sends_clients_on(self):
         alone, other = self.nodes.cluster(2, FLAG)
         single, = self.nodes.cluster(1, FLAG)
@@ -343,13 +364,26 @@ class Faults(unittest.TestCase):
         row = lines(others[0])[victim.client_port]
         self.assertEqual((row[2], row[7]), ("slave,fail", "disconnected"))
 
+    def go_on_after_leaving(self, victim):
+        self.assert_reads_are_spread(self.all)
+        self.step(b"work")
+        victim.kill(signal.SIGTERM)
+        self.assert_reads_are_spread([node for node in self.all if node is not victim])
+        self.step(b"rest")
+
 
 class LeaderFaults(Faults):
     def test_the_leader_dies(self):
         self.go_on_after(self.leader, nodes.Node.kill)
 
+    def test_the_leader_leaves(self):
+        self.go_on_after_leaving(self.leader)
+
 
 class SlowFaults(Faults):
+    def test_a_follower_leaves(self):
+        self.go_on_after_leaving(self.followers[0])
+
     def test_the_leader_freezes(self):
         self.go_on_after(self.leader, nodes.Node.pause)
 

@@ -192,6 +192,7 @@ int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& fil
 
   options.log(Severity::kInfo, "stopping " + signals.wait());
   (void)notify_systemd("STOPPING=1");
+  front.redirect_clients();
   const Status left = node.stop();
   founding.reset();
   leave_requests.answer(outcome_of_leaving(left, options));

@@ -1,5 +1,5 @@
 // CLUSTER: with --redis-cluster, clients of Redis Cluster discover the nodes here (shard.h). Every
-// node accepts every command, so no reply is MOVED, and a client with an old list loses nothing.
+// node accepts every command until it leaves (redirect.h), so an old list does a client no harm.
 #include <algorithm>
 #include <string>
 #include <string_view>
@@ -7,9 +7,11 @@
 
 #include "resp/admin/health.h"
 #include "resp/admin/shard.h"
+#include "resp/protocol/hash_slot.h"
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/connection.h"
+#include "resp/session/redirect.h"
 #include "resp/session/server_state.h"
 
 namespace ram::resp {
@@ -35,14 +37,19 @@ void with_topology(ControlCall& call, Reply&) {
     if (!status.ok()) {
       return finish([why = status.status()](Reply& reply) { reply.error(why); });
     }
-    node->members(answer_with(
-        finish, [server, reached, own = *status](const std::vector<Member>& members, Reply& reply) {
-          Topology topology{.status = server->as_served(own), .nodes = {}};
-          if (health_of(topology.status) == Health::kServes) {
-            topology.nodes = shard_of(own.id, members, reached);
-          }
-          write(topology, reply);
-        }));
+    node->members(answer_with(finish, [server, reached, own = *status](
+                                          const std::vector<Member>& members, Reply& reply) {
+      Topology topology{.status = server->as_served(own), .nodes = {}};
+      if (health_of(topology.status) == Health::kServes) {
+        topology.nodes = shard_of(own.id, members, reached);
+      }
+      // After MOVED, clients ask this node first, perhaps before it has handed over. If it was
+      // the master, the target of the redirect takes that place.
+      if (server->redirect()->has_begun()) {
+        std::erase_if(topology.nodes, [&own](const ShardNode& one) { return one.id == own.id; });
+      }
+      write(topology, reply);
+    }));
   });
 }
 

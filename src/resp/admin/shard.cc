@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <string_view>
 #include <tuple>
 
 #include "base/hex.h"
@@ -38,20 +39,6 @@ void keep_reachable(uint64_t self, const ReachedAt& reached, std::vector<Member>
 
 }  // namespace
 
-uint64_t slot_of(std::string_view key) {
-  const size_t open = key.find('{');
-  const size_t close = key.find('}', open);
-  if (close != std::string_view::npos && close > open + 1) {
-    key = key.substr(open + 1, close - open - 1);
-  }
-  uint32_t crc = 0;  // CRC-16/XMODEM
-  for (const char byte : key) {
-    crc ^= uint32_t{static_cast<unsigned char>(byte)} << 8U;
-    for (int bit = 0; bit < 8; ++bit) crc = (crc << 1U) ^ ((crc & 0x8000U) != 0 ? 0x1021U : 0U);
-  }
-  return crc % kSlotCount;
-}
-
 std::string redis_node_id(uint64_t member) {
   return std::string(24, '0') + hex_of(member);
 }
@@ -86,6 +73,13 @@ std::vector<ShardNode> shard_of(uint64_t self, std::vector<Member> members,
     if (std::ranges::none_of(nodes, has_address)) nodes.push_back(std::move(node));
   }
   return nodes;
+}
+
+std::string successor_of(uint64_t self, const std::vector<Member>& members) {
+  for (const ShardNode& node : shard_of(self, members, {})) {
+    if (node.id != self && node.takes_clients()) return node.host + ":" + std::to_string(node.port);
+  }
+  return {};
 }
 
 }  // namespace ram::resp

@@ -10,17 +10,11 @@
 
 #include <cstdint>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "ram/node.h"
 
 namespace ram::resp {
-
-inline constexpr uint64_t kSlotCount = 16'384;
-
-// The slot that clients compute for `key`, with its hash tag.
-uint64_t slot_of(std::string_view key);
 
 // A member's id in Redis' form, which has 40 digits.
 std::string redis_node_id(uint64_t member);
@@ -46,5 +40,8 @@ struct ReachedAt {
 // replicas by address. Empty if there is none. Requires: the node `self` serves.
 std::vector<ShardNode> shard_of(uint64_t self, std::vector<Member> members,
                                 const ReachedAt& reached);
+
+// HOST:PORT of the first node after `self` has left the shard; empty if no other is up.
+std::string successor_of(uint64_t self, const std::vector<Member>& members);
 
 }  // namespace ram::resp

@@ -14,6 +14,7 @@
 #include "resp/session/failed_watch.h"
 #include "resp/session/front.h"
 #include "resp/session/pipeline.h"
+#include "resp/session/redirect.h"
 
 namespace ram::resp {
 namespace {
@@ -140,6 +141,11 @@ bool Pipeline::dispatch() {
   }
   if (!command->has(kLoading) && !front_.server().serves()) {
     return reject("LOADING waiting for " + std::string(kBootstrappingFromDump));
+  }
+  if (const Redirect& redirect = *front_.server().redirect(); redirect.has_begun()) [[unlikely]] {
+    const std::string moved = redirect.error_for(*command, words);
+    // A client of the other port, with or without TLS, could not use the address.
+    if (!moved.empty() && client_.unadvertised_address.empty()) return reject(moved);
   }
   if (client_.in_multi()) {
     if (!command->has(kUnqueued)) return defer(*command, words);

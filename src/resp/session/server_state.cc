@@ -8,6 +8,7 @@
 #include "resp/exec/script_runner.h"
 #include "resp/registry/access_request.h"
 #include "resp/registry/bootstrap.h"
+#include "resp/session/redirect.h"
 #include "resp/stats/process_memory.h"
 
 namespace ram::resp {
@@ -31,6 +32,7 @@ ServerState::ServerState(Node& node, const Clock& clock, Log& log, FrontOptions 
       bootstraps_from_dump_(options.bootstraps_from_dump),
       resident_at_start_(resident_bytes()),
       memory_(std::make_shared<MemoryFigures>(options.memory_bytes_max)),
+      redirect_(std::make_shared<Redirect>()),
       acl_log_(log),
       refused_write_log_(log),
       master_names_(options.master_name),

@@ -31,6 +31,7 @@
 
 namespace ram::resp {
 
+class Redirect;
 class ScriptRunner;
 
 class ServerState {
@@ -59,6 +60,8 @@ class ServerState {
   Log& log() const { return log_; }
   const std::shared_ptr<access::Users>& users() const { return users_; }
   ScriptRunner& scripts() { return *scripts_; }
+  // Shared: the server may use it after it has stopped.
+  const std::shared_ptr<Redirect>& redirect() const { return redirect_; }
   SlowLog& slow_log() { return slow_log_; }
   AclLog& acl_log() { return acl_log_; }
   RateHistory& rate_history() { return rate_history_; }
@@ -122,6 +125,7 @@ class ServerState {
   mutable std::atomic<bool> is_bootstrapped_ = false;  // serves() will always be true
   const std::shared_ptr<MemoryFigures> memory_;
   const std::shared_ptr<FrontGroup> fronts_ = std::make_shared<FrontGroup>();
+  const std::shared_ptr<Redirect> redirect_;
   SlowLog slow_log_;
   AclLog acl_log_;
   RateHistory rate_history_;

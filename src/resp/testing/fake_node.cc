@@ -279,6 +279,14 @@ void look(FakeNode& fake, Callback<Result<T>> callback, See see) {
 
 }  // namespace
 
+// The fake has no thread that a blocking call could wait for.
+Result<NodeStatus> Node::status() const {
+  return Status::invalid("the fake node does not block");
+}
+Result<std::vector<Member>> Node::members() const {
+  return Status::invalid("the fake node does not block");
+}
+
 void Node::status(Callback<Result<NodeStatus>> callback) const {
   look(inside_->fake, std::move(callback), [](FakeNode& fake) {
     NodeStatus status = fake.status;

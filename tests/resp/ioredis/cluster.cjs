@@ -56,7 +56,28 @@ function stepsOf(client, subscriber) {
   // Each library has its own read command, so that the nodes count their reads apart.
   const length = async () => (isIoredis ? client.strlen(key)
                                         : (await client.getRange(key, 0, -1)).length);
+  let isBusy = false;
+  let refusals;
+  // Without retries of its own. Returns how many of its commands failed with CLUSTERDOWN.
+  async function countRefusals() {
+    let count = 0;
+    while (isBusy) {
+      await client.incr(`counter of ${library}`).then(length).catch((error) => {
+        log(error.message);
+        if (error.message.startsWith('CLUSTERDOWN')) count++;
+      });
+    }
+    return count;
+  }
   return {
+    async work() {
+      isBusy = true;
+      refusals = countRefusals();
+    },
+    async rest() {
+      isBusy = false;
+      assert.ok(await refusals <= 1, 'only a command that was under way may be refused');
+    },
     async read() {
       await until(async () => {
         value += 'x';
