@@ -223,6 +223,14 @@ TEST(Machine, AFailingOperationUndoesThoseBeforeIt) {
   EXPECT_EQ(node.machine().tables().count(), 1u);
 }
 
+TEST(Machine, AFailedTransactionKeepsNoMemoryForItsAnswers) {
+  Node node;
+  node.run(Transaction().put("text", std::string(100'000, 'x')));
+  EXPECT_EQ(node.run(Transaction().get("text").add("text", 1)), "not a number");
+  const Session& session = *node.machine().sessions().find(NodeId(7));
+  EXPECT_EQ(session.reply(session.last())->answer_bytes.capacity(), std::string().capacity());
+}
+
 TEST(Machine, CountsAsRedisDoes) {
   Node node;
   for (const char* text : {" 1", "01", "+1", "-0", "", "1.5", "9223372036854775808"}) {
