@@ -1,4 +1,6 @@
 // CommitQueue on a running node. Its decode() is in batch.cc.
+#include <memory>
+#include <new>
 #include <utility>
 #include <vector>
 
@@ -49,10 +51,12 @@ void CommitQueue::add(Batch&& batch, uint32_t tag) {
     return;
   }
   node::Runtime::Write& write = inside_->writes.emplace_back();
-  write.done =
-      done_to_sink(inside_->sink, tag, BatchAccess::expected_of(batch, node.runtime->audience()));
+  // In place: to move a callback that was just made waits until the batch has reached the cache.
+  std::destroy_at(&write.done);
+  new (&write.done) node::NodeCore::WriteDone(
+      done_to_sink(inside_->sink, tag, BatchAccess::expected_of(batch, node.runtime->audience())));
   write.allow_oom = BatchAccess::allows_oom(batch);
-  write.writers.swap(BatchAccess::writers_of(batch));
+  if (auto& writers = BatchAccess::writers_of(batch); !writers.empty()) write.writers.swap(writers);
   if (Status taken = BatchAccess::take(batch, write.transaction); !taken.ok()) {
     inside_->writes.pop_back();
     inside_->refused.emplace_back(tag, std::move(taken));

@@ -34,14 +34,16 @@ void OwnRecords::add(HeadroomBuffer transaction, Instant deadline, Done done, bo
   }
   waiting_bytes_ += transaction.size();
   next_deadline_ = std::min(next_deadline_, deadline);
-  if (is_reserved) {
-    waiting_.insert(std::ranges::find(waiting_, false, &Waiting::is_reserved),
-                    {std::move(transaction), deadline, std::move(done), allow_oom,
-                     std::move(writers), true, work, 0, log_last_});
-    return;
-  }
-  waiting_.push_back({std::move(transaction), deadline, std::move(done), allow_oom,
-                      std::move(writers), false, work, series, log_last_});
+  Waiting& write =
+      is_reserved ? *waiting_.emplace(std::ranges::find(waiting_, false, &Waiting::is_reserved),
+                                      std::move(transaction), deadline, std::move(done))
+                  : waiting_.emplace_back(std::move(transaction), deadline, std::move(done));
+  write.allow_oom = allow_oom;
+  write.writers = std::move(writers);
+  write.is_reserved = is_reserved;
+  write.work = work;
+  write.series = is_reserved ? 0 : series;
+  write.log_last = log_last_;
 }
 
 bool OwnRecords::note_log(LogIndex applied, LogIndex last) {
@@ -69,7 +71,7 @@ void OwnRecords::pack(Instant now, size_t records_max, const Send& send, const M
 
 void OwnRecords::send_first(Instant now, HeadroomBuffer transaction, Done done, const Send& send) {
   waiting_bytes_ += transaction.size();
-  waiting_.push_front({std::move(transaction), kNever, std::move(done)});
+  waiting_.emplace_front(std::move(transaction), kNever, std::move(done));
   send_next(now, {}, 1, nullptr, send);
 }
 
@@ -113,7 +115,7 @@ void OwnRecords::send_next(Instant now, Footprint first, size_t transactions_max
     work += write.work;
     if (write.series != 0) last_series = write.series;
     writer.add(std::move(write.transaction));
-    unanswered_.push_back({write.deadline, std::move(write.done), std::move(write.writers)});
+    unanswered_.emplace_back(std::move(write));
     waiting_.pop_front();
     all.add(*next);
     footprint_.add(*next);

@@ -107,7 +107,11 @@ class OwnRecords {
   void check_invariants() const;
 
  private:
+  // These two are constructed in their queues: a callback is slow to move twice in a row.
   struct Waiting {
+    Waiting(HeadroomBuffer&& bytes, Instant until, Done&& callback)
+        : transaction(std::move(bytes)), deadline(until), done(std::move(callback)) {}
+
     HeadroomBuffer transaction;
     Instant deadline;
     Done done;
@@ -119,6 +123,9 @@ class OwnRecords {
     LogIndex log_last = {};  // at its arrival
   };
   struct Unanswered {
+    explicit Unanswered(Waiting&& sent)
+        : deadline(sent.deadline), done(std::move(sent.done)), writers(std::move(sent.writers)) {}
+
     Instant deadline;
     Done done;  // empty: its caller was told already
     owners::Writers writers;
