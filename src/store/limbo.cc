@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
-#include "store/entry.h"
+#include "base/prefetch.h"
 #include "store/epoch.h"
 
 namespace ram::store {
@@ -10,6 +10,8 @@ namespace {
 
 // What waited here has left the cache, and is written to when it is freed.
 constexpr size_t kPrefetchedAhead = 8;
+// Three cache lines: an entry of the usual size, whose block is soon reused.
+constexpr size_t kPrefetchedBytes = 2 * Blocks::kLineBytes + 1;
 
 }  // namespace
 
@@ -39,7 +41,9 @@ bool Limbo::ready(bool poll) {
 
 Retired Limbo::next() {
   RAM_CHECK(!batches_.empty() && batches_.front().epoch <= passed_);
-  if (queue_.size() > kPrefetchedAhead) Entry::prefetch(queue_[kPrefetchedAhead].as<Entry>());
+  if (queue_.size() > kPrefetchedAhead) {
+    prefetch_for_write(queue_[kPrefetchedAhead].as<void>(), kPrefetchedBytes);
+  }
   const Retired first = take_first();
   if (--batches_.front().count == 0) batches_.pop_front();
   return first;

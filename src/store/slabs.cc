@@ -1,5 +1,6 @@
 #include "store/slabs.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <cstring>
 #include <new>
@@ -7,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/large_pages.h"
+#include "base/prefetch.h"
 #include "store/upkeep.h"
 
 namespace ram::store {
@@ -18,6 +20,8 @@ constexpr size_t kSlabsInRegion = kRegionBytes / Slabs::kSlabBytes;
 // A store that needs no more takes small pages, and only those that it touches.
 constexpr size_t kSmallRegions = 2;
 constexpr size_t kEmptySlabsKept = kSlabsInRegion;
+// Of the next block. The processor prefetches the rest of a longer one by itself.
+constexpr size_t kPrefetchedBytesMax = 256;
 
 }  // namespace
 
@@ -81,10 +85,16 @@ void* Slabs::allocate(size_t bytes) {
   }
   Slab& slab = *with_room.first();
   if (++slab.taken == slab.blocks) with_room.remove(slab);
-  if (slab.released == nullptr) return std::exchange(slab.fresh, slab.fresh + cost(bytes));
-  void* const block = slab.released;
-  std::memcpy(&slab.released, block, sizeof slab.released);
-  __builtin_prefetch(slab.released);
+  void* block = slab.released;
+  if (block == nullptr) {
+    block = std::exchange(slab.fresh, slab.fresh + cost(bytes));
+  } else {
+    std::memcpy(&slab.released, block, sizeof slab.released);
+  }
+  if (const Slab* const next = with_room.first()) {
+    prefetch_for_write(next->released != nullptr ? next->released : next->fresh,
+                       std::min(bytes, kPrefetchedBytesMax));
+  }
   return block;
 }
 

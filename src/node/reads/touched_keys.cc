@@ -1,5 +1,8 @@
 #include "node/reads/touched_keys.h"
 
+#include <array>
+#include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string_view>
 
@@ -9,6 +12,12 @@
 #include "value/operation_table.h"
 
 namespace ram::node {
+namespace {
+
+// The cells of so many keys are prefetched before the first of them is written.
+constexpr size_t kTouchedAtOnce = 32;
+
+}  // namespace
 
 void TouchedKeys::note(const consensus::EntryLog& log, LogIndex from, const store::Store& store) {
   if (from != last_good_.next()) first_good_ = from;
@@ -22,10 +31,18 @@ bool TouchedKeys::note(LogIndex index, const consensus::LogEntry& entry,
                        const store::Store& store) {
   if (entry.kind != consensus::EntryKind::kRecord) return true;
   std::optional<std::string_view> last_table;
+  std::array<uint64_t, kTouchedAtOnce> hashes{};
+  size_t count = 0;
+  const auto touch_keys = [&] {
+    for (size_t i = 0; i < count; ++i) gate_.touch(hashes[i], index);
+    count = 0;
+  };
   const bool good =
       machine::for_each_change(entry.payload.view(), [&](const value::Operation& operation) {
         if (value::names_key(operation.kind)) {
-          gate_.touch(store.key(operation.key).hash, index);
+          if (count == hashes.size()) touch_keys();
+          hashes[count] = store.key(operation.key).hash;
+          gate_.prefetch(hashes[count++]);
           if (last_table && store::same_bytes(operation.table, *last_table)) return;
           last_table = operation.table;
           if (!faults_.notable) gate_.touch_table(operation.table, index);
@@ -33,6 +50,7 @@ bool TouchedKeys::note(LogIndex index, const consensus::LogEntry& entry,
           gate_.touch_all(index);
         }
       });
+  touch_keys();
   if (!good) gate_.touch_all(index);
   return good;
 }
