@@ -250,6 +250,24 @@ class Members(unittest.TestCase):
         self.assertEqual(leader.process.wait(nodes.PATIENCE), 0)
         self.assertEqual(other.ask("DBSIZE"), 0)
 
+    def test_ram_load_waits_for_a_leaving_node_to_come_back(self):
+        leader, (other,) = settled(self.nodes.cluster(2, (*FLAG, "--failover-after", "3s")))
+        nodes.wait_until(lambda: leader.status()["voters"] == 2, "both vote")
+        other.pause()
+        leader.process.terminate()
+        nodes.wait_until(lambda: leader.status()["state"] == "leaving", "it leaves")
+        with subprocess.Popen([nodes.BINARY, "load", "-", f"{HOST}:{leader.client_port}"],
+                              stdin=subprocess.PIPE, env=nodes.ENVIRONMENT) as load:
+            load.stdin.write(b"INCR a\nINCR b\n")
+            load.stdin.close()
+            nodes.wait_until(lambda: b"errorstat_MOVED" in leader.ask("INFO", "errorstats"),
+                             "the load is redirected")
+            other.resume()
+            leader.process.wait(nodes.PATIENCE)
+            leader.start()
+        self.assertEqual(load.returncode, 0)
+        self.assertEqual(other.ask("MGET", "a", "b"), [b"1", b"1"])
+
     def test_a_node_without_a_quorum_sends_clients_on(self):
         alone, other = self.nodes.cluster(2, FLAG)
         single, = self.nodes.cluster(1, FLAG)

@@ -86,7 +86,7 @@ LoadTarget::Verdict LoadTarget::send(const std::string& requests, size_t count, 
 LoadTarget::Verdict LoadTarget::judge(const RespValue& reply) {
   if (reply.kind != Kind::kError) return Verdict::kDone;
   why_ = Status::unavailable(reply.text);
-  if (begins_with_word(reply.text, {"LOADING", "CLUSTERDOWN", "TRYAGAIN", "INDOUBT"})) {
+  if (begins_with_word(reply.text, {"LOADING", "CLUSTERDOWN", "MOVED", "TRYAGAIN", "INDOUBT"})) {
     return Verdict::kAgain;
   }
   const bool is_over = begins_with_word(reply.text, {"OOM", "NOAUTH", "NOPERM", "WRONGPASS"});
