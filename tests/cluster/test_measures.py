@@ -112,8 +112,8 @@ class Measures(unittest.TestCase):
         with nodes.Nodes() as all_nodes:
             ram, = peers.start(["ram"], [nodes.BINARY], all_nodes)
             spent = dict(zip(ways.SPENT, ways.spent_on_each(ram, Load("", WRITE, 1), 1, 100)))
-        # To the client, and between nodes at least there and back.
-        self.assertGreater(spent["writes"], 3)
+        # From the client, and between nodes at least there and back.
+        self.assertGreater(spent["reads"], 3)
         self.assertGreater(spent["wake-ups"], 0)
         profile = "cfn=malloc\ncalls=3 0\ncfn=free\ncalls=9 0\ncfn=malloc\ncalls=4 0\n"
         self.assertEqual(ways.calls_in(profile), {"allocations": 7, "copies": 0, "hashes": 0})
@@ -121,17 +121,18 @@ class Measures(unittest.TestCase):
         self.assertEqual(ways.misses_in("events: Ir D1mr DLmr DLmw\ntotals: 900 80 7 2\n"), 9)
 
     def test_hollow_nodes_write_to_sockets_as_often_as_a_write_needs(self):
-        ways = script("ways")
+        def write_calls():
+            texts = (pathlib.Path(f"/proc/{each.pid}/io").read_text() for each in hollow.processes)
+            return sum(int(text.partition("syscw:")[2].split()[0]) for text in texts)
+
         with nodes.Nodes() as all_nodes:
             hollow, = peers.start(["hollow"], [], all_nodes)
             self.addCleanup(hollow.stop)
             for at_leader, needed in ((False, 8), (True, 7)):
-                before = ways.spent_by_all(hollow)
+                before = write_calls()
                 port = hollow.ports[-1 if at_leader else 0]
                 servers.ask([port], "set", "--no-fill", "--connections", "1", "--requests", "500")
-                at = ways.SPENT.index("writes")
-                writes = (ways.spent_by_all(hollow)[at] - before[at]) / 500
-                self.assertAlmostEqual(writes, needed, places=1)
+                self.assertAlmostEqual((write_calls() - before) / 500, needed, places=1)
 
     def test_tables_go_to_their_place_in_a_page(self):
         with tempfile.TemporaryDirectory() as directory:
