@@ -36,6 +36,10 @@ using value::OperationKind;
 using value::Step;
 using Strings = std::vector<std::string>;
 
+std::string golden_path(const std::string& name) {
+  return RAM_SOURCE_DIR "/src/machine/golden/" + name;
+}
+
 // Limits that decide what a record does, and that no golden record reaches.
 static_assert(kTablesMax == 65'536 && kTransactionParts == 1'048'576);
 static_assert(kRecordWorkBytesMax == size_t{256} << 20 && kValueBytesMax == size_t{16} << 20);
@@ -271,13 +275,13 @@ Applied& applied() {
 }
 
 TEST(LevelTwo, TheLogHasItsGoldenBytesRepliesAndDigests) {
-  testing::expect_golden("level-2-log.txt", applied().log.lines);
+  testing::expect_golden(golden_path("level-2-log.txt"), applied().log.lines);
 }
 
 // If this fails for a new operation or flag, that belongs to a new level, with its own golden log.
 TEST(LevelTwo, TheGoldenLogHasEveryOperationAndFlag) {
   std::map<int, uint32_t> logged;
-  for (const std::string& line : testing::golden_lines("level-2-log.txt")) {
+  for (const std::string& line : testing::golden_lines(golden_path("level-2-log.txt"))) {
     if (!line.starts_with("  record ")) continue;
     const std::string record = testing::from_short_hex(line.substr(9));
     RecordReader reader(record);
@@ -369,7 +373,7 @@ struct SnapshotItems {
 };
 
 Strings golden_pieces() {
-  Strings pieces = testing::golden_lines("level-2-snapshot.txt");
+  Strings pieces = testing::golden_lines(golden_path("level-2-snapshot.txt"));
   for (std::string& piece : pieces) piece = testing::from_short_hex(piece);
   return pieces;
 }
@@ -486,7 +490,7 @@ TEST(LevelTwo, TheGoldenSnapshotLoadsAndRandomTransactionsHaveTheirGoldenEffect)
   ASSERT_TRUE(loader.complete());
   const std::unique_ptr<Machine> machine = loader.take();
   EXPECT_EQ("  digest " + std::to_string(machine->digest()),
-            testing::golden_lines("level-2-log.txt").back());
+            testing::golden_lines(golden_path("level-2-log.txt")).back());
 
   Transcript log(*machine);
   log.begin_measuring();
@@ -526,7 +530,7 @@ TEST(LevelTwo, TheGoldenSnapshotLoadsAndRandomTransactionsHaveTheirGoldenEffect)
                         {value::kSortedSetIncrement, "same", {score(0), "m"}, flags}})});
   }
   end_round("conditions on a score that stays the same");
-  testing::expect_golden("level-2-random.txt", rounds);
+  testing::expect_golden(golden_path("level-2-random.txt"), rounds);
   store.check_invariants();
 }
 

@@ -48,7 +48,8 @@ class Entry {
   }
   // Whether it was put as a draft, whatever its type.
   bool is_tree() const { return value_bytes_ == kTreeMark; }
-  // Valid as long as this entry. Requires: is_tree().
+  // Valid as long as this entry, unless the record that made the entry replaces it (trees.h).
+  // Requires: is_tree().
   tree::Version tree() const;
   bool is_collection() const { return (tag_ & kKindMask) != 0; }
   // That last changed the key.

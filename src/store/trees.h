@@ -2,12 +2,10 @@
 //
 // A block leaves in one of four ways.
 //   - An edit replaced it in the record that made it, and no capture saw it. The draft frees it
-//   when
-//     its transaction ends, so the next one reuses memory that is still in the cache.
+//     when its transaction ends, so the next one reuses memory that is still in the cache.
 //   - An edit replaced it later. It goes to the newest frozen view that can see it, from there to
-//   the
-//     next older one when that closes, and then through limbo. So it waits in one list at a time,
-//     and a block that was born after a view never waits for that view.
+//     the next older one when that closes, and then through limbo. So it waits in one list at a
+//     time, and a block that was born after a view never waits for that view.
 //   - An edit cut off a subtree. That falls apart in steps, and each block goes on as above.
 //   - The last holder of its tree was freed. Nobody can see it then, and it is freed in steps.
 //

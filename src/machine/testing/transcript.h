@@ -43,9 +43,9 @@ inline std::string from_short_hex(const std::string& text) {
   return bytes;
 }
 
-// The lines of a file in src/machine/golden, without its comments.
-inline std::vector<std::string> golden_lines(const std::string& name) {
-  std::ifstream file(RAM_SOURCE_DIR "/src/machine/golden/" + name);
+// The lines of a golden file, without its comments.
+inline std::vector<std::string> golden_lines(const std::string& path) {
+  std::ifstream file(path);
   std::vector<std::string> lines;
   for (std::string line; std::getline(file, line);) {
     if (!line.starts_with('#')) lines.push_back(line);
@@ -61,8 +61,9 @@ inline std::string save_lines(const std::string& name, const std::vector<std::st
   return path;
 }
 
-inline void expect_golden(const std::string& name, const std::vector<std::string>& lines) {
-  const std::vector<std::string> golden = golden_lines(name);
+inline void expect_golden(const std::string& path, const std::vector<std::string>& lines) {
+  const std::string name = path.substr(path.rfind('/') + 1);
+  const std::vector<std::string> golden = golden_lines(path);
   const auto [expected, actual] = std::ranges::mismatch(golden, lines);
   if (expected == golden.end() && actual == lines.end()) return;
   const auto title = std::find_if(std::make_reverse_iterator(actual), lines.rend(),
