@@ -61,12 +61,15 @@ class HealthyCluster(unittest.TestCase):
 
     def test_publish_counts_what_another_node_has_confirmed(self):
         with Raw(self.all[0].client_port) as here, Raw(self.all[1].client_port) as there:
-            for kind, publish in (("", "PUBLISH"), ("P", "PUBLISH"), ("S", "SPUBLISH")) * 5:
-                here.ask(kind + "SUBSCRIBE", "reply")
-                self.assertEqual(there.ask(publish, "reply", "x"), b":1\r\n")
+            kinds = (("", "PUBLISH"), ("P", "PUBLISH"), ("S", "SPUBLISH")) * 5
+            for number, (kind, publish) in enumerate(kinds):
+                # A new one each time: a subscription may also get a message from just before it.
+                channel = f"reply{number}"
+                here.ask(kind + "SUBSCRIBE", channel)
+                self.assertEqual(there.ask(publish, channel, "x"), b":1\r\n")
                 self.assertIn(b"message", here.reply())
-                here.ask(kind + "UNSUBSCRIBE", "reply")
-                self.assertEqual(there.ask(publish, "reply", "x"), b":0\r\n")
+                self.assertIn(b"unsubscribe", here.ask(kind + "UNSUBSCRIBE", channel))
+                self.assertEqual(there.ask(publish, channel, "x"), b":0\r\n")
 
     def test_other_keys_never_abort_a_watch_of_absent_keys(self):
         done = threading.Event()
