@@ -16,11 +16,11 @@ namespace {
 
 constexpr const char* kHelp =
     R"(usage: ram-sim --seed S [--nodes N] [--seconds T] [--mistake NAME]
-               [--collections] [--twice] [--no-trace | --frames]
+               [--collections] [--delay-stable] [--twice] [--no-trace | --frames]
            replays one run, with its trace; --frames: with every frame, too
        ram-sim --from S --count N [--nodes N] [--seconds T] [--mistake NAME]
-               [--collections] [--twice] [--jobs J] [--budget SECONDS]
-               [--stop-at-first]
+               [--collections] [--delay-stable] [--twice] [--jobs J]
+               [--budget SECONDS] [--stop-at-first]
            makes many runs, and prints the line that replays each that fails
        ram-sim --replay-file FILE [--jobs J]
            makes the runs that the lines of FILE name
@@ -28,6 +28,8 @@ constexpr const char* kHelp =
   --nodes N       nodes that found the cluster; 0 or absent: the seed says
   --seconds T     virtual seconds until the network is healed; 30 when absent
   --collections   adds clients that use collections, ranges and blocking calls
+  --delay-stable  lets the stable index wait 100 times as long for the next write;
+                  simulated writes are otherwise too far apart for it to wait
   --mistake NAME  breaks a rule on purpose, on every node; names are below
   --twice         makes each run twice, and compares their traces; of many runs
                   those of each 20th seed are, in any case
@@ -90,6 +92,10 @@ std::string parse(const std::vector<std::string>& words, Arguments& arguments) {
     }
     if (flag == "--collections") {
       options.collections = true;
+      continue;
+    }
+    if (flag == "--delay-stable") {
+      options.delay_stable = true;
       continue;
     }
     if (flag == "--twice") {

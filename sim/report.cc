@@ -19,6 +19,7 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   const auto length = std::chrono::duration_cast<std::chrono::seconds>(options.length).count();
   if (length != 30) line += " --seconds " + std::to_string(length);
   if (options.collections) line += " --collections";
+  if (options.delay_stable) line += " --delay-stable";
   if (!mistake.empty()) line += " --mistake " + mistake;
   return line;
 }

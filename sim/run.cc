@@ -29,11 +29,19 @@ using std::chrono::seconds;
 
 namespace {
 
+Swarm swarm_for(World& world, const RunOptions& options) {
+  Swarm swarm = draw_swarm(world, options.nodes, options.length);
+  if (options.delay_stable) {
+    for (node::CoreLimits& limits : swarm.limits) limits.stable_delay_scale = 100;
+  }
+  return swarm;
+}
+
 class Run {
  public:
   explicit Run(const RunOptions& options)
       : world_(options.seed, options.trace, options.trace_frames),
-        swarm_(draw_swarm(world_, options.nodes, options.length)),
+        swarm_(swarm_for(world_, options)),
         random_(world_.stream("run")),
         agreement_([this](const std::string& why) { world_.fail(why); },
                    [this](uint64_t word) { world_.trace().note(word); }),

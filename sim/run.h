@@ -16,7 +16,8 @@ struct RunOptions {
   uint64_t seed = 1;
   size_t nodes = 0;  // that found; 0: the seed says
   Duration length = std::chrono::seconds(30);
-  bool collections = false;  // adds clients of collections, ranges, blocking calls, paged strings
+  bool collections = false;   // adds clients of collections, ranges, blocking calls, paged strings
+  bool delay_stable = false;  // scales the durations of node/outbox.h to the simulated network
   node::Mistakes mistakes;
   CollectionFaults collection_faults;
   bool owners_late = false;  // one more, of the loop around a core: it is slow to see who has gone

@@ -44,6 +44,7 @@ step_seeds() {
     # Short ones, for all that goes on while leases and leaders change.
     run_seeds build/release --from 10001 --count "$short_seeds" --seconds 10
     run_seeds build/release --from 20001 --count "$seeds" --seconds 10 --collections
+    run_seeds build/release --from 30001 --count "$seeds" --seconds 10 --delay-stable
     catch_injected_bugs
   fi
   end 'injected bugs caught'

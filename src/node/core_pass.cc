@@ -244,7 +244,8 @@ void NodeCore::Inside::turn_leases(Instant now) {
 void NodeCore::Inside::send_messages(Instant now) {
   ReadGate::barrier();
   outbox_.send(node_.context(now),
-               {node_.stable(), rounds_.latest(), node_.leases(), snapshots_.backpressure()});
+               {node_.stable(), rounds_.latest(), node_.leases(), snapshots_.backpressure(),
+                node_.options().limits.stable_delay_scale});
 }
 
 void NodeCore::Inside::apply_visible() {

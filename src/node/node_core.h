@@ -70,6 +70,7 @@ struct CoreLimits {
   size_t replication_bytes = kReplicationBytesMax;
   size_t held_bytes = kHeldBytesMax;  // during a reservation
   int timeouts_before_demotion = 6;   // election timeouts for which a voter may be unreachable
+  int stable_delay_scale = 1;         // of the durations in outbox.h, for slow simulated networks
 };
 
 // Mistakes that tests make on purpose, to see that they are caught.

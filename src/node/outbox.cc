@@ -23,9 +23,10 @@ void Outbox::note_stable(Instant now, LogIndex stable) {
   if (std::exchange(stable_, stable) != stable) stable_moved_ = std::min(stable_moved_, now);
 }
 
-void Outbox::note_write(Instant now) {
+void Outbox::note_write(Instant now, const News& news) {
   if (stable_moved_ == kNever) return;
-  const bool is_close = now - std::exchange(stable_moved_, kNever) < kCloseWriteGap;
+  const bool is_close =
+      now - std::exchange(stable_moved_, kNever) < kCloseWriteGap * news.delay_scale;
   credits_ =
       is_close ? std::min(credits_ + 1, kCreditsMax) : credits_ - std::min(credits_, kCreditsMin);
 }
@@ -60,7 +61,7 @@ void Outbox::send_messages(const Context& context, const News& news) {
       if (const auto* install = std::get_if<consensus::InstallSnapshot>(&message)) {
         news.backpressure.on_token(now, to, install->token.index);
       } else if (!std::get<consensus::AppendEntries>(message).entries.empty()) {
-        note_write(now);
+        note_write(now, news);
       }
       raft.news = news_for(now, to, news);
       told_[to].asked = now;
@@ -79,8 +80,9 @@ void Outbox::send_messages(const Context& context, const News& news) {
 void Outbox::tell_members(const Context& context, const News& news) {
   const Instant now = context.now;
   const consensus::Replica& replica = context.replica;
+  const Duration delay_max = kStableDelayMax * news.delay_scale;
   const bool expects_write =
-      credits_ >= kCreditsMin && stable_moved_ != kNever && now - stable_moved_ < kStableDelayMax;
+      credits_ >= kCreditsMin && stable_moved_ != kNever && now - stable_moved_ < delay_max;
   for (const consensus::Server& server : replica.latest().servers) {
     if (server.id == replica.id()) continue;
     Told& told = told_[server.id];
@@ -89,7 +91,7 @@ void Outbox::tell_members(const Context& context, const News& news) {
     if (!round && !idle && !news.leases.wants_word(now, server.id)) {
       if (told.stable >= news.stable) continue;
       if (expects_write && !told.is_waiting) {
-        delayed_until_ = stable_moved_ + kStableDelayMax;
+        delayed_until_ = stable_moved_ + delay_max;
         continue;
       }
     }

@@ -28,7 +28,8 @@ namespace ram::node {
 
 class Outbox {
  public:
-  // Several writes long: setting the timer for each of them would cost as much as a message.
+  // Several writes long: setting the timer for each of them would cost as much as a message. Both
+  // durations are multiplied by News::delay_scale.
   static constexpr Duration kStableDelayMax = std::chrono::microseconds(500);
   // A write that comes within kCloseWriteGap of the stable index earns one credit, and a later one
   // costs kCreditsMin. The index waits only while there are that many. So a client that reads each
@@ -42,6 +43,7 @@ class Outbox {
     Round round;
     Leases& leases;
     Backpressure& backpressure;  // hears of states that members are sent for
+    int delay_scale;
   };
 
   void add(NodeId to, consensus::Message message) {
@@ -74,7 +76,7 @@ class Outbox {
 
   LeaderNews news_for(Instant now, NodeId member, const News& news);
   void note_stable(Instant now, LogIndex stable);
-  void note_write(Instant now);
+  void note_write(Instant now, const News& news);
   void send_messages(const Context& context, const News& news);
   void tell_members(const Context& context, const News& news);
   void answer_leader(const Context& context, const News& news);
