@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import sys
 from typing import Any, Iterator, Sequence
@@ -110,8 +111,18 @@ class Redis(RedisProtocol):
         self.title = program.title + (f", {io_threads} I/O threads" if io_threads > 1 else "")
         self._program, self._directory, self._replicas = program, directory, 0
         self.ports = [self._start_server("--io-threads", str(io_threads))]
+        # Valkey's I/O threads may go on spinning long after the last request.
+        self._spinning = [self.processes[0].pid] if io_threads > 1 else []
         for _ in range(replicas):
             self.add_replica(self.ports[0])
+
+    def pause(self) -> None:
+        for pid in self._spinning:
+            os.kill(pid, signal.SIGSTOP)
+
+    def resume(self) -> None:
+        for pid in self._spinning:
+            os.kill(pid, signal.SIGCONT)
 
     def add_replica(self, primary_port: int) -> None:
         self._start_server("--replicaof", "127.0.0.1", str(primary_port))

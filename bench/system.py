@@ -67,6 +67,12 @@ class System:
     def wait_ready(self) -> None:
         """Separate from the constructor, so that several systems can start up at once."""
 
+    def pause(self) -> None:
+        """Until resume(), for a system that uses the CPU without requests."""
+
+    def resume(self) -> None:
+        """Ends pause()."""
+
     def stop(self) -> None:
         for process in self.processes:
             if isinstance(process, subprocess.Popen):
