@@ -89,7 +89,11 @@ class Measures(unittest.TestCase):
         with nodes.Nodes() as all_nodes:
             cluster = estimate.start(3, all_nodes, 100)
             reads = estimate.measure_run(cluster, estimate.LOADS[0], 0.2, 100)
+            writes = estimate.measure_run(cluster, estimate.LOADS[2], 0.2, 100)
         self.assertGreater(reads["io_us"], reads["leader_us"] + 2 * reads["follower_us"])
+        # A value of 100 bytes goes to the client, or to two followers.
+        self.assertGreater(reads["leader_bytes"], 100)
+        self.assertGreater(writes["leader_bytes"], 200)
 
     def test_estimate_multiplies_reads_and_bounds_writes_by_the_busiest_thread(self):
         estimate = script("estimate")
