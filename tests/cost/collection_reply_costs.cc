@@ -4,16 +4,16 @@
 
 #include <cstdint>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "resp/testing/test_support.h"
 #include "tests/cost/counting.h"
+#include "tests/cost/front_costs.h"
 
 namespace ram::resp {
 namespace {
 
-class CollectionReplyCosts : public FrontTest {
+class CollectionReplyCosts : public FrontCosts {
  protected:
   // Of 16 bytes.
   static std::string name_of(uint64_t number) {
@@ -40,25 +40,8 @@ class CollectionReplyCosts : public FrontTest {
     (void)ask(client, sent);
     const std::string expected = ask(client, sent);
     ASSERT_FALSE(expected.starts_with('-')) << expected;
-    cost::count(("connection: " + path).c_str(), 8, kRequests, [&](uint64_t) {
-      client.type(sent);
-      for (turn(); client.wire.received.size() < expected.size(); turn()) await_node();
-      cost::uncounted([&] {
-        EXPECT_EQ(client.wire.received, expected);
-        client.wire.received.clear();
-      });
-    });
-  }
-
- private:
-  void turn() {
-    wakes_ = 0;
-    front_->turn();
-  }
-  void await_node() {
-    cost::uncounted([&] {
-      while (fake_node().run_all() > 0 || wakes_ == 0) std::this_thread::yield();
-    });
+    cost::count(("connection: " + path).c_str(), 8, kRequests,
+                [&](uint64_t) { exchange(client, sent, expected); });
   }
 };
 

@@ -4,15 +4,15 @@
 
 #include <cstdint>
 #include <string>
-#include <thread>
 
 #include "resp/testing/test_support.h"
 #include "tests/cost/counting.h"
+#include "tests/cost/front_costs.h"
 
 namespace ram::resp {
 namespace {
 
-class ConnectionCosts : public FrontTest {
+class ConnectionCosts : public FrontCosts {
  protected:
   // Counts `requests` in a row, sent as one pipeline, of which each is answered with `reply`.
   void count(const char* path, uint64_t requests, const std::string& request,
@@ -24,25 +24,8 @@ class ConnectionCosts : public FrontTest {
       expected += reply;
     }
     TestClient& client = connect();
-    cost::count(path, 512 / requests, requests, [&](uint64_t) {
-      client.type(sent);
-      for (turn(); client.wire.received.size() < expected.size(); turn()) await_node();
-      cost::uncounted([&] {
-        EXPECT_EQ(client.wire.received, expected);
-        client.wire.received.clear();
-      });
-    });
-  }
-
- private:
-  void turn() {
-    wakes_ = 0;
-    front_->turn();
-  }
-  void await_node() {
-    cost::uncounted([&] {
-      while (fake_node().run_all() > 0 || wakes_ == 0) std::this_thread::yield();
-    });
+    cost::count(path, 512 / requests, requests,
+                [&](uint64_t) { exchange(client, sent, expected); });
   }
 };
 
