@@ -5,7 +5,7 @@ ram_layer(NAME value
           editor.cc generic.cc inline_collection.cc operation_families.cc views.cc work.cc
           collection_prefetch.cc hash.cc
           hyperloglog.cc ordered_tables.cc value_condition.cc
-          bits.cc paged_string.cc patch.cc
+          bits.cc paged_string.cc patch.cc transaction_reader.cc
   DEPENDS tree base
   PRIVATE_THIRD_PARTY xxhash)
 

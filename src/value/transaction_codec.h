@@ -21,8 +21,7 @@
 // A part names the table of the *first* part, not of the one before, so that each is encoded
 // knowing only the bytes written so far: ram::Batch is two strings and two counts.
 //
-// Decoders are total and allocate nothing: what they hand out are views into the input. They
-// enforce the limits of base/limits.h. Not thread-safe.
+// transaction_reader.h decodes them. Not thread-safe.
 #pragma once
 
 #include <cstddef>
@@ -36,6 +35,7 @@
 #include "ram/status.h"
 #include "value/operation.h"
 #include "value/operation_table.h"
+#include "value/transaction_reader.h"
 
 namespace ram::value {
 
@@ -58,53 +58,6 @@ void complete_transaction(size_t conditions, std::string_view condition_section,
 Level level_of(std::string_view transaction);
 // What encode_transaction will return has at most this many bytes more than its two sections.
 inline constexpr size_t kTransactionHeadBytesMax = 20;
-
-// Reads a transaction: all conditions, then all operations.
-//
-//   TransactionReader reader(bytes);
-//   for (Condition condition; reader.next(condition);) ...
-//   for (Operation operation; reader.next(operation);) ...
-//   if (!reader.finished()) the bytes are no transaction
-class TransactionReader {
- public:
-  explicit TransactionReader(std::string_view bytes);
-
-  Level level() const { return level_; }
-  // As announced by the bytes, whatever follows.
-  uint32_t conditions() const { return conditions_; }
-  uint32_t operations() const { return operations_; }
-
-  // False: there is no further one, or the bytes are bad.
-  bool next(Condition& condition) { return conditions_left_ > 0 && ok() && read(condition); }
-  // Skips the conditions that were not read.
-  bool next(Operation& operation) {
-    if (conditions_left_ > 0) skip_conditions();
-    return operations_left_ > 0 && ok() && read(operation);
-  }
-  void skip_conditions();
-
-  // No error so far.
-  bool ok() const { return reader_.ok(); }
-  // All was read, and without an error.
-  bool finished() const {
-    return conditions_left_ == 0 && operations_left_ == 0 && reader_.finished();
-  }
-
- private:
-  bool read(Condition& condition);
-  bool read(Operation& operation);
-  bool read_operands(const Operand* from, const Operand* to, Operation& operation);
-  bool fail();
-
-  Reader reader_;
-  Level level_{};
-  uint32_t conditions_ = 0;
-  uint32_t operations_ = 0;
-  uint32_t conditions_left_ = 0;
-  uint32_t operations_left_ = 0;
-  std::string_view condition_table_;
-  std::string_view operation_table_;
-};
 
 // Whether the arguments of an operation are as its row says. TransactionReader leaves that to
 // check_transaction(), because it takes a walk through them.

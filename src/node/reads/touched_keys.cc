@@ -27,8 +27,9 @@ void TouchedKeys::note(const consensus::EntryLog& log, LogIndex from, const stor
   last_ = last_good_ = log.last();
 }
 
-bool TouchedKeys::note(LogIndex index, const consensus::LogEntry& entry,
-                       const store::Store& store) {
+[[gnu::noinline, gnu::flatten]] bool TouchedKeys::note(LogIndex index,
+                                                       const consensus::LogEntry& entry,
+                                                       const store::Store& store) {
   if (entry.kind != consensus::EntryKind::kRecord) return true;
   std::optional<std::string_view> last_table;
   std::array<uint64_t, kTouchedAtOnce> hashes{};
