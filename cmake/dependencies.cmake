@@ -56,6 +56,10 @@ if(ram_missing)
     "distributions docs/operating/build.md lists the packages.")
 endif()
 
+# xxHash is compiled inline. Unless GCC unrolls its inner loop, a long input takes twice the time.
+set_property(TARGET ${ram_target_of_xxhash} APPEND PROPERTY INTERFACE_COMPILE_OPTIONS
+             $<$<CXX_COMPILER_ID:GNU>:-fpeel-loops>)
+
 # Sets `out` to the CMake target for `name`: a library above, or a target already.
 function(ram_third_party name out)
   if(DEFINED ram_target_of_${name})

@@ -22,8 +22,8 @@ class Target:
 
 
 def read_targets(commands: str, root: str) -> list[Target]:
-    """The targets that have C++ sources in the tree. Their flags are without warnings, some of
-    which only GCC knows."""
+    """The targets that have C++ sources in the tree. Their flags are without warnings and loop
+    options, some of which only GCC knows."""
     with open(commands, encoding="utf-8") as file:
         entries = json.load(file)
     targets: dict[str, Target] = {}
@@ -35,6 +35,6 @@ def read_targets(commands: str, root: str) -> list[Target]:
         words = shlex.split(entry["command"])
         output = words.index("-o")
         name = re.sub(r".*CMakeFiles/(.*?)\.dir/.*", r"\1", words[output + 1])
-        flags = [word for word in words[1:output] if not word.startswith("-W")]
+        flags = [word for word in words[1:output] if not word.startswith(("-W", "-fpeel-"))]
         targets.setdefault(name, Target(name, words[0], flags, [])).sources.append(source)
     return list(targets.values())
