@@ -43,15 +43,22 @@ uint32_t HashIndex::own_matches(const Bucket& bucket, uint64_t tag) {
 }
 
 [[gnu::flatten]] const Entry* HashIndex::find_newest(const Key& key) const {
-  const std::atomic<Word>* const slot = find_slot(key);
-  if (slot == nullptr) return nullptr;
-  const Entry* const entry = entry_of(own(*slot));
+  found_ = find_slot(key);
+  if (found_ == nullptr) return nullptr;
+  const Entry* const entry = entry_of(own(*found_));
   return entry->is_tombstone() ? nullptr : entry;
+}
+
+[[gnu::flatten]] void HashIndex::prefetch_newest(uint64_t hash) const {
+  const Bucket& line = *bucket(number_of(hash, state_.load(std::memory_order_relaxed)));
+  const uint32_t hits = own_matches(line, tag_of(hash));
+  if (hits == 0) return __builtin_prefetch(next_of(&line));
+  Entry::prefetch(entry_of(own(line.slot[static_cast<size_t>(std::countr_zero(hits))])));
 }
 
 HashIndex::Written HashIndex::put(uint64_t hash, const Entry::Parts& parts) {
   const Key key{parts.key, hash};
-  std::atomic<Word>* slot = find_slot(key);
+  std::atomic<Word>* slot = found_ != nullptr && holds(own(*found_), key) ? found_ : find_slot(key);
   Entry* old = slot == nullptr ? nullptr : entry_of(own(*slot));
   Entry* entry = Entry::make(blocks_, parts, old);
   grew(entry->cost());
@@ -123,11 +130,14 @@ std::atomic<HashIndex::Word>* HashIndex::find_slot(const Key& key) const {
   for (; line != nullptr; line = next_of(line)) {
     for (uint32_t hits = own_matches(*line, tag); hits != 0; hits &= hits - 1) {
       auto& slot = line->slot[static_cast<size_t>(std::countr_zero(hits))];
-      const Word word = own(slot);
-      if (word != 0 && same_bytes(key.bytes, entry_of(word)->key())) return &slot;
+      if (holds(own(slot), key)) return &slot;
     }
   }
   return nullptr;
+}
+
+bool HashIndex::holds(Word word, const Key& key) {
+  return word != 0 && same_bytes(key.bytes, entry_of(word)->key());
 }
 
 void HashIndex::add(Bucket* to, Word word) {
@@ -167,6 +177,7 @@ uint64_t HashIndex::rehash(const Entry& entry) const {
 
 // Bucket n takes from bucket n - 2^level the entries whose hash has bit `level`.
 [[gnu::noinline]] void HashIndex::split() {
+  found_ = nullptr;
   const uint64_t state = state_.load(std::memory_order_relaxed);
   const uint64_t number = count_of(state);
   const auto level = static_cast<unsigned>(std::bit_width(number)) - 1;
@@ -238,6 +249,7 @@ uint64_t HashIndex::rehash(const Entry& entry) const {
 
 // The reverse. The last bucket keeps its content for readers that were sent there before.
 void HashIndex::merge() {
+  found_ = nullptr;
   const uint64_t state = state_.load(std::memory_order_relaxed);
   const uint64_t number = count_of(state) - 1;
   Bucket* from = bucket(number);

@@ -66,6 +66,8 @@ class HashIndex {
 
   // The newest version of `key`, published or not; or null.
   const Entry* find_newest(const Key& key) const;
+  // As prefetch_entries(), with fewer instructions.
+  void prefetch_newest(uint64_t hash) const;
 
   struct Written {
     Entry* entry;
@@ -202,6 +204,7 @@ class HashIndex {
   }
 
   std::atomic<Word>* find_slot(const Key& key) const;
+  static bool holds(Word word, const Key& key);
   void add(Bucket* to, Word word);
   Bucket* new_overflow();
   void grew(size_t bytes);
@@ -227,6 +230,8 @@ class HashIndex {
   bool abandoned_ = false;
   uint64_t present_ = 0;       // a bit for each segment that is there
   std::vector<Word> staying_;  // split()'s
+  // What find_newest() found last, because put() usually follows. Null after words have moved.
+  mutable std::atomic<Word>* found_ = nullptr;
 };
 
 }  // namespace ram::store

@@ -71,7 +71,7 @@ class Store {
   }
   void prefetch(const Table& table, Key key) const { table.root().index.prefetch(key.hash); }
   void prefetch_entry(const Table& table, Key key) const {
-    table.root().index.prefetch_entries(key.hash);
+    table.root().index.prefetch_newest(key.hash);
   }
 
   // Hands out the newest versions in the rest of one bucket, as HashIndex::walk() does.
