@@ -177,8 +177,10 @@ value::Now Machine::now_of(const RecordHeader& header) const {
   }
 }
 
-void Machine::apply_transaction(const value::Now& now, NodeId origin, size_t& work_left,
-                                value::Reply& reply, ChangeSink* changes) {
+[[gnu::always_inline]] inline void Machine::apply_transaction(const value::Now& now, NodeId origin,
+                                                              size_t& work_left,
+                                                              value::Reply& reply,
+                                                              ChangeSink* changes) {
   staging_.run(parts_, now, origin, work_left, reply);
   if (reply.outcome != value::Outcome::kApplied) return;
   if (staging_.has_portions()) return apply_portions(now, origin, reply, changes);
@@ -187,14 +189,19 @@ void Machine::apply_transaction(const value::Now& now, NodeId origin, size_t& wo
 
 [[gnu::noinline]] void Machine::apply_portions(const value::Now& now, NodeId origin,
                                                value::Reply& reply, ChangeSink* changes) {
-  portions_.start_portions(parts_.transaction());
-  uint32_t number = 0;
-  while (portions_.next_portion()) {
-    size_t paid_for = kTransactionBytesMax;
-    value::Reply answered;
-    staging_.run(portions_, now, origin, paid_for, answered);
-    if (changes != nullptr) changes->on_portion(number++);
-    take_effect(reply, changes);
+  if (staging_.has_independent_portions()) {
+    const Revision before = revision_;
+    staging_.apply_portions(revision_, changes);
+    if (revision_ != before) reply.revision = revision_;
+  } else {
+    portions_.start_portions(parts_.transaction());
+    for (uint32_t number = 0; portions_.next_portion(); ++number) {
+      size_t paid_for = kTransactionBytesMax;
+      value::Reply answered;
+      staging_.run(portions_, now, origin, paid_for, answered);
+      if (changes != nullptr) changes->on_portion(number);
+      take_effect(reply, changes);
+    }
   }
   staging_.finish();  // what a portion captures belongs to no answer of `reply`
   if (changes != nullptr) changes->on_portion(0);

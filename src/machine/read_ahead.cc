@@ -28,14 +28,8 @@ void ReadAhead::start(const RecordReader& record) {
   fill();
 }
 
-void ReadAhead::next_transaction() {
+[[gnu::noinline]] void ReadAhead::skip_parts() {
   for (uint32_t left = conditions_left_ + operations_left_; left > 0; --left) take();
-  RAM_CHECK(taken_ < decoded_);
-  if (at(taken_).is_of_family && collections_prefetched_ <= taken_) prefetch_collections();
-  head_ = at(taken_).head;
-  conditions_left_ = head_.conditions;
-  operations_left_ = head_.operations;
-  if (conditions_left_ + operations_left_ == 0) take();
 }
 
 void ReadAhead::start_portions(std::string_view transaction) {

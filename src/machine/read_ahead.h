@@ -20,6 +20,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/check.h"
 #include "machine/record.h"
 #include "machine/tables.h"
 #include "value/operation.h"
@@ -34,7 +35,16 @@ class ReadAhead {
   // The store must not publish until the last part of `record` has been taken.
   void start(const RecordReader& record);
   // Skips the rest of the current transaction. Requires: the record has another one.
-  void next_transaction();
+  void next_transaction() {
+    if (conditions_left_ + operations_left_ > 0) skip_parts();
+    RAM_CHECK(taken_ < decoded_);
+    const Part& first = at(taken_);
+    if (first.is_of_family && collections_prefetched_ <= taken_) prefetch_collections();
+    head_ = first.head;
+    conditions_left_ = head_.conditions;
+    operations_left_ = head_.operations;
+    if (conditions_left_ + operations_left_ == 0) take();
+  }
 
   // Reads the operations of one transaction, a portion at a time.
   void start_portions(std::string_view transaction);
@@ -62,11 +72,22 @@ class ReadAhead {
     operation = take().operation;
     return true;
   }
+  // The last operation of the transaction, if it is the only one left; otherwise null. It is not
+  // taken yet. Requires: no condition is left.
+  const value::Operation* only_operation() const {
+    return operations_left_ == 1 ? &parts_[taken_ % kParts].operation : nullptr;
+  }
+  // Takes that operation without a copy. Valid until the next part is taken.
+  value::Operation& take_operation() {
+    --operations_left_;
+    return take().operation;
+  }
   // The store's hash of the key of the part that was taken last. Requires: it names one key.
   uint64_t key_hash() const { return parts_[(taken_ - 1) % kParts].key_hash; }
 
  private:
   static constexpr size_t kParts = 16;
+  static constexpr size_t kDecodedAtOnce = 4;
   static constexpr size_t kEntriesAhead = kParts / 2;
 
   struct Head {
@@ -85,11 +106,12 @@ class ReadAhead {
   };
 
   Part& at(size_t number) { return parts_[number % kParts]; }
-  const Part& take() {
-    const Part& part = at(taken_++);
-    fill();
+  Part& take() {
+    Part& part = at(taken_++);
+    if (taken_ % kDecodedAtOnce == 0) fill();
     return part;
   }
+  void skip_parts();
   void fill();
   void decode(Part& part);
   void prefetch_entries(size_t end);

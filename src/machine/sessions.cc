@@ -17,11 +17,6 @@ constexpr size_t kGivenBackPerChunk = 2;
 
 }  // namespace
 
-bool Session::newest_is_full() const {
-  return places_.back().chunk->size == ReplyChunk::kReplies ||
-         added_bytes_ - places_.back().bytes_before >= ReplyChunk::kAnswerBytes;
-}
-
 [[gnu::noinline]] void Session::begin_chunk() {
   limbo_.give_back(kGivenBackPerChunk);
   boost::intrusive_ptr<ReplyChunk> chunk(new ReplyChunk(limbo_, last_.next()));
@@ -33,21 +28,6 @@ bool Session::newest_is_full() const {
 void Session::add(value::Reply reply) {
   next_reply() = std::move(reply);
   add();
-}
-
-value::Reply& Session::next_reply() {
-  if (places_.empty() || newest_is_full()) begin_chunk();
-  ReplyChunk& chunk = *places_.back().chunk;
-  return chunk.replies[chunk.size];
-}
-
-void Session::add() {
-  ReplyChunk& chunk = *places_.back().chunk;
-  const size_t bytes = chunk.replies[chunk.size++].answer_bytes.size();
-  added_bytes_ += bytes;
-  chunk.bytes += bytes;
-  limbo_.on_answer(bytes);
-  ++last_;
 }
 
 void Session::drop_up_to(Sequence to) {

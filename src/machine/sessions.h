@@ -50,8 +50,19 @@ class Session {
   // The next transaction was applied, with this reply.
   void add(value::Reply reply);
   // The same without a copy: fill in next_reply(), which is empty at first, and then call add().
-  value::Reply& next_reply();
-  void add();
+  value::Reply& next_reply() {
+    if (places_.empty() || newest_is_full()) begin_chunk();
+    ReplyChunk& chunk = *places_.back().chunk;
+    return chunk.replies[chunk.size];
+  }
+  void add() {
+    ReplyChunk& chunk = *places_.back().chunk;
+    const size_t bytes = chunk.replies[chunk.size++].answer_bytes.size();
+    added_bytes_ += bytes;
+    chunk.bytes += bytes;
+    limbo_.on_answer(bytes);
+    ++last_;
+  }
   // The origin needs no reply at or below `floor`.
   void acknowledge(Sequence floor);
   // Brings the replies back within their bounds, which add() does not look at.
@@ -82,7 +93,10 @@ class Session {
     ReplyChunk* chunk;
   };
 
-  bool newest_is_full() const;
+  bool newest_is_full() const {
+    return places_.back().chunk->size == ReplyChunk::kReplies ||
+           added_bytes_ - places_.back().bytes_before >= ReplyChunk::kAnswerBytes;
+  }
   void begin_chunk();
   // Requires: floor() <= to <= last().
   void drop_up_to(Sequence to);

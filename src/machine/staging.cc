@@ -24,23 +24,25 @@ constexpr size_t kFew = 8;
 // What a large transaction needed beyond this is given back.
 constexpr size_t kItemsKept = 4096;
 
+}  // namespace
+
 // Constructs in place: to copy a cell that was just written would wait for the cache.
-void load_cell(value::Cell& cell, const store::Entry* entry, value::Work& work) {
+void Staging::load(Item& item, const store::Entry* entry) {
+  item.base = entry;
+  value::Cell* const cell = &item.cell;
   if (entry == nullptr) {
-    std::construct_at(&cell);
+    std::construct_at(cell);
     return;
   }
   const Kind kind = value::kind_of(entry->type());
   if (entry->is_tree()) {
-    std::construct_at(&cell, kind, work.keep(entry->tree()), entry->revision(), entry->end());
+    std::construct_at(cell, kind, work_.keep(entry->tree()), entry->revision(), entry->end());
     return;
   }
   const store::LargeValue* const large = entry->large();
-  std::construct_at(&cell, entry->value(), entry->revision(), entry->end(),
+  std::construct_at(cell, entry->value(), entry->revision(), entry->end(),
                     large == nullptr ? nullptr : &large->bytes, kind);
 }
-
-}  // namespace
 
 [[gnu::noinline]] void Staging::reset_indexes() {
   if (items_.size() > kItemsKept || uses_.size() > kItemsKept) {
@@ -56,30 +58,32 @@ void load_cell(value::Cell& cell, const store::Entry* entry, value::Work& work) 
   }
 }
 
-void Staging::reset(const value::Now& now) {
+[[gnu::noinline]] void Staging::reset() {
   if (!item_of_name_.empty() || !use_of_name_.empty()) reset_indexes();
   items_.clear();
   uses_.clear();
   if (deeds_.size() > kItemsKept) deeds_ = decltype(deeds_)();
   deeds_.clear();
   called_ = {};
-  work_.reset(now);
   operation_ = 0;
   portion_at_ = 0;
+  portion_ = 0;
+  needs_second_run_ = false;
   all_cleared_at_ = 0;
-  changes_ = false;
   declares_ = false;
   step_at_ = 0;
+  needs_reset_ = false;
 }
 
-// Flattened, like apply(), for tests/cost, "apply a SET". What is rare is marked noinline.
+// Flattened, like apply_single(), for tests/cost, "apply a SET". What is rare is marked noinline.
 [[gnu::noinline, gnu::flatten]] void Staging::run(ReadAhead& parts, const value::Now& now,
                                                   NodeId origin, size_t& work_left,
                                                   value::Reply& reply) {
-  reset(now);
+  if (needs_reset_) reset();
+  work_.reset(now);
+  changes_ = false;
   origin_ = origin;
   parts_ = &parts;
-  reply.outcome = value::Outcome::kApplied;
   reply.answers = 0;
   reply.answer_bytes.clear();
 
@@ -92,8 +96,9 @@ void Staging::reset(const value::Now& now) {
 
   value::AnswerWriter answers(reply.answer_bytes);
   work_left_ = work_left;
-  reply.outcome = run_steps(parts, answers, *this);
-  if (reply.outcome == value::Outcome::kApplied) reply.outcome = survey();
+  single_.table = table_if_single(parts.only_operation());
+  reply.outcome = single_.table != nullptr ? run_single(parts.take_operation(), answers)
+                                           : run_items(parts, answers);
   const size_t work = work_.bytes() + reply.answer_bytes.size();
   const bool is_applied = reply.outcome == value::Outcome::kApplied;
   // At level 0 what fails counts for nothing, as members of 0.1 have it.
@@ -104,6 +109,39 @@ void Staging::reset(const value::Now& now) {
     std::string().swap(reply.answer_bytes);
     deeds_.clear();
   }
+}
+
+// Null unless `only` changes at most its own key, in a table that exists. Its failure must be the
+// transaction's, and no keyspace event is wanted.
+Tables::Table* Staging::table_if_single(const value::Operation* only) const {
+  if (only == nullptr || notes_deeds_ || only->step == value::Step::kAlone ||
+      only->kind == value::OperationKind::kOwn || value::row_of(only->kind).run == nullptr ||
+      is_system_table(only->table)) {
+    return nullptr;
+  }
+  return tables_.find(only->table);
+}
+
+value::Outcome Staging::run_single(value::Operation& operation, value::AnswerWriter& answers) {
+  Item& item = single_.item;
+  single_.table_name = operation.table;
+  item.key = {operation.key, parts_->key_hash()};
+  load(item, tables_.find(*single_.table, item.key));
+  operation.revision = meant_by(operation.revision);
+  const value::Outcome outcome =
+      value::run_operation(value::row_of(operation.kind), item.cell, operation, answers, work_);
+  if (const value::Outcome left = room(answers.mark().bytes); left != value::Outcome::kApplied) {
+    return left;
+  }
+  changes_ = outcome == value::Outcome::kApplied && is_changed(item);
+  return outcome;
+}
+
+[[gnu::noinline, gnu::flatten]] value::Outcome Staging::run_items(ReadAhead& parts,
+                                                                  value::AnswerWriter& answers) {
+  needs_reset_ = true;
+  const value::Outcome outcome = run_steps(parts, answers, *this);
+  return outcome == value::Outcome::kApplied ? survey() : outcome;
 }
 
 [[gnu::noinline]] bool Staging::holds(const value::Condition& condition) {
@@ -143,7 +181,10 @@ value::Outcome Staging::room(size_t answered) const {
 
 value::Outcome Staging::operate(value::Operation& operation, value::AnswerWriter& answers) {
   ++operation_;
-  if (operation.step == value::Step::kPortion) portion_at_ = operation_;
+  if (operation.step == value::Step::kPortion) {
+    portion_at_ = operation_;
+    if (operation_ > 1) ++portion_;
+  }
   operation.revision = meant_by(operation.revision);
   const value::OperationRow& row = value::row_of(operation.kind);
   if (row.run == nullptr) return operate_without_key(operation, answers);
@@ -155,6 +196,7 @@ value::Outcome Staging::operate(value::Operation& operation, value::AnswerWriter
 
 [[gnu::noinline]] value::Outcome Staging::operate_without_key(const value::Operation& operation,
                                                               value::AnswerWriter& answers) {
+  needs_second_run_ |= !value::is_message(operation.kind);
   if (value::is_message(operation.kind)) {
     if (operation.key == value::kCalledChannel) {
       called_ = operation.value;
@@ -256,6 +298,7 @@ value::Outcome Staging::survey() {
     }
   }
   if (has_portions()) {
+    needs_second_run_ |= new_tables > 0 || has_owner || !deeds_.empty();
     // There has to be room for what only one of them leaves, too.
     new_tables = static_cast<size_t>(std::ranges::count(uses_, nullptr, &TableUse::table));
     has_owner = true;
@@ -316,8 +359,47 @@ void Staging::put(Tables::Table& table, const Item& item, Revision revision) {
   tables_.put(table, item.key, item.base, draft, revision, cell.type(), cell.end());
 }
 
-[[gnu::noinline, gnu::flatten]] void Staging::apply(Revision revision, ChangeSink* sink) {
-  RAM_CHECK(std::exchange(changes_, false));
+// Requires: is_changed(item).
+void Staging::write(Tables::Table& table, std::string_view name, const Item& item,
+                    Revision revision, ChangeSink* sink) {
+  if (item.cell.exists()) {
+    put(table, item, revision);
+    if (item.cell.owner() != 0) note_owner(name, item, revision);
+  } else {
+    if (item.cell.why_gone() == value::Gone::kExpired) ++expired_;
+    tables_.erase(table, item.key, *item.base, revision);
+  }
+  if (sink != nullptr) sink->on_changed(revision, name, item.key.bytes, item.cell);
+}
+
+[[gnu::noinline, gnu::flatten]] void Staging::apply_single(Revision revision, ChangeSink* sink) {
+  Tables::Table& table = *single_.table;
+  write(table, single_.table_name, single_.item, revision, sink);
+  tables_.commit_orders(revision);
+  if (!single_.item.cell.exists() && !tables_.empty_stay() && tables_.size(table) == 0) {
+    tables_.drop(table);
+  }
+}
+
+// The items of a portion are adjacent, because no other portion names their keys.
+[[gnu::noinline]] void Staging::apply_portions(Revision& revision, ChangeSink* sink) {
+  changes_ = false;
+  std::optional<uint32_t> portion;
+  for (const Item& item : items_) {
+    if (is_void(item) || !is_changed(item)) continue;
+    if (portion != item.portion) {
+      tables_.commit_orders(revision);
+      portion = item.portion;
+      ++revision;
+      if (sink != nullptr) sink->on_portion(item.portion);
+    }
+    write(*uses_[item.use].table, uses_[item.use].name, item, revision, sink);
+  }
+  tables_.commit_orders(revision);
+  drop_emptied();
+}
+
+[[gnu::noinline, gnu::flatten]] void Staging::apply_items(Revision revision, ChangeSink* sink) {
   bool removes_keys = all_cleared_at_ != 0;
   if (all_cleared_at_ != 0) clear_all(revision, sink);
   for (TableUse& use : uses_) {
@@ -331,31 +413,20 @@ void Staging::put(Tables::Table& table, const Item& item, Revision revision) {
     }
   }
   for (const Item& item : items_) {
-    if (!item.cell.is_touched() || is_void(item)) continue;
-    Tables::Table* const table = uses_[item.use].table;
-    if (item.cell.exists()) {
-      put(*table, item, revision);
-      if (item.cell.owner() != 0) note_owner(item, revision);
-    } else if (item.base != nullptr) {
-      if (item.cell.why_gone() == value::Gone::kExpired) ++expired_;
-      tables_.erase(*table, item.key, *item.base, revision);
-      removes_keys = true;
-    } else {
-      continue;
-    }
-    if (sink != nullptr) {
-      sink->on_changed(revision, uses_[item.use].name, item.key.bytes, item.cell);
-    }
+    if (!is_changed(item) || is_void(item)) continue;
+    write(*uses_[item.use].table, uses_[item.use].name, item, revision, sink);
+    removes_keys |= !item.cell.exists();
   }
   tables_.commit_orders(revision);
   if (removes_keys && !tables_.empty_stay()) drop_emptied();
 }
 
-[[gnu::noinline]] void Staging::note_owner(const Item& item, Revision revision) {
+[[gnu::noinline]] void Staging::note_owner(std::string_view table, const Item& item,
+                                           Revision revision) {
   const std::string name = value::owned_table(origin_);
   Tables::Table* const known = tables_.find(name);
   Tables::Table& rows = known == nullptr ? tables_.make(name) : *known;
-  const std::string row = value::owned_row(uses_[item.use].name, item.key.bytes);
+  const std::string row = value::owned_row(table, item.key.bytes);
   const store::Key key = tables_.key(row);
   tables_.put(rows, key, tables_.find(rows, key), value::owned_value(item.cell.owner()), revision);
 }
@@ -428,15 +499,16 @@ Staging::Item& Staging::item_of(const value::Operation& operation) {
   const bool is_new = item == nullptr;
   if (is_new) {
     item = &items_.emplace_back(use, operation.key, hash);
+    item->portion = portion_;
     if (items_.size() > kFew) index_last_item();
   }
+  needs_second_run_ |= item->portion != portion_;
   if (step_at_ != 0) save(*item, is_new);
   const uint32_t cleared = cleared_at(use);
   if (is_new || item->is_stale || item->at < cleared) {
     item->is_stale = false;
     const Tables::Table* table = uses_[use].table;
-    item->base = cleared != 0 || table == nullptr ? nullptr : tables_.find(*table, item->key);
-    load_cell(item->cell, item->base, work_);
+    load(*item, cleared != 0 || table == nullptr ? nullptr : tables_.find(*table, item->key));
   }
   // Each portion leaves a version of its own.
   if (item->at < portion_at_ && item->cell.is_touched()) work_.spend(item->cell.value_bytes());

@@ -9,6 +9,9 @@
 // A step that fails alone is undone here, too: a cell is saved when the step first looks at it, and
 // put back. What a failing step took of its record's room stays taken.
 //
+// Most transactions are one operation on one key. They need none of this bookkeeping: the same
+// operation runs on a single cell.
+//
 // Reused from transaction to transaction: a small one allocates nothing. Loop thread only.
 #pragma once
 
@@ -17,10 +20,12 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include <boost/unordered/unordered_flat_map.hpp>
 
+#include "base/check.h"
 #include "base/ids.h"
 #include "machine/change_sink.h"
 #include "machine/read_ahead.h"
@@ -56,11 +61,18 @@ class Staging {
   const std::vector<value::KeyEffect>& deeds() const { return deeds_; }
   // Then it has only been found out that it takes effect: each portion is to be run and applied.
   bool has_portions() const { return portion_at_ > 1; }
+  // Unless no portion depends on another. Then a second run would compute the same cells.
+  bool has_independent_portions() const { return !needs_second_run_; }
+  // Writes those cells. Each portion that changes something advances `revision`.
+  void apply_portions(Revision& revision, ChangeSink* sink);
   // True if apply() has anything to do.
   bool changes() const { return changes_; }
   // Writes what run() worked out, and tells `sink` of each key, if there is one. Requires:
   // changes(), once.
-  void apply(Revision revision, ChangeSink* sink = nullptr);
+  void apply(Revision revision, ChangeSink* sink = nullptr) {
+    RAM_CHECK(std::exchange(changes_, false));
+    single_.table != nullptr ? apply_single(revision, sink) : apply_items(revision, sink);
+  }
   // Discards the edits of trees that apply() has not written. Call it after each transaction,
   // before the store publishes.
   void finish() { work_.finish(); }
@@ -92,6 +104,7 @@ class Staging {
     uint32_t use;
     uint32_t at = 0;         // the operation that last looked here: what a later clear makes void
     uint32_t saved_for = 0;  // the last step that looked here, if it can be undone
+    uint32_t portion = 0;    // the first that looked here
     bool is_stale = false;   // only a step that was undone looked here
     store::Key key;
     const store::Entry* base = nullptr;  // what it held before, and the clear if there was one
@@ -126,12 +139,30 @@ class Staging {
     Declared declared;
   };
 
-  void reset(const value::Now& now);
+  // The key of a transaction that has one operation.
+  struct Single {
+    Tables::Table* table = nullptr;  // null: the transaction is in items_
+    std::string_view table_name;
+    Item item{0, {}, 0};
+  };
+
+  void reset();
   void reset_indexes();
   bool holds(const value::Condition& condition);
   Revision found(const value::Condition& condition, value::About about);
   bool range_holds(const value::Condition& guard);
   Revision meant_by(Revision told) const;
+  void load(Item& item, const store::Entry* entry);
+  Tables::Table* table_if_single(const value::Operation* only) const;
+  value::Outcome run_single(value::Operation& operation, value::AnswerWriter& answers);
+  void apply_single(Revision revision, ChangeSink* sink);
+  value::Outcome run_items(ReadAhead& parts, value::AnswerWriter& answers);
+  void apply_items(Revision revision, ChangeSink* sink);
+  static bool is_changed(const Item& item) {
+    return item.cell.is_touched() && (item.cell.exists() || item.base != nullptr);
+  }
+  void write(Tables::Table& table, std::string_view name, const Item& item, Revision revision,
+             ChangeSink* sink);
   template <class Operations, class Worker>
   friend value::Outcome run_steps(Operations& transaction, value::AnswerWriter& answers,
                                   Worker& worker);
@@ -150,7 +181,7 @@ class Staging {
   void clear_all(Revision revision, ChangeSink* sink);
   void clear(Tables::Table& table, Revision revision, ChangeSink* sink);
   void put(Tables::Table& table, const Item& item, Revision revision);
-  void note_owner(const Item& item, Revision revision);
+  void note_owner(std::string_view table, const Item& item, Revision revision);
   void drop_emptied();
 
   uint32_t use_of(std::string_view table);
@@ -167,6 +198,8 @@ class Staging {
   NodeId origin_;
   const ReadAhead* parts_ = nullptr;  // during run()
 
+  Single single_;
+  bool needs_reset_ = false;  // the last transaction was not single
   std::vector<TableUse> uses_;
   std::vector<Item> items_;
   value::Work work_;
@@ -176,6 +209,8 @@ class Staging {
   size_t work_left_ = 0;     // of the record
   uint32_t operation_ = 0;   // number of the one at hand, from 1
   uint32_t portion_at_ = 0;  // of the one that began the portion at hand; 0: none did
+  uint32_t portion_ = 0;     // its number, from 0
+  bool needs_second_run_ = false;
   uint32_t all_cleared_at_ = 0;
   bool changes_ = false;
   bool declares_ = false;  // it has created or dropped a table, perhaps in a step that was undone

@@ -5,6 +5,7 @@
 namespace ram::value {
 
 void AnswerWriter::write_nothings() {
+  if (nothings_ == 0) return;
   out_.append(nothings_, '\0');
   nothings_ = 0;
 }

@@ -1,0 +1,142 @@
+// Staging has short paths for a transaction of one operation, and for independent portions. They
+// must do exactly what the general path does. A node that reports keyspace events takes neither,
+// unless nothing changes, so it serves as the reference.
+#include <cstdint>
+#include <iterator>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <vector>
+
+#include <gtest/gtest.h>
+
+#include "machine/testing/level_two_operations.h"
+#include "machine/testing/testing.h"
+#include "value/ordered_tables.h"
+
+namespace ram::machine {
+namespace {
+namespace short_paths_test {
+
+using testing::Generator;
+using testing::kLevelTwoOperations;
+using testing::Transaction;
+using value::OperationKind;
+using value::Step;
+
+constexpr NodeId kOrigin{7};
+
+class RecordingNode : public ReplySink, public ChangeSink {
+ public:
+  explicit RecordingNode(bool wants_events) : wants_events_(wants_events) {}
+
+  void apply(std::string_view record) {
+    replies.clear();
+    changes.clear();
+    ASSERT_TRUE(machine.apply(machine.applied().next(), record, this, kOrigin, this));
+    machine.check_invariants();
+  }
+
+  store::Store store{1};
+  Machine machine{store, testing::Node::parameters()};
+  std::vector<value::Reply> replies;
+  std::vector<std::tuple<uint64_t, uint32_t, std::string, std::string, bool, uint64_t>> changes;
+
+ private:
+  // The session's reply, because the one for the origin may have the addresses of trees.
+  void on_reply(Sequence sequence, const value::Reply& /*reply*/) override {
+    replies.push_back(*machine.sessions().find(kOrigin)->reply(sequence));
+  }
+  void on_gap(Sequence /*first*/, Sequence /*last*/) override { ADD_FAILURE(); }
+  bool hears_deeds() const override { return wants_events_; }
+  void on_portion(uint32_t number) override { portion_ = number; }
+  void on_published(const value::Operation& message) override {
+    changes.emplace_back(machine.revision().value, portion_, "message", message.key, true, 0);
+  }
+  void on_changed(Revision revision, std::string_view table, std::string_view key,
+                  const value::Cell& cell) override {
+    changes.emplace_back(revision.value, portion_, table, key, cell.exists(), cell.owner());
+  }
+  void on_cleared(Revision revision, std::string_view table) override {
+    changes.emplace_back(revision.value, portion_, table, "cleared", false, 0);
+  }
+
+  const bool wants_events_;
+  uint32_t portion_ = 0;
+};
+
+void add_operation(Generator& generator, Transaction& transaction) {
+  // "o" is ordered. "e" has one key, and so comes and goes.
+  const std::string table(1, std::string_view("ttttoooe")[generator.below(8)]);
+  const auto& released = kLevelTwoOperations[generator.below(std::size(kLevelTwoOperations))];
+  const char family = released.family == '?' ? 'h' : released.family;
+  const std::string key = table == "e" ? "k" : family + std::to_string(generator.below(4));
+  if (generator.below(3) > 0) {
+    const auto flags = static_cast<uint32_t>(generator.below(64) & (released.flags | 1U));
+    const auto kind = static_cast<OperationKind>(released.number);
+    if (!value::names_key(kind)) return add_operation(generator, transaction);
+    const uint64_t repeats = 1 + generator.below(generator.below(8) == 0 ? 300 : 3);
+    return generator.append(transaction, released, {.flags = flags, .table = table, .key = key},
+                            repeats);
+  }
+  const std::string word = generator.word();
+  value::Operation operation{.key = key, .value = word, .delta = 1};
+  operation.kind = static_cast<OperationKind>(1 + generator.below(value::kBasicOperations - 1));
+  const bool clears =
+      operation.kind == OperationKind::kClear || operation.kind == OperationKind::kClearAll;
+  if (clears && generator.below(10) > 0) operation.kind = OperationKind::kErase;
+  if (value::names_table(operation.kind)) operation.table = table;
+  operation.until.ms = generator.within({0, 20});
+  operation.owner = generator.below(3);
+  transaction.operation(operation);
+}
+
+Transaction random_transaction(Generator& generator) {
+  Transaction transaction;
+  if (generator.below(8) == 0) transaction.if_absent("h0");
+  if (generator.below(2) == 0) {
+    if (generator.below(4) == 0) transaction.step(static_cast<Step>(generator.below(4)));
+    add_operation(generator, transaction);
+    return transaction;
+  }
+  for (uint64_t portions = 2 + generator.below(3); portions > 0; --portions) {
+    add_operation(generator, transaction.step(Step::kPortion));
+    for (uint64_t more = generator.below(3); more > 0; --more) {
+      if (generator.below(4) > 0) transaction.step(Step::kAlone);
+      add_operation(generator, transaction);
+    }
+  }
+  return transaction;
+}
+
+TEST(MachineShortPaths, GiveTheRepliesChangesAndStateOfTheGeneralPath) {
+  RecordingNode tested(false);
+  RecordingNode reference(true);
+  Generator generator;
+  generator.words = 500;
+  uint64_t last = 0;
+  for (int64_t elapsed = 1; elapsed <= 4'000; ++elapsed) {
+    generator.wall = 1'000'000 + elapsed;
+    std::vector<std::string> transactions;
+    if (elapsed == 1) {
+      transactions.push_back(
+          Transaction().operation({.kind = value::kCreateOrdered, .table = "o"}).bytes());
+    }
+    for (int i = 0; i < 6; ++i) transactions.push_back(random_transaction(generator).bytes());
+    const std::string record =
+        testing::record_of(kOrigin, last + 1, last, transactions, generator.wall, elapsed);
+    last += transactions.size();
+    ASSERT_NO_FATAL_FAILURE(tested.apply(record)) << elapsed;
+    ASSERT_NO_FATAL_FAILURE(reference.apply(record)) << elapsed;
+    ASSERT_EQ(tested.replies, reference.replies) << elapsed;
+    ASSERT_EQ(tested.changes, reference.changes) << elapsed;
+    ASSERT_EQ(tested.machine.digest(), reference.machine.digest()) << elapsed;
+    ASSERT_EQ(tested.machine.expired_keys(), reference.machine.expired_keys()) << elapsed;
+  }
+  EXPECT_GT(tested.machine.revision().value, 5'000U);
+  tested.store.check_invariants();
+}
+
+}  // namespace short_paths_test
+}  // namespace
+}  // namespace ram::machine
