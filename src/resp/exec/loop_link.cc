@@ -42,6 +42,11 @@ LoopLink::Expected LoopLink::expect(Version version) {
   return {.finish = Finish(pending, 0), .reply = pending->reply()};
 }
 
+void LoopLink::wake() {
+  const std::lock_guard lock(mutex_);
+  if (wake_) wake_();
+}
+
 void LoopLink::arrive(std::unique_ptr<Pending> pending) {
   const std::lock_guard lock(mutex_);
   if (!wake_) return;

@@ -1,5 +1,5 @@
 // Lets a script's thread get the reply of a Control command that is written on the loop thread,
-// such as INFO.
+// such as INFO, and wake that thread.
 //
 // Shared between the front and its script jobs, because the node may answer after the front is
 // gone. Thread-safe, except where noted.
@@ -39,6 +39,8 @@ class LoopLink : public std::enable_shared_from_this<LoopLink> {
     std::future<std::optional<std::string>> reply;  // empty: the front was closed first
   };
   Expected expect(Version version);
+  // Causes a turn of the front, unless it is closed.
+  void wake();
 
   // Loop thread only. Writes the replies that have arrived.
   void run() {

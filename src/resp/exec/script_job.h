@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <span>
 #include <string>
 #include <utility>
 #include <variant>
@@ -65,10 +66,7 @@ struct ScriptJob {
     replies.is_refused = true;
   }
   // Completes the job with its current replies. Call it once.
-  void answer() {
-    replies.write_unwritten(revision, version);
-    done(std::move(replies));
-  }
+  void answer();
 
   std::shared_ptr<const Transaction> said;
   // Whether the commands were merely pipelined together, so that each has its own reply or error.
@@ -91,7 +89,7 @@ struct ScriptJob {
   uint64_t client = 0;                       // the id of the sender
   Instant asked;
   Instant deadline;
-  std::function<void(Replies)> done;  // once, from any thread
+  std::function<void(Replies)> done;  // once, from any thread; `loop` is woken afterwards
   Replies replies;                    // so far
   Duration ran{};                     // the time that it has run
   bool writes = false;                // it has tried to write, at least once
@@ -100,6 +98,10 @@ struct ScriptJob {
   bool is_outrun = false;             // it has conflicted at least once
   uint64_t revision = 0;              // of its commit
 };
+
+// Answers each job, and then wakes each of their loops once. A loop that is woken for the first
+// reply often preempts this thread, and would send the replies in as many turns.
+void answer_all(std::span<ScriptJob> jobs);
 
 // Hands a job to another pool.
 using PassOn = std::function<void(ScriptJob job, ScriptPool to)>;

@@ -29,12 +29,12 @@ void Completions::expect(size_t count) {
 }
 
 template <class Add>
-void Completions::add_and_wake(std::unique_lock<std::mutex>& lock, Add add) {
+void Completions::add_and_wake(std::unique_lock<std::mutex>& lock, Add add, bool wakes) {
   if (closed_) return;
   const bool was_empty = waiting_.empty();
   add(waiting_);
   has_any_.store(true, std::memory_order_release);
-  if (!was_empty) return;
+  if (!was_empty || !wakes) return;
   // The woken thread often preempts this one, and would then block in take().
   const std::lock_guard waking(wake_mutex_);
   lock.unlock();
@@ -42,12 +42,12 @@ void Completions::add_and_wake(std::unique_lock<std::mutex>& lock, Add add) {
 }
 
 template <class Add>
-void Completions::push_one(Add add) {
+void Completions::push_one(Add add, bool wakes) {
   std::shared_ptr<Completions> last;  // let go of after the lock
   std::unique_lock lock(mutex_);
   RAM_CHECK(expected_ > 0);
   if (--expected_ == 0) last = std::move(self_);
-  add_and_wake(lock, add);
+  add_and_wake(lock, add, wakes);
 }
 
 void Completions::push(uint32_t call, Result<BatchResult> result) {
@@ -65,6 +65,10 @@ void Completions::push(uint32_t call, const value::Reply& reply) {
 
 void Completions::push(uint32_t call, AnswerFunction answer) {
   push_one([&](Completed& to) { to.calls.push_back({call, std::move(answer)}); });
+}
+
+void Completions::push_without_waking(uint32_t call, AnswerFunction answer) {
+  push_one([&](Completed& to) { to.calls.push_back({call, std::move(answer)}); }, /*wakes=*/false);
 }
 
 void Completions::push_fence(uint64_t number, Status status) {

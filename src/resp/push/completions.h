@@ -79,6 +79,8 @@ class Completions final : public AnswerSink, public CommitSink {
   void push(uint32_t call, Result<BatchResult> result) override;
   void push(uint32_t call, const value::Reply& reply) override;
   void push(uint32_t call, AnswerFunction answer) override;
+  // The caller must wake the loop soon: until then, later pushes do not.
+  void push_without_waking(uint32_t call, AnswerFunction answer);
   void push_fence(uint64_t number, Status status);
 
   // These are not announced with expect().
@@ -102,12 +104,12 @@ class Completions final : public AnswerSink, public CommitSink {
 
   // Calls `add` to append to waiting_.
   template <class Add>
-  void push_one(Add add);
+  void push_one(Add add, bool wakes = true);
   template <class Add>
   void push_unasked(Add add);
   // `lock` holds mutex_, and may be released.
   template <class Add>
-  void add_and_wake(std::unique_lock<std::mutex>& lock, Add add);
+  void add_and_wake(std::unique_lock<std::mutex>& lock, Add add, bool wakes = true);
 
   std::atomic<bool> has_any_ = false;  // written under mutex_
   // Held while wake_ is called, so that it is never called after close(). Taken under mutex_.

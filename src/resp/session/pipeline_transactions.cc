@@ -176,15 +176,16 @@ void Pipeline::hand_over_scripts() {
   job.writer = connection_.owner();
   job.is_row = true;
   job.deadline = job.asked + front_.options().patience();
-  job.done = [finish = front_.calls().finish_of(queue_.back().call), count, is_tracked,
-              front = &front_, id = client_.id](ScriptJob::Replies done) {
-    finish([front, id, count, is_tracked, replies = std::move(done)](Reply& reply) {
-      // The connection still exists, or its reply would not be written.
-      note_script_job(replies, *front, *front->find(id), is_tracked);
-      for (size_t i = 0; i < count; ++i) {
-        replies.is_refused ? reply.error(replies.refusal) : reply.raw(replies.each[i]);
-      }
-    });
+  job.done = [completions = front_.calls().completions().get(), call = queue_.back().call, count,
+              is_tracked, front = &front_, id = client_.id](ScriptJob::Replies done) {
+    completions->push_without_waking(
+        call, [front, id, count, is_tracked, replies = std::move(done)](Reply& reply) {
+          // The connection still exists, or its reply would not be written.
+          note_script_job(replies, *front, *front->find(id), is_tracked);
+          for (size_t i = 0; i < count; ++i) {
+            replies.is_refused ? reply.error(replies.refusal) : reply.raw(replies.each[i]);
+          }
+        });
   };
   front_.server().scripts().run(std::move(job));
 }
