@@ -26,6 +26,20 @@ endfunction()
 ram_patch_lua(ldo.c "luaD_checkstack(L, p->maxstacksize);"
                     "luaD_checkstack(L, p->maxstacksize + p->numparams);")
 
+# A script runs in two protected calls. With these frames, its commands would run deeper than the
+# processor predicts returns.
+foreach(function luaD_rawrunprotected luaD_pcall)
+  ram_patch_lua(ldo.c "int ${function} (" "[[gnu::always_inline]] inline int ${function} (")
+endforeach()
+
+# Whether a table has nothing but an array part of `size`, like a new one. KEYS and ARGV are reused.
+ram_patch_lua(ltable.c "int luaH_getn (Table *t) {" [[
+bool lua_isplainarray (lua_State *L, int index, int size) {
+  const Table *t = static_cast<const Table *>(lua_topointer(L, index));
+  return lua_istable(L, index) && t->sizearray == size && t->node == dummynode && !t->metatable;
+}
+int luaH_getn (Table *t) {]])
+
 # The other changes call functions of src/script/lua_hooks.h, which says why.
 ram_patch_lua(ldo.c "#include \"lzio.h\"" [[
 #include "lzio.h"
@@ -55,6 +69,7 @@ file(CONFIGURE OUTPUT "${ram_lua_generated}/lua.hpp" CONTENT [[
 #include "lua.h"
 #include "lualib.h"
 #include "lauxlib.h"
+bool lua_isplainarray(lua_State* lua, int index, int size);
 ]])
 
 # One translation unit, without the libraries that reach files, processes or the debugger.

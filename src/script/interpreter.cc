@@ -78,13 +78,39 @@ int describe_error(lua_State* lua) {
   return 1;
 }
 
-void push_array(lua_State* lua, Words words) {
-  lua_createtable(lua, static_cast<int>(words.size()), 0);
+// Writes `words` to the table on the stack.
+void fill_array(lua_State* lua, Words words) {
   int index = 0;
   for (const std::string_view word : words) {
     lua_pushlstring(lua, word.data(), word.size());
     lua_rawseti(lua, -2, ++index);
   }
+}
+
+void push_array(lua_State* lua, Words words) {
+  lua_createtable(lua, static_cast<int>(words.size()), 0);
+  fill_array(lua, words);
+}
+
+// Sets `name` in the table on the stack. It reuses the array of the last script, to which nothing
+// else can refer, unless that would differ from a new one.
+void set_array(lua_State* lua, Name name, Words words) {
+  push_name(lua, name);
+  lua_rawget(lua, -2);
+  if (lua_isplainarray(lua, -1, static_cast<int>(words.size()))) {
+    fill_array(lua, words);
+  } else {
+    push_name(lua, name);
+    push_array(lua, words);
+    lua_rawset(lua, -4);
+  }
+  lua_pop(lua, 1);
+}
+
+void set_nil(lua_State* lua, Name name) {
+  push_name(lua, name);
+  lua_pushnil(lua);
+  lua_rawset(lua, -3);
 }
 
 }  // namespace
@@ -135,7 +161,7 @@ struct Interpreter::Task {
     return 0;
   }
 
-  void perform_in(lua_State* lua) {
+  [[gnu::always_inline]] void perform_in(lua_State* lua) {
     if (state->globals == LUA_NOREF) set_up([&] { open(lua); });
     lua_rawgeti(lua, LUA_REGISTRYINDEX, state->describe);
     const int handler = lua_gettop(lua);
@@ -176,12 +202,8 @@ struct Interpreter::Task {
   // A function gets them as its parameters instead.
   void set_keys_and_arguments(lua_State* lua, bool are_globals) const {
     lua_rawgeti(lua, LUA_REGISTRYINDEX, state->globals);
-    push_name(lua, Name::kKeys);
-    are_globals ? push_array(lua, run->keys) : lua_pushnil(lua);
-    lua_rawset(lua, -3);
-    push_name(lua, Name::kArgv);
-    are_globals ? push_array(lua, run->arguments) : lua_pushnil(lua);
-    lua_rawset(lua, -3);
+    are_globals ? set_array(lua, Name::kKeys, run->keys) : set_nil(lua, Name::kKeys);
+    are_globals ? set_array(lua, Name::kArgv, run->arguments) : set_nil(lua, Name::kArgv);
     lua_pop(lua, 1);
   }
 

@@ -50,6 +50,22 @@ TEST_F(Interpreting, KeysAndArgumentsAreThere) {
   EXPECT_EQ(run("return {#KEYS, #ARGV}"), "*2 :0 :1");
 }
 
+TEST_F(Interpreting, WhatAScriptDoesToKeysAndArgumentsIsGoneForTheNext) {
+  keys_ = arguments_ = {"a", "b"};
+  for (const std::string name : {"KEYS", "ARGV"}) {
+    for (const std::string edit :
+         {"t[1] = nil", "t[2] = {}", "t[3] = 'c'", "t.x = 1", "t[0] = 1", "table.remove(t, 1)",
+          "t[1] = nil t[2] = nil t.x = 1 t.x = nil", "setmetatable(t, {__index = {x = 1}})"}) {
+      EXPECT_EQ(run("local t = " + name + " " + edit), "$-1");
+      EXPECT_EQ(run("local t, all = " + name +
+                    ", '' for k, v in pairs(t) do all = all .. k .. v end "
+                    "return {all, #t, tostring(t.x)}"),
+                "*3 $4 1a2b :2 $3 nil")
+          << name << ": " << edit;
+    }
+  }
+}
+
 TEST_F(Interpreting, CommandsAreCalled) {
   EXPECT_EQ(run("return redis.call('set', 'k', 3.14, 10)"), "+OK");
   EXPECT_EQ(host_.calls.back(), (std::vector<std::string>{"set", "k", "3.1400000000000001", "10"}));
