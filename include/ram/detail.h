@@ -4,6 +4,7 @@
 // As thread-safe as the arguments.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -20,6 +21,7 @@ class Moment;
 class Node;
 class Status;
 class Watch;
+struct BatchResult;
 struct Change;
 namespace value {
 class FrozenKeys;
@@ -59,6 +61,17 @@ class RAM_EXPORT Detail {
   // It must follow fail_for_kind() before the attempt is committed.
   static void fail_for_kind(Attempt& attempt);
   static bool take_wrong_kind(Attempt& attempt);
+
+  // Attempt::apply() of a batch that begins with a step, in memory that the attempt reuses. Fill
+  // the batch that begin_step() returns, and call apply_step(). It sets `result` to the result of
+  // the first step, which is valid until the next call.
+  static Batch& begin_step(Attempt& attempt);
+  static Status apply_step(Attempt& attempt, BatchResult*& result);
+  // A hint that about so many edits will follow.
+  static void reserve_edits(Attempt& attempt, size_t count);
+  // Guards each table as a whole if the attempt has read many of its keys, and it has not changed
+  // after `revision`. Returns whether there was one.
+  static bool guard_unchanged_tables(Attempt& attempt, uint64_t revision);
 };
 
 }  // namespace ram

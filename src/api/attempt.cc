@@ -84,14 +84,20 @@ bool Attempt::erase(std::string_view table, std::string_view key) {
   return done.ok() && done->answers.at(0).number != 0;
 }
 
-Result<BatchResult> Attempt::apply(Batch step) {
-  if (edits_->attempt.wrong_kind) return attempt_met_collection();
-  const BatchAccess::Expected expected = BatchAccess::expected_of(step, edits_->audience);
+Status Attempt::Edits::apply(Batch& batch, BatchResult& result) {
+  if (attempt.wrong_kind) return attempt_met_collection();
+  BatchAccess::expect(batch, audience, expected);
   HeadroomBuffer transaction;
-  if (Status taken = BatchAccess::take(step, transaction); !taken.ok()) return taken;
+  if (Status taken = BatchAccess::take(batch, transaction); !taken.ok()) return taken;
   value::Reply reply;
-  edits_->attempt.run(std::move(transaction), reply);
-  return BatchAccess::result_of(reply, expected);
+  attempt.run(std::move(transaction), reply);
+  return BatchAccess::read(reply, expected, result);
+}
+
+Result<BatchResult> Attempt::apply(Batch step) {
+  BatchResult result;
+  if (Status applied = edits_->apply(step, result); !applied.ok()) return applied;
+  return result;
 }
 
 void Attempt::let_go() {
@@ -169,6 +175,29 @@ void Detail::fail_for_kind(Attempt& attempt) {
 
 bool Detail::take_wrong_kind(Attempt& attempt) {
   return std::exchange(attempt.edits_->attempt.wrong_kind, std::nullopt).has_value();
+}
+
+Batch& Detail::begin_step(Attempt& attempt) {
+  // A copy, unlike a move, leaves the memory in place.
+  static const Batch kOneStep = std::move(Batch().step());
+  return attempt.edits_->step = kOneStep;
+}
+
+Status Detail::apply_step(Attempt& attempt, BatchResult*& result) {
+  Attempt::Edits& edits = *attempt.edits_;
+  Status applied = edits.apply(edits.step, edits.step_result);
+  if (applied.ok()) result = &edits.step_result.steps.at(0);
+  return applied;
+}
+
+void Detail::reserve_edits(Attempt& attempt, size_t count) {
+  attempt.edits_->attempt.reserve_edits(count);
+}
+
+bool Detail::guard_unchanged_tables(Attempt& attempt, uint64_t revision) {
+  // At level 0 each node has change stamps of its own.
+  return Level{level(attempt)} != kLevelZero &&
+         attempt.edits_->attempt.guard_unchanged_tables(Revision(revision));
 }
 
 }  // namespace ram

@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "api/batch_access.h"
 #include "api/moment_inside.h"
 #include "channels/subscriptions.h"
 #include "machine/attempt.h"
@@ -26,11 +27,18 @@ struct Attempt::Edits {
   Edits(const store::Reading& reading, const value::Now& now, const channels::Subscriptions& all)
       : attempt(reading, now), audience(all) {}
 
+  // Attempt::apply(), which spends `batch` and reuses the memory of `result`.
+  Status apply(Batch& batch, BatchResult& result);
+
   machine::Attempt attempt;
   const channels::Subscriptions& audience;
   bool too_large = false;  // something was put that is beyond a limit
   // The owner that writes a portion, by the number of its first edit; 0: none.
   std::map<size_t, uint64_t> writers;
+  // Of the last batch that was applied. They are kept for their memory.
+  BatchAccess::Expected expected;
+  Batch step;
+  BatchResult step_result;
 };
 
 }  // namespace ram

@@ -307,12 +307,18 @@ Batch& Batch::publish_sharded(std::string_view channel, std::string_view text) {
 BatchAccess::Expected BatchAccess::expected_of(const Batch& batch,
                                                const channels::Subscriptions& audience) {
   Expected expected;
-  if (!batch.steps_.empty()) expected.steps = batch.steps_;
+  if (!batch.steps_.empty() || !batch.published_.empty()) expect(batch, audience, expected);
+  return expected;
+}
+
+void BatchAccess::expect(const Batch& batch, const channels::Subscriptions& audience,
+                         Expected& expected) {
+  expected.steps = batch.steps_;
+  expected.reached.clear();
   for (const Batch::Published& message : batch.published_) {
     const ChannelKind kind = message.is_sharded ? ChannelKind::kSharded : ChannelKind::kPlain;
     expected.reached.emplace_back(message.edit, audience.reached_by({kind, message.channel}));
   }
-  return expected;
 }
 
 Result<HeadroomBuffer> BatchAccess::take(Batch batch) {
@@ -427,7 +433,7 @@ void read_result(const value::Reply& reply, const BatchAccess::Expected& expecte
   result.outcome = public_outcome(reply.outcome);
   result.revision = reply.revision.value;
   result.answers.clear();
-  result.steps.clear();
+  result.steps.resize(reply.outcome == value::Outcome::kApplied ? expected.steps.size() : 0);
   value::AnswerReader reader(reply);
   uint32_t number = 0;  // of the edit
   auto reached = expected.reached.begin();
@@ -452,21 +458,27 @@ void read_result(const value::Reply& reply, const BatchAccess::Expected& expecte
   uint32_t in_steps = 0;
   for (const auto& step : expected.steps) in_steps += step.conditions + step.edits;
   read(0, reply.answers - std::min(reply.answers, in_steps), result);
-  if (reply.outcome != value::Outcome::kApplied) return;
-  result.steps.reserve(expected.steps.size());
-  for (const auto& step : expected.steps) {
-    read(step.conditions, step.edits,
-         result.steps.emplace_back(BatchResult{.revision = result.revision}));
+  for (size_t i = 0; i < result.steps.size(); ++i) {
+    BatchResult& step = result.steps[i];
+    step.outcome = Outcome::kApplied;
+    step.revision = result.revision;
+    step.answers.clear();
+    read(expected.steps[i].conditions, expected.steps[i].edits, step);
   }
 }
 
 }  // namespace
 
 Result<BatchResult> BatchAccess::result_of(const value::Reply& reply, const Expected& expected) {
-  if (Status failure = failure_of(reply.outcome); !failure.ok()) return failure;
   BatchResult result;
-  read_result(reply, expected, result);
+  if (Status failure = read(reply, expected, result); !failure.ok()) return failure;
   return result;
+}
+
+Status BatchAccess::read(const value::Reply& reply, const Expected& expected, BatchResult& result) {
+  Status failure = failure_of(reply.outcome);
+  if (failure.ok()) read_result(reply, expected, result);
+  return failure;
 }
 
 void BatchAccess::deliver(const value::Reply& reply, const Expected& expected, CommitSink& sink,

@@ -55,8 +55,13 @@ class BatchAccess {
   };
   // To be asked before it is taken.
   static Expected expected_of(const Batch& batch, const channels::Subscriptions& audience);
+  // The same, in the memory of `expected`.
+  static void expect(const Batch& batch, const channels::Subscriptions& audience,
+                     Expected& expected);
   // What `reply` says to who sent that batch. Not applied: kInvalid, kOverloaded.
   static Result<BatchResult> result_of(const value::Reply& reply, const Expected& expected);
+  // The same, in the memory of `result`.
+  static Status read(const value::Reply& reply, const Expected& expected, BatchResult& result);
   // Pushes that result to `sink`, or the reply itself if CommitQueue::decode() can read it cheaply.
   static void deliver(const value::Reply& reply, const Expected& expected, CommitSink& sink,
                       uint32_t tag);

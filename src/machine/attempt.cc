@@ -405,6 +405,23 @@ void Attempt::undo() {
 
 // ---- what becomes of it ----
 
+bool Attempt::guard_unchanged_tables(Revision revision) {
+  constexpr size_t kManyGuards = 8;
+  bool has_replaced = false;
+  for (auto& [name, table] : tables_) {
+    size_t guards = 0;
+    for (const auto& [key, item] : table.items) {
+      if (item.looked && ++guards == kManyGuards) break;
+    }
+    if (table.looked || guards < kManyGuards) continue;
+    const Revision changed = last_change(*reading_, name);
+    if (changed > revision) continue;
+    table.looked = has_replaced = true;
+    table.changed = changed;
+  }
+  return has_replaced;
+}
+
 void Attempt::for_each_guard(FunctionRef<void(const Condition&)> each) const {
   const Condition* last = nullptr;  // is given when there is another
   Condition next;

@@ -128,6 +128,11 @@ class Attempt {
   void for_each_overdue(ElapsedMs time,
                         FunctionRef<void(std::string_view table, std::string_view key)> each) const;
 
+  // Replaces the guards of a table's keys by one for the table, if there are many, and the table
+  // has not changed after `revision`. Returns whether it has replaced any.
+  bool guard_unchanged_tables(Revision revision);
+
+  void reserve_edits(size_t count) { edits_.reserve(count); }
   // What there is to be sent. Its strings live as long as this.
   const std::vector<value::Operation>& edits() const { return edits_; }
   void for_each_guard(FunctionRef<void(const value::Condition&)> each) const;

@@ -51,6 +51,16 @@ TEST_F(ConnectionCosts, OfTheCommonRequests) {
       "redis.call('SET', KEYS[1], tokens - 1) return 1";
   count("connection: EVAL of a counter, 16 pipelined", 16,
         request({"EVAL", bucket, "1", "bucket", "1000000000"}), ":1\r\n");
+  std::string increments;
+  std::string ones;
+  for (int i = 0; i < 16; ++i) {
+    increments +=
+        request({"EVAL", "redis.call('INCR', KEYS[1]) return 1", "1", key + std::to_string(i)});
+    ones += ":1\r\n";
+  }
+  TestClient& client = connect();
+  cost::count("connection: EVAL of INCR, 16 keys pipelined", 32, 16,
+              [&](uint64_t) { exchange(client, increments, ones); });
 }
 
 }  // namespace

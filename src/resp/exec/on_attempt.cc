@@ -79,10 +79,9 @@ bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimit
     for (Looked& row : std::exchange(progress.rows, {})) call.looked->push_back(std::move(row));
     return true;
   }
-  Batch batch;
   WriteCall writing{.table = call.table,
                     .words = call.words,
-                    .batch = batch.step(),
+                    .batch = Detail::begin_step(call.attempt),
                     .clock = call.clock,
                     .names_events = call.names_events,
                     .owner = call.owner,
@@ -91,17 +90,15 @@ bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimit
   call.needs_worker = writing.needs_attempt;
   if (call.needs_worker) return false;
   if (writing.answer == nullptr) return true;
-  Result<BatchResult> result = call.attempt.apply(std::move(batch));
-  if (!result.ok()) {
-    reply.error(result.status());
-    if (!has_oversized_word(command, call.words)) call.over_limit = error_line(result.status());
-    return true;
+  BatchResult* result = nullptr;
+  if (const Status applied = Detail::apply_step(call.attempt, result); !applied.ok()) {
+    reply.error(applied);
+    if (!has_oversized_word(command, call.words)) call.over_limit = error_line(applied);
+  } else if (answers_revision(command, call.words)) {
+    written = {.answer = writing.answer, .result = std::move(*result)};
+  } else {
+    reply_to_write(writing.answer, *result, reply);
   }
-  written.answer = writing.answer;
-  written.result = std::move(result->steps.at(0));
-  if (answers_revision(command, call.words)) return true;
-  written.say(0, reply);
-  written = {};
   return true;
 }
 

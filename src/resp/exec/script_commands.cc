@@ -87,7 +87,8 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
   has_begun_ = false;
   late_ = nullptr;
   const End end = run_commands(job);
-  job.ran += clock_.now() - began_;
+  ended_ = clock_.now();
+  job.ran += ended_ - began_;
   return end;
 }
 
@@ -292,7 +293,7 @@ ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
   }
   // Also if it was done by then: somebody was told that nothing of it is applied.
   if (stop_.exchange(true)) ending = script::Ending::kStopped;
-  if (job.writes) known->writes = true;
+  if (job.writes && !known->writes) known->writes = true;
   if (job.writes && !run.program.allows_oom) job.allows_oom = false;
   job.writes |= wrote_before;
   if (ending == script::Ending::kTime && has_slice(job)) {

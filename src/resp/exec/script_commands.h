@@ -72,6 +72,8 @@ class ScriptCommands {
   };
   // Leaves the replies in `job`.
   End run(ScriptJob& job);
+  // When the last run() ended.
+  Instant ended() const { return ended_; }
   // Whether the last job has, or might have, changed the attempt.
   bool has_begun() const { return has_begun_; }
   // Whether the last script has exceeded a limit of the transaction.
@@ -133,6 +135,7 @@ class ScriptCommands {
   ScriptSources::Known current_;
   // For the current job. Its slice ends no later than its deadline.
   Instant began_{};
+  Instant ended_{};
   Instant slice_end_{};
   Instant command_began_{};
   bool has_begun_ = false;

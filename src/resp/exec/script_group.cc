@@ -70,7 +70,8 @@ bool ScriptGroup::run_once(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Job
   auto prefetched_end = jobs.begin();
   for (; job != jobs.end(); ++job) {
     const bool has_others = job != jobs.begin();
-    if (has_others && (clock_.now() - began > kTogether || commands_.bytes() > kTogetherBytes)) {
+    if (has_others &&
+        (commands_.ended() - began > kTogether || commands_.bytes() > kTogetherBytes)) {
       break;
     }
     if (!is_clean_ && !is_first) break;

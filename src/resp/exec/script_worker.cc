@@ -11,6 +11,7 @@
 
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "ram/detail.h"
 #include "resp/exec/await.h"
 #include "resp/protocol/numbers.h"
 #include "value/function_tables.h"
@@ -58,6 +59,12 @@ Batch batch_of(const Attempt& attempt, const ScriptWorker::Jobs& jobs) {
   Batch batch = attempt.batch();
   if (std::ranges::all_of(jobs, &ScriptJob::allows_oom)) batch.allow_oom();
   return batch;
+}
+
+size_t count_commands(const ScriptWorker::Jobs& jobs) {
+  size_t count = 0;
+  for (const ScriptJob& job : jobs) count += job.said->commands.size();
+  return count;
 }
 
 // What all of them ask for.
@@ -123,11 +130,13 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
     {
       const Instant began = clock_.now();
       Attempt attempt = node_.attempt();
+      if (!only_reads) Detail::reserve_edits(attempt, count_commands(jobs));
       group_.run(jobs, attempt, tries, later);
       writes = attempt.changes();
       preparation = prepare(attempt, jobs, tries);
       if (writes && !preparation) {
         if (tries.may_add) tries.has_added |= turns_.take(attempt);
+        table_guards_.choose(attempt, may_guard_tables(jobs, pool, clock_.now()));
         batch = batch_of(attempt, jobs);
       }
       reservations_.on_run(jobs, attempt, clock_.now() - began);
@@ -151,7 +160,7 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
     }
   }
   reservations_.release();
-  for (ScriptJob& job : jobs) job.answer();
+  answer_all(jobs);
   return later;
 }
 
@@ -233,6 +242,7 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
     work_apart(jobs, done.status(), tries, later);
     return true;
   }
+  const bool has_lost_table = table_guards_.on_commit(*done);
   if (done->outcome == ram::Outcome::kApplied) {
     for (ScriptJob& job : jobs) job.revision = done->revision;
     turns_.on_done();
@@ -240,6 +250,7 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
   }
   // By now this node has what came between.
   tries.time.is_current = tries.is_fresh = true;
+  if (has_lost_table) return false;
   for (ScriptJob& job : jobs) job.is_outrun = true;
   std::this_thread::sleep_for(tries.pauses.next(patience));  // tidy: sleep: others get ahead
   if (reservations_.are_unavailable()) turns_.on_outrun(tries.pauses.outrun());
@@ -334,6 +345,13 @@ Duration ScriptWorker::patience_of(const Jobs& jobs) const {
   Duration patience = std::chrono::milliseconds(1);
   for (const ScriptJob& job : jobs) patience = std::max(patience, job.deadline - now);
   return patience;
+}
+
+// The other pools have jobs that conflict, or that would take long to run again.
+bool ScriptWorker::may_guard_tables(const Jobs& jobs, ScriptPool pool, Instant now) const {
+  return pool == ScriptPool::kWriting && std::ranges::all_of(jobs, [&](const ScriptJob& job) {
+           return job.deadline - now > round_trips_.needed(job.deadline - job.asked);
+         });
 }
 
 // Who was outrun had better be told that than be left in doubt.

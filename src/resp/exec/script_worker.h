@@ -28,6 +28,7 @@
 #include "resp/exec/script_reservations.h"
 #include "resp/exec/script_sources.h"
 #include "resp/exec/script_turns.h"
+#include "resp/exec/table_guards.h"
 
 namespace ram::resp {
 
@@ -60,6 +61,7 @@ class ScriptWorker {
   bool fence(Jobs& jobs, ScriptTries& tries);
   void look_up(const Jobs& jobs);
   Duration patience_of(const Jobs& jobs) const;
+  bool may_guard_tables(const Jobs& jobs, ScriptPool pool, Instant now) const;
   bool has_no_time_to_commit(const ScriptJob& job, Instant now) const;
   void drop_late(Jobs& jobs, const ScriptTries& tries) const;
 
@@ -71,6 +73,7 @@ class ScriptWorker {
   Random random_;
   ScriptReservations reservations_;
   ScriptTurns turns_;
+  TableGuards table_guards_;
   RoundTrips round_trips_;
 };
 

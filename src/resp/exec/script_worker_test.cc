@@ -146,6 +146,59 @@ TEST_F(ScriptWorking, AllRunAgainWhenSomebodyCameBetween) {
   EXPECT_EQ(value("k"), "202");
 }
 
+class ScriptWorkingOnManyKeys : public ScriptWorking {
+ protected:
+  // Runs a group that increments "k" and nine other keys. Returns the number of its commits.
+  size_t run_group() {
+    const size_t before = fake_node().commits;
+    add_script(kAdd);
+    for (int i = 0; i < 9; ++i) add({"EVAL", kAdd, "1", std::to_string(i)});
+    work();
+    return fake_node().commits - before;
+  }
+  // Another client writes to the table before each commit, but to no key of the group.
+  void write_unrelated_key() {
+    fake_node().write_status = [] {
+      (void)fake_node().cluster().commit(Batch().add("0", "unrelated", 1));
+      return Status();
+    };
+  }
+};
+
+TEST_F(ScriptWorkingOnManyKeys, ATableGuardSeesAWriteToOneOfTheKeys) {
+  EXPECT_EQ(run_group(), 1U);
+  come_between(1);
+  EXPECT_EQ(run_group(), 2U);
+  EXPECT_EQ(replies_[10], ":102\r\n");
+  EXPECT_EQ(value("k"), "102");
+  EXPECT_EQ(value("0"), "2");
+}
+
+TEST_F(ScriptWorkingOnManyKeys, AFailedTableGuardIsNotTriedAgainForLong) {
+  write_unrelated_key();
+  EXPECT_EQ(run_group(), 2U);
+  for (uint32_t i = 1; i < TableGuards::kCommitsAfterFailure; ++i) ASSERT_EQ(run_group(), 1U);
+  EXPECT_EQ(run_group(), 2U);
+  EXPECT_EQ(value("k"), std::to_string(TableGuards::kCommitsAfterFailure + 1));
+}
+
+TEST_F(ScriptWorkingOnManyKeys, ATableThatOthersHaveWrittenGetsKeyGuards) {
+  EXPECT_EQ(run_group(), 1U);
+  (void)fake_node().cluster().commit(Batch().add("0", "unrelated", 1));
+  write_unrelated_key();
+  EXPECT_EQ(run_group(), 1U);
+}
+
+TEST_F(ScriptWorkingOnManyKeys, AGroupWithoutTimeForTwoCommitsGetsKeyGuards) {
+  write_unrelated_key();
+  add({"EVAL", kAdd, "1", "late"}, std::chrono::seconds(10));
+  for (const Instant until = jobs_[0].deadline - std::chrono::milliseconds(50);
+       clock_.now() < until;) {
+  }
+  EXPECT_EQ(run_group(), 1U);
+  EXPECT_EQ(value("late"), "1");
+}
+
 // It conflicts with every write: that is not to have the others run again.
 TEST_F(ScriptWorking, WhoLooksAtAWholeTableGoesAlone) {
   add_script(kAdd);
