@@ -189,7 +189,7 @@ value::Now Machine::now_of(const RecordHeader& header) const {
 
 [[gnu::noinline]] void Machine::apply_portions(const value::Now& now, NodeId origin,
                                                value::Reply& reply, ChangeSink* changes) {
-  if (staging_.has_independent_portions()) {
+  if (!staging_.needs_second_run()) {
     const Revision before = revision_;
     staging_.apply_portions(revision_, changes);
     if (revision_ != before) reply.revision = revision_;

@@ -1,6 +1,7 @@
 #include "machine/read_ahead.h"
 
 #include <algorithm>
+#include <bit>
 
 #include "base/check.h"
 #include "value/collection_prefetch.h"
@@ -10,6 +11,8 @@
 
 namespace ram::machine {
 namespace {
+
+constexpr size_t kRecordBytesAhead = 1024;
 
 View view_of(const store::Entry* entry) {
   if (entry == nullptr) return {};
@@ -23,7 +26,7 @@ View view_of(const store::Entry* entry) {
 void ReadAhead::start(const RecordReader& record) {
   record_ = record;
   undecoded_ = taken_ = prefetched_ = decoded_ = collections_prefetched_ = 0;
-  conditions_left_ = operations_left_ = 0;
+  conditions_left_ = operations_left_ = overflowing_ = 0;
   stops_at_portions_ = false;
   fill();
 }
@@ -39,7 +42,7 @@ void ReadAhead::start_portions(std::string_view transaction) {
   reader.skip_conditions();
   head_ = {.bytes = transaction, .operations = reader.operations()};
   undecoded_ = operations_left_ = reader.operations();
-  conditions_left_ = 0;
+  conditions_left_ = overflowing_ = 0;
   stops_at_portions_ = true;
   portion_at_.reset();
   fill();
@@ -63,6 +66,9 @@ bool ReadAhead::next_portion() {
       std::string_view bytes;
       if (!record_ || !record_->next(bytes)) break;
       part.head.bytes = bytes;
+      // The record has left the cache since it entered the log.
+      __builtin_prefetch(bytes.data() + kRecordBytesAhead);
+      __builtin_prefetch(bytes.data() + kRecordBytesAhead + store::Blocks::kLineBytes);
       const value::TransactionReader& reader = reader_.emplace(bytes);
       part.head.conditions = reader.conditions();
       part.head.operations = reader.operations();
@@ -75,9 +81,15 @@ bool ReadAhead::next_portion() {
 
 // A table that was dropped meanwhile is not freed before the store publishes.
 void ReadAhead::prefetch_entries(size_t end) {
+  for (; overflowing_ != 0; overflowing_ &= overflowing_ - 1) {
+    const Part& part = at(static_cast<size_t>(std::countr_zero(overflowing_)));
+    if (part.table != nullptr) tables_.store().prefetch_entry(*part.table, part.key_hash, 2);
+  }
   for (; prefetched_ < end; ++prefetched_) {
     const Part& part = at(prefetched_);
-    if (part.table != nullptr) tables_.store().prefetch_entry(*part.table, {{}, part.key_hash});
+    if (part.table != nullptr && !tables_.store().prefetch_entry(*part.table, part.key_hash, 1)) {
+      overflowing_ |= 1U << (prefetched_ % kParts);
+    }
   }
 }
 

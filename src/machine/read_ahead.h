@@ -1,10 +1,10 @@
 // The conditions and operations (the *parts*) of a record, each decoded and hashed once, some time
 // before it is applied.
 //
-// A lookup waits for memory twice: for the bucket, and for the entry. So a part's bucket is
-// prefetched when the part is decoded, and its entry when half of the parts before it are done.
-// Both arrive while other parts are applied. The blocks of collections are prefetched for all
-// decoded parts at once, between two transactions, because a transaction frees blocks.
+// A lookup waits for memory up to three times: for the bucket, for its overflow line, and for the
+// entry. Parts are decoded four at a time, and each group takes one of these steps while another is
+// applied. The blocks of collections are prefetched for all decoded parts at once, between two
+// transactions, because a transaction frees blocks.
 //
 //   parts.start(record);
 //   parts.next_transaction();   // for each transaction of the record
@@ -88,7 +88,7 @@ class ReadAhead {
  private:
   static constexpr size_t kParts = 16;
   static constexpr size_t kDecodedAtOnce = 4;
-  static constexpr size_t kEntriesAhead = kParts / 2;
+  static constexpr size_t kEntriesAhead = kParts - 1 - kDecodedAtOnce;
 
   struct Head {
     std::string_view bytes;
@@ -127,6 +127,7 @@ class ReadAhead {
   size_t taken_ = 0;
   size_t prefetched_ = 0;  // their entries
   size_t decoded_ = 0;
+  uint32_t overflowing_ = 0;  // a bit for each slot of the ring whose entry needs another step
   size_t collections_prefetched_ = 0;
 
   Head head_;

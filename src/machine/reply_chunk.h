@@ -4,7 +4,8 @@
 // keeps the next one alive: who holds one has all that follow. So a state is frozen without a look
 // at the replies, and a session lets go of any number of them at once.
 //
-// What nobody holds waits in the limbo, and is freed a chunk at a time.
+// What nobody holds waits in the limbo, and is freed a chunk at a time. A few chunks are kept for
+// reuse, together with the memory of their short answers.
 //
 // Loop thread only.
 #pragma once
@@ -36,7 +37,7 @@ struct ReplyChunk {
 
   ReplyLimbo& limbo;
   size_t holders = 0;
-  const Sequence first;
+  Sequence first;
   size_t size = 0;
   size_t bytes = 0;  // of answers
   std::array<value::Reply, kReplies> replies;
@@ -50,6 +51,8 @@ class ReplyLimbo {
   ReplyLimbo(const ReplyLimbo&) = delete;
   ~ReplyLimbo();
 
+  // An empty chunk, whose first reply will be `first`.
+  boost::intrusive_ptr<ReplyChunk> make_chunk(Sequence first);
   void add(std::unique_ptr<ReplyChunk> chunk) { chunks_.push_back(std::move(chunk)); }
   size_t size() const { return chunks_.size(); }
   // Answers in all chunks that are not freed yet.
@@ -60,6 +63,7 @@ class ReplyLimbo {
 
  private:
   std::vector<std::unique_ptr<ReplyChunk>> chunks_;
+  std::vector<std::unique_ptr<ReplyChunk>> spare_;  // empty
   size_t answer_bytes_ = 0;
 };
 

@@ -19,7 +19,7 @@ constexpr size_t kGivenBackPerChunk = 2;
 
 [[gnu::noinline]] void Session::begin_chunk() {
   limbo_.give_back(kGivenBackPerChunk);
-  boost::intrusive_ptr<ReplyChunk> chunk(new ReplyChunk(limbo_, last_.next()));
+  boost::intrusive_ptr<ReplyChunk> chunk = limbo_.make_chunk(last_.next());
   ReplyChunk* const at = chunk.get();
   (places_.empty() ? first_ : places_.back().chunk->next) = std::move(chunk);
   places_.push_back({at->first, added_bytes_, at});

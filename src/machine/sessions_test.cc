@@ -205,6 +205,21 @@ TEST(Sessions, WhatWasDroppedIsFreedAsOthersCome) {
   EXPECT_FALSE(sessions.give_back(1)) << "nothing is left";
 }
 
+TEST(Sessions, AReusedChunkHasEmptyRepliesAndKeepsNoLongAnswer) {
+  ReplyLimbo limbo;
+  Session session(limbo);
+  for (size_t i = 0; i < 20 * ReplyChunk::kReplies; ++i) {
+    value::Reply& reply = session.next_reply();
+    ASSERT_EQ(reply, value::Reply()) << i;
+    ASSERT_LT(reply.answer_bytes.capacity(), 500U) << i;
+    reply = reply_of(i + 1, std::string(i % 3 == 0 ? 500 : 20, 'x'));
+    reply.answers = 1;
+    session.add();
+    session.acknowledge(session.last());
+    session.check_invariants();
+  }
+}
+
 TEST(Sessions, AClosedSessionBeginsAnew) {
   Sessions sessions;
   sessions.open(NodeId(1)).add(reply_of(1));

@@ -1,4 +1,4 @@
-// Staging has short paths for a transaction of one operation, and for independent portions. They
+// Staging has short paths for a transaction of one operation, and for portions. They
 // must do exactly what the general path does. A node that reports keyspace events takes neither,
 // unless nothing changes, so it serves as the reference.
 #include <cstdint>
@@ -65,16 +65,18 @@ class RecordingNode : public ReplySink, public ChangeSink {
   uint32_t portion_ = 0;
 };
 
-void add_operation(Generator& generator, Transaction& transaction) {
+// `on_strings`: a basic operation, on one of few keys.
+void add_operation(Generator& generator, Transaction& transaction, bool on_strings,
+                   uint64_t revision) {
   // "o" is ordered. "e" has one key, and so comes and goes.
   const std::string table(1, std::string_view("ttttoooe")[generator.below(8)]);
   const auto& released = kLevelTwoOperations[generator.below(std::size(kLevelTwoOperations))];
-  const char family = released.family == '?' ? 'h' : released.family;
+  const char family = on_strings ? 'b' : released.family == '?' ? 'h' : released.family;
   const std::string key = table == "e" ? "k" : family + std::to_string(generator.below(4));
-  if (generator.below(3) > 0) {
+  if (generator.below(3) > 0 && !on_strings) {
     const auto flags = static_cast<uint32_t>(generator.below(64) & (released.flags | 1U));
     const auto kind = static_cast<OperationKind>(released.number);
-    if (!value::names_key(kind)) return add_operation(generator, transaction);
+    if (!value::names_key(kind)) return add_operation(generator, transaction, on_strings, revision);
     const uint64_t repeats = 1 + generator.below(generator.below(8) == 0 ? 300 : 3);
     return generator.append(transaction, released, {.flags = flags, .table = table, .key = key},
                             repeats);
@@ -88,22 +90,25 @@ void add_operation(Generator& generator, Transaction& transaction) {
   if (value::names_table(operation.kind)) operation.table = table;
   operation.until.ms = generator.within({0, 20});
   operation.owner = generator.below(3);
+  operation.revision = Revision(generator.below(2) * (revision + generator.below(3)));
   transaction.operation(operation);
 }
 
-Transaction random_transaction(Generator& generator) {
+// `revision`: that of the state.
+Transaction random_transaction(Generator& generator, uint64_t revision) {
+  const bool on_strings = generator.below(2) == 0;
   Transaction transaction;
   if (generator.below(8) == 0) transaction.if_absent("h0");
   if (generator.below(2) == 0) {
     if (generator.below(4) == 0) transaction.step(static_cast<Step>(generator.below(4)));
-    add_operation(generator, transaction);
+    add_operation(generator, transaction, on_strings, revision);
     return transaction;
   }
   for (uint64_t portions = 2 + generator.below(3); portions > 0; --portions) {
-    add_operation(generator, transaction.step(Step::kPortion));
+    add_operation(generator, transaction.step(Step::kPortion), on_strings, revision);
     for (uint64_t more = generator.below(3); more > 0; --more) {
       if (generator.below(4) > 0) transaction.step(Step::kAlone);
-      add_operation(generator, transaction);
+      add_operation(generator, transaction, on_strings, revision);
     }
   }
   return transaction;
@@ -122,7 +127,10 @@ TEST(MachineShortPaths, GiveTheRepliesChangesAndStateOfTheGeneralPath) {
       transactions.push_back(
           Transaction().operation({.kind = value::kCreateOrdered, .table = "o"}).bytes());
     }
-    for (int i = 0; i < 6; ++i) transactions.push_back(random_transaction(generator).bytes());
+    for (int i = 0; i < 6; ++i) {
+      transactions.push_back(
+          random_transaction(generator, tested.machine.revision().value).bytes());
+    }
     const std::string record =
         testing::record_of(kOrigin, last + 1, last, transactions, generator.wall, elapsed);
     last += transactions.size();

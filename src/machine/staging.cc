@@ -62,6 +62,12 @@ void Staging::load(Item& item, const store::Entry* entry) {
   if (!item_of_name_.empty() || !use_of_name_.empty()) reset_indexes();
   items_.clear();
   uses_.clear();
+  if (visits_.size() > kItemsKept) {
+    visits_ = decltype(visits_)();
+    superseded_ = decltype(superseded_)();
+  }
+  visits_.clear();
+  superseded_.clear();
   if (deeds_.size() > kItemsKept) deeds_ = decltype(deeds_)();
   deeds_.clear();
   called_ = {};
@@ -188,6 +194,7 @@ value::Outcome Staging::operate(value::Operation& operation, value::AnswerWriter
   operation.revision = meant_by(operation.revision);
   const value::OperationRow& row = value::row_of(operation.kind);
   if (row.run == nullptr) return operate_without_key(operation, answers);
+  needs_second_run_ |= operation.kind == value::OperationKind::kOwn;
   value::Cell& cell = item_of(operation).cell;
   if (step_at_ == 0) work_.forget_saved();
   if (notes_deeds_) return operate_and_note(row, cell, operation, answers);
@@ -298,9 +305,9 @@ value::Outcome Staging::survey() {
     }
   }
   if (has_portions()) {
-    needs_second_run_ |= new_tables > 0 || has_owner || !deeds_.empty();
     // There has to be room for what only one of them leaves, too.
     new_tables = static_cast<size_t>(std::ranges::count(uses_, nullptr, &TableUse::table));
+    needs_second_run_ |= new_tables > 0 || !deeds_.empty();
     has_owner = true;
   }
   if (has_owner && tables_.find(value::owned_table(origin_)) == nullptr) ++new_tables;
@@ -381,12 +388,14 @@ void Staging::write(Tables::Table& table, std::string_view name, const Item& ite
   }
 }
 
-// The items of a portion are adjacent, because no other portion names their keys.
 [[gnu::noinline]] void Staging::apply_portions(Revision& revision, ChangeSink* sink) {
   changes_ = false;
   std::optional<uint32_t> portion;
-  for (const Item& item : items_) {
-    if (is_void(item) || !is_changed(item)) continue;
+  for (const Visit& visit : visits_) {
+    Item& item = (visit.is_superseded ? superseded_ : items_)[visit.number];
+    if (item.is_stale || item.cell.touches() == item.touches_before) continue;
+    if (item.is_revisited) item.base = tables_.find(*uses_[item.use].table, item.key);
+    if (!is_changed(item)) continue;
     if (portion != item.portion) {
       tables_.commit_orders(revision);
       portion = item.portion;
@@ -492,6 +501,23 @@ uint32_t Staging::use_of(std::string_view table) {
   }
 }
 
+// A second run would give the cell the revision of the earlier portion, and this run does not. And
+// only a plain string can be copied for that portion: all else is edited in place.
+[[gnu::noinline]] void Staging::revisit(Item& item, const value::Operation& operation) {
+  needs_second_run_ |= item.cell.is_tree() || item.cell.is_collection() ||
+                       value::is_of_family(operation.kind) ||
+                       value::row_of(operation.kind).operands[1] == value::Operand::kRevision;
+  if (needs_second_run_ || item.portion == portion_) return;
+  const Visit live =
+      std::exchange(visits_[item.visit], {static_cast<uint32_t>(superseded_.size()), true});
+  superseded_.push_back(item);
+  item.portion = portion_;
+  item.is_revisited = true;
+  item.touches_before = item.cell.touches();
+  item.visit = static_cast<uint32_t>(visits_.size());
+  visits_.push_back(live);
+}
+
 Staging::Item& Staging::item_of(const value::Operation& operation) {
   const uint32_t use = use_of(operation.table);
   const uint64_t hash = parts_->key_hash();
@@ -500,9 +526,12 @@ Staging::Item& Staging::item_of(const value::Operation& operation) {
   if (is_new) {
     item = &items_.emplace_back(use, operation.key, hash);
     item->portion = portion_;
+    item->visit = static_cast<uint32_t>(visits_.size());
+    visits_.push_back({static_cast<uint32_t>(items_.size() - 1)});
     if (items_.size() > kFew) index_last_item();
+  } else if (item->portion != portion_ || item->is_revisited) {
+    revisit(*item, operation);
   }
-  needs_second_run_ |= item->portion != portion_;
   if (step_at_ != 0) save(*item, is_new);
   const uint32_t cleared = cleared_at(use);
   if (is_new || item->is_stale || item->at < cleared) {

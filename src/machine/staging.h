@@ -61,9 +61,9 @@ class Staging {
   const std::vector<value::KeyEffect>& deeds() const { return deeds_; }
   // Then it has only been found out that it takes effect: each portion is to be run and applied.
   bool has_portions() const { return portion_at_ > 1; }
-  // Unless no portion depends on another. Then a second run would compute the same cells.
-  bool has_independent_portions() const { return !needs_second_run_; }
-  // Writes those cells. Each portion that changes something advances `revision`.
+  // Unless this is false: run() has kept what each portion leaves, which a second run would repeat.
+  bool needs_second_run() const { return needs_second_run_; }
+  // Writes that. Each portion that changes something advances `revision`.
   void apply_portions(Revision& revision, ChangeSink* sink);
   // True if apply() has anything to do.
   bool changes() const { return changes_; }
@@ -104,8 +104,11 @@ class Staging {
     uint32_t use;
     uint32_t at = 0;         // the operation that last looked here: what a later clear makes void
     uint32_t saved_for = 0;  // the last step that looked here, if it can be undone
-    uint32_t portion = 0;    // the first that looked here
+    uint32_t portion = 0;    // the last that looked here
     bool is_stale = false;   // only a step that was undone looked here
+    bool is_revisited = false;    // an earlier portion looked here, too
+    uint32_t touches_before = 0;  // of the cell, when this portion first looked
+    uint32_t visit = 0;           // in visits_
     store::Key key;
     const store::Entry* base = nullptr;  // what it held before, and the clear if there was one
     value::Cell cell;
@@ -139,6 +142,11 @@ class Staging {
     Declared declared;
   };
 
+  // What one portion leaves of one key.
+  struct Visit {
+    uint32_t number;  // in items_, or in superseded_
+    bool is_superseded = false;
+  };
   // The key of a transaction that has one operation.
   struct Single {
     Tables::Table* table = nullptr;  // null: the transaction is in items_
@@ -190,6 +198,7 @@ class Staging {
   Item& item_of(const value::Operation& operation);
   Item* find_item(uint32_t use, std::string_view key, uint64_t hash);
   void index_last_item();
+  void revisit(Item& item, const value::Operation& operation);
   uint32_t cleared_at(uint32_t use) const;
   bool is_void(const Item& item) const { return item.is_stale || item.at < cleared_at(item.use); }
 
@@ -202,6 +211,8 @@ class Staging {
   bool needs_reset_ = false;  // the last transaction was not single
   std::vector<TableUse> uses_;
   std::vector<Item> items_;
+  std::vector<Visit> visits_;     // in the order in which they began
+  std::vector<Item> superseded_;  // as they were when a later portion came
   value::Work work_;
   // Filled once there are more than a few, which are quicker to look through.
   boost::unordered_flat_map<std::string_view, uint32_t, NameHash> use_of_name_;

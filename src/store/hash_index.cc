@@ -49,11 +49,18 @@ uint32_t HashIndex::own_matches(const Bucket& bucket, uint64_t tag) {
   return entry->is_tombstone() ? nullptr : entry;
 }
 
-[[gnu::flatten]] void HashIndex::prefetch_newest(uint64_t hash) const {
-  const Bucket& line = *bucket(number_of(hash, state_.load(std::memory_order_relaxed)));
-  const uint32_t hits = own_matches(line, tag_of(hash));
-  if (hits == 0) return __builtin_prefetch(next_of(&line));
-  Entry::prefetch(entry_of(own(line.slot[static_cast<size_t>(std::countr_zero(hits))])));
+[[gnu::flatten]] bool HashIndex::prefetch_newest(uint64_t hash, size_t lines) const {
+  const Bucket* line = bucket(number_of(hash, state_.load(std::memory_order_relaxed)));
+  for (; lines > 0; --lines) {
+    if (const uint32_t hits = own_matches(*line, tag_of(hash)); hits != 0) {
+      Entry::prefetch(entry_of(own(line->slot[static_cast<size_t>(std::countr_zero(hits))])));
+      return true;
+    }
+    line = next_of(line);
+    if (line == nullptr) return true;
+  }
+  __builtin_prefetch(line);
+  return false;
 }
 
 HashIndex::Written HashIndex::put(uint64_t hash, const Entry::Parts& parts) {

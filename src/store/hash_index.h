@@ -66,8 +66,9 @@ class HashIndex {
 
   // The newest version of `key`, published or not; or null.
   const Entry* find_newest(const Key& key) const;
-  // As prefetch_entries(), with fewer instructions.
-  void prefetch_newest(uint64_t hash) const;
+  // Prefetches the entry, if it is in one of the first `lines` of its bucket, which this waits for.
+  // False: it has prefetched the next line instead.
+  bool prefetch_newest(uint64_t hash, size_t lines) const;
 
   struct Written {
     Entry* entry;

@@ -70,8 +70,9 @@ class Store {
     return table.root().index.find_newest(key);
   }
   void prefetch(const Table& table, Key key) const { table.root().index.prefetch(key.hash); }
-  void prefetch_entry(const Table& table, Key key) const {
-    table.root().index.prefetch_newest(key.hash);
+  // As HashIndex::prefetch_newest().
+  bool prefetch_entry(const Table& table, uint64_t hash, size_t lines) const {
+    return table.root().index.prefetch_newest(hash, lines);
   }
 
   // Hands out the newest versions in the rest of one bucket, as HashIndex::walk() does.
