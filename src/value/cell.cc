@@ -30,13 +30,13 @@ void Cell::append(std::string_view suffix, Work& work) {
   touch();
 }
 
-void Cell::change(Kind kind, std::string& text, Work& work) {
+void Cell::change(Kind kind, std::string& text, size_t size, Work& work) {
   if (has_text() && text_ != &text) work.supersede(*text_);
   touch();
   form_ = Form::kText;
   kind_ = kind;
   text_ = &text;
-  size_ = text.size();
+  size_ = size;
 }
 
 void Cell::change(Kind kind, tree::Draft& draft, Work& work) {

@@ -8,7 +8,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <deque>
 #include <memory>
 #include <optional>
 #include <string>
@@ -118,9 +117,10 @@ class Cell {
   void change(int64_t number);
   // Requires: it is no collection, and no paged string.
   void append(std::string_view suffix, Work& work);
-  // To the inline collection in `text`, one of `work`, or to the tree of `draft`. Again after each
-  // edit of these.
-  void change(Kind kind, std::string& text, Work& work);
+  // To the value in `text`, one of `work`, or in its first `size` bytes; or to the tree of `draft`.
+  // Again after each edit of these.
+  void change(Kind kind, std::string& text, Work& work) { change(kind, text, text.size(), work); }
+  void change(Kind kind, std::string& text, size_t size, Work& work);
   void change(Kind kind, tree::Draft& draft, Work& work);
   // To the value and the end of `other`, which is not used afterwards.
   void take_over(const Cell& other);
@@ -240,6 +240,8 @@ class Work {
 
   // An empty one, which lives until reset().
   std::string& new_text();
+  // The same, but it has any size and content: that saves filling it before it is overwritten.
+  std::string& used_text();
   void reset(const Now& now = {}) {
     now_ = now;
     bytes_ = 0;
@@ -259,7 +261,7 @@ class Work {
 
   Hand& hand();
   // Replaces the keyspace event of the row, for this operation. `event` is a literal.
-  void name_event(std::string_view event);
+  void name_event(std::string_view event) { event_ = event; }
 
   bool on_attempt() const { return allocator_ == nullptr; }
   // On an attempt, `edit` goes into the log in the place of this operation. It must have the same
@@ -281,7 +283,7 @@ class Work {
   // Runs an operation of a family.
   Outcome run(Cell& cell, const Operation& operation, AnswerWriter& answers);
   // Of the operation that was run last. Empty or null: it has not called that function.
-  std::string_view named_event() const;
+  std::string_view named_event() const { return event_; }
   const Operation* sent_instead() const;
 
   // Sets the point to which undo() returns the collections. Both empty the hand.
@@ -300,6 +302,7 @@ class Work {
   // Discards the drafts that were not committed. Cells of trees are invalid from then on.
   void finish() {
     if (is_in_use_) finish_collections();
+    parts_ = 0;
   }
   bool has_edited_trees() const;
   // Whether there is anything in the hand; and a number that grows with each put().
@@ -325,10 +328,12 @@ class Work {
 
   Now now_;
   size_t bytes_ = 0;
-  std::deque<std::string> texts_;  // the first texts_used_; the rest keep their space
+  uint64_t parts_ = 0;
+  std::string_view event_;                           // of the operation at hand
+  std::vector<std::unique_ptr<std::string>> texts_;  // the first texts_used_; the rest keep space
   size_t texts_used_ = 0;
   tree::Allocator* const allocator_;
-  std::unique_ptr<Collections> collections_;  // made on first use, so that strings pay nothing
+  std::unique_ptr<Collections> collections_;  // made on first use: most edits need none
   bool is_in_use_ = false;                    // since the last finish()
 };
 

@@ -18,6 +18,18 @@ void prefetch_inline(std::string_view bytes) {
   }
 }
 
+[[gnu::noinline]] void add_tree_write(tree::Prefetch& trees, const View& view,
+                                      const Operation& operation) {
+  tree::Target target{.at_back = (operation.flags & kListAtTail) != 0};
+  ArgumentReader arguments(operation);
+  if (operation.kind == kSortedSetAdd) target.score = arguments.next_score();
+  if (operation.kind == kSortedSetIncrement) (void)arguments.next_score();
+  if (arguments.more()) target.key = arguments.next();
+  const tree::Version tree = Views::tree_of(view);
+  __builtin_prefetch(tree.owner);  // the commit counts a holder there
+  trees.add(tree, target);
+}
+
 }  // namespace
 
 void CollectionPrefetch::add_read(const View& view, std::optional<std::string_view> key) {
@@ -29,14 +41,7 @@ void CollectionPrefetch::add_read(const View& view, std::optional<std::string_vi
 void CollectionPrefetch::add_write(const View& view, const Operation& operation) {
   if (view.kind() == Kind::kString) return;
   if (!Views::is_tree(view)) return prefetch_inline(Views::inline_bytes(view));
-  tree::Target target{.at_back = (operation.flags & kListAtTail) != 0};
-  ArgumentReader arguments(operation);
-  if (operation.kind == kSortedSetAdd) target.score = arguments.next_score();
-  if (operation.kind == kSortedSetIncrement) (void)arguments.next_score();
-  if (arguments.more()) target.key = arguments.next();
-  const tree::Version tree = Views::tree_of(view);
-  __builtin_prefetch(tree.owner);  // the commit counts a holder there
-  trees_.add(tree, target);
+  add_tree_write(trees_, view, operation);
 }
 
 }  // namespace ram::value

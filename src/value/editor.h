@@ -23,6 +23,7 @@
 #include "ram/view.h"
 #include "value/answer.h"
 #include "value/cell.h"
+#include "value/inline_collection.h"
 #include "value/operation.h"
 
 namespace ram::value {
@@ -39,13 +40,17 @@ class Editor {
   Editor(Cell& cell, Work& work, Kind kind) : cell_(cell), work_(work), kind_(kind) {}
   Editor(const Editor&) = delete;
   Editor& operator=(const Editor&) = delete;
-  ~Editor();
+  ~Editor() {
+    if (cell_.exists() && size() == 0) cell_.erase();
+  }
 
   Work& work() { return work_; }
   // The view and its elements are valid until the next edit. So copy an element before you give it
   // to an edit of the same collection.
   View view() const;
-  uint64_t size() const;
+  [[gnu::always_inline]] uint64_t size() const {
+    return cell_.is_tree() ? tree_size() : inline_count(stored());
+  }
 
   // ---- every kind but lists ----
 
@@ -67,23 +72,31 @@ class Editor {
   // Erases `count` elements from the rank `first` on. O(log n). Requires: they exist.
   void erase_range(uint64_t first, uint64_t count);
   // The key counts as written, though no element has changed. Does nothing if it is absent.
-  void touch();
+  void touch() {
+    if (cell_.exists()) cell_.touch();
+  }
 
  private:
-  // The bytes of an inline collection.
-  std::string_view stored() const { return cell_.value(); }
-  // Whether the collection is inline, and stays so if `added` replaces `erased_bytes` of it.
-  bool stays_inline(size_t erased_bytes, const Element& added) const;
-  // Replaces `erased` inline elements, at the offsets [begin, end), with `added` if it is not null.
-  void splice(size_t begin, size_t end, uint64_t erased, const Element* added);
-  Put put_inline(const Element& element);
+  // The bytes of an inline collection, or of an empty one if the key is absent.
+  [[gnu::always_inline]] std::string_view stored() const {
+    return cell_.exists() ? cell_.value() : std::string_view("\0\0", kInlineHeadBytes);
+  }
+  // These two are given kind_, so that a caller that knows it gets shorter code.
+  //
+  // Replaces the `erased` elements in `range` of `old`, which is stored(), with `added` if that is
+  // not null. Returns the new bytes.
+  std::string_view splice(Kind kind, std::string_view old, InlineRange range, uint64_t erased,
+                          const Element* added);
+  Put put_inline(Kind kind, const Element& element);
+  uint64_t tree_size() const;
+  Put put_in_tree(const Element& element);
   // For an edit: converts an inline collection, and counts the key as written.
   tree::Draft& draft();
 
   Cell& cell_;
   Work& work_;
   const Kind kind_;
-  std::string* text_ = nullptr;  // the cell's bytes, once this editor has made its own copy
+  std::string* text_ = nullptr;  // begins with the cell's bytes, once this editor has copied them
 };
 
 // The `run` function of a row, for an operation on a collection of one kind.

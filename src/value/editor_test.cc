@@ -9,6 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "base/random.h"
+#include "value/arguments.h"
 #include "value/inline_collection.h"
 #include "value/testing/testing.h"
 #include "value/views.h"
@@ -143,6 +144,37 @@ TEST(InlineCollection, HasTheDocumentedBytes) {
             "026d");
 }
 
+TEST(InlineCollection, TellsApartKeysOfEveryLengthThatDifferInOneByte) {
+  for (size_t length = 1; length <= 130; ++length) {
+    Work work;
+    Cell cell;
+    Editor hash(cell, work, Kind::kHash);
+    const std::string key(length, 'k');
+    const std::string value(length, 'v');
+    hash.put({.key = key, .value = value});
+    for (size_t at = 0; at < length; ++at) {
+      EXPECT_FALSE(hash.view().find(std::string(key).replace(at, 1, "x"))) << length << " " << at;
+    }
+    EXPECT_EQ(hash.view().find(key).value_or(Element()).value, value);
+    EXPECT_TRUE(is_valid_inline(cell.type(), cell.value()));
+  }
+}
+
+TEST(Arguments, AreReadAsWrittenWhateverTheirLengths) {
+  for (size_t length = 0; length <= 260; ++length) {
+    std::string word;
+    while (word.size() < length) word.push_back(static_cast<char>(word.size()));
+    ArgumentWriter writer;
+    writer.add(word).add("").add_score(0.5).add(word);
+    ArgumentReader in(writer.in({}));
+    EXPECT_EQ(in.next(), word);
+    EXPECT_EQ(in.next(), "");
+    EXPECT_EQ(in.next_score(), 0.5);
+    EXPECT_EQ(in.next(), word);
+    EXPECT_FALSE(in.more());
+  }
+}
+
 TEST(InlineCollection, BecomesATreeBeyondItsLimitAndStaysOne) {
   Work work;
   Cell cell;
@@ -168,6 +200,10 @@ TEST(InlineCollection, RefusesWhatNoOperationLeaves) {
   EXPECT_FALSE(is_valid(Kind::kList, "0200 0261")) << "a wrong count";
   EXPECT_FALSE(is_valid(Kind::kList, "0100 0361")) << "the reserved bit";
   EXPECT_FALSE(is_valid(Kind::kHash, "0100 0261")) << "no value";
+  EXPECT_FALSE(is_valid(Kind::kList, "0100 0461")) << "a string beyond the end";
+  EXPECT_FALSE(is_valid(Kind::kList, "0100 820061")) << "a length that is not canonical";
+  EXPECT_FALSE(is_valid(Kind::kList, "0100 82")) << "half a length";
+  EXPECT_FALSE(is_valid(Kind::kSortedSet, "0100 00000000")) << "half a score";
   EXPECT_FALSE(is_valid(Kind::kStream, "0200 026200 026100")) << "out of order";
   EXPECT_FALSE(is_valid(Kind::kSortedSet, "0100 000000000000f87f 0261")) << "NaN";
   EXPECT_FALSE(is_valid_inline(kKinds, "")) << "no kind";

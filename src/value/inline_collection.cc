@@ -1,18 +1,18 @@
 #include "value/inline_collection.h"
 
 #include <algorithm>
-#include <bit>
 #include <cmath>
 #include <cstring>
 #include <vector>
 
+#include "base/copy_bytes.h"
 #include "value/kind.h"
 
 namespace ram::value {
 namespace {
 
 constexpr size_t varint_size(uint64_t number) {
-  return (static_cast<size_t>(std::bit_width(number | 1U)) + 6) / 7;
+  return number < 0x80 ? 1 : 2;
 }
 
 std::string_view first_string(Kind kind, const Element& element) {
@@ -21,14 +21,34 @@ std::string_view first_string(Kind kind, const Element& element) {
 
 // A varint of `head`, and `text`.
 char* write_string(char* to, uint64_t head, std::string_view text) {
-  for (; head >= 0x80; head >>= 7U) *to++ = static_cast<char>(head | 0x80U);
+  if (head >= 0x80) {
+    *to++ = static_cast<char>(head | 0x80U);
+    head >>= 7U;
+  }
   *to++ = static_cast<char>(head);
-  return to + text.copy(to, text.size());
+  return copy_bytes(to, text);
 }
 
 // The keys of one collection often have the same length and beginning, and seldom the same end.
-bool is_same_key(std::string_view a, std::string_view b) {
-  return a.size() == b.size() && (a.empty() || (a.back() == b.back() && a == b));
+[[gnu::always_inline]] inline bool has_same_end(std::string_view a, std::string_view b) {
+  constexpr size_t kEndBytes = 8;
+  const size_t size = b.size();
+  if (a.size() != size) return false;
+  if (size < kEndBytes) return size == 0 || a[size - 1] == b.back();
+  return std::memcmp(a.data() + size - kEndBytes, b.data() + size - kEndBytes, kEndBytes) == 0;
+}
+
+// For one kind, so that its loop does not ask for the kind.
+template <Kind kKind>
+[[gnu::noinline]] InlineRange find_inline_in(std::string_view bytes, std::string_view key) {
+  for (InlineReader reader(kKind, bytes); reader.more();) {
+    const size_t begin = reader.offset();
+    const std::string_view found = reader.next().key;
+    if (has_same_end(found, key) && found == key) [[unlikely]] {
+      return {begin, reader.offset()};
+    }
+  }
+  return {};
 }
 
 }  // namespace
@@ -53,13 +73,10 @@ void write_inline(char* to, Kind kind, const Element& element) {
   if (has_key_and_value(kind)) write_string(to, element.value.size(), element.value);
 }
 
-std::optional<InlineSpot> find_inline(Kind kind, std::string_view bytes, std::string_view key) {
-  for (InlineReader reader(kind, bytes); reader.more();) {
-    const size_t begin = reader.offset();
-    const Element element = reader.next();
-    if (is_same_key(element.key, key)) return InlineSpot{begin, reader.offset(), element};
-  }
-  return std::nullopt;
+InlineRange find_inline(Kind kind, std::string_view bytes, std::string_view key) {
+  if (has_key_and_value(kind)) return find_inline_in<Kind::kHash>(bytes, key);
+  if (kind == Kind::kSortedSet) return find_inline_in<Kind::kSortedSet>(bytes, key);
+  return find_inline_in<Kind::kSet>(bytes, key);
 }
 
 bool is_valid_inline(uint8_t type, std::string_view value) {
@@ -78,7 +95,7 @@ bool is_valid_inline(uint8_t type, std::string_view value) {
     keys.push_back(element.key);
     last = element;
   }
-  if (!reader.ok() || keys.empty() || keys.size() != reader.count()) return false;
+  if (!reader.ok() || keys.empty() || keys.size() != inline_count(value)) return false;
   if (kind == Kind::kList) return true;
   std::ranges::sort(keys);
   return std::ranges::adjacent_find(keys) == keys.end();

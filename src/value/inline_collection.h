@@ -11,13 +11,11 @@
 // Pure functions. The reader is total.
 #pragma once
 
-#include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <optional>
+#include <cstring>
 #include <string_view>
 
-#include "base/codec.h"
 #include "ram/view.h"
 
 namespace ram::value {
@@ -31,51 +29,93 @@ constexpr bool has_key_and_value(Kind kind) {
   return kind == Kind::kHash || kind == Kind::kStream;
 }
 
-// Reads the elements in order. Empty bytes are an empty collection.
+// The number of elements. Empty bytes are an empty collection.
+inline uint16_t inline_count(std::string_view bytes) {
+  uint16_t count = 0;
+  if (bytes.size() >= kInlineHeadBytes) std::memcpy(&count, bytes.data(), sizeof count);
+  return count;
+}
+
+// Reads the elements in order. Everything is inlined, so that a loop keeps the reader in registers.
 class InlineReader {
  public:
-  InlineReader(Kind kind, std::string_view bytes)
-      : kind_(kind),
-        size_(bytes.size()),
-        reader_(bytes),
-        count_(bytes.empty() ? 0 : reader_.u16()) {}
+  [[gnu::always_inline]] InlineReader(Kind kind, std::string_view bytes,
+                                      size_t offset = kInlineHeadBytes)
+      : kind_(kind), bytes_(bytes), offset_(offset) {}
 
-  uint16_t count() const { return count_; }
-  bool more() const { return !reader_.rest().empty(); }
+  bool more() const { return offset_ < bytes_.size(); }
   // Of the next element in the bytes.
-  size_t offset() const { return size_ == 0 ? kInlineHeadBytes : size_ - reader_.rest().size(); }
+  size_t offset() const { return offset_; }
+  // Malformed bytes give empty strings, and end the collection.
   [[gnu::always_inline]] Element next() {
     double score = 0;
-    if (kind_ == Kind::kSortedSet) score = std::bit_cast<double>(reader_.u64());
-    const uint64_t flagged = reader_.varint();
-    if (flagged % 2 != 0) reader_.fail();
-    const std::string_view first = reader_.raw(flagged / 2);
+    if (kind_ == Kind::kSortedSet) {
+      if (offset_ + sizeof score > bytes_.size()) return {.key = fail()};
+      std::memcpy(&score, bytes_.data() + offset_, sizeof score);
+      offset_ += sizeof score;
+    }
+    const std::string_view first = string</*kIsFlagged=*/true>();
     if (kind_ == Kind::kList) return {.value = first};
-    return {first, has_key_and_value(kind_) ? reader_.bytes() : std::string_view(), score};
+    if (!has_key_and_value(kind_)) return {.key = first, .score = score};
+    return {.key = first, .value = string</*kIsFlagged=*/false>()};
   }
-  void skip(uint64_t elements) {
+  [[gnu::always_inline]] void skip(uint64_t elements) {
     for (; elements > 0; --elements) next();
   }
-  bool ok() const { return reader_.ok(); }
+  bool ok() const { return offset_ != kFailed; }
 
  private:
+  static constexpr size_t kFailed = SIZE_MAX / 2;
+
+  std::string_view fail() {
+    offset_ = kFailed;
+    return {};
+  }
+  // No length in an inline collection needs a varint of more than two bytes.
+  template <bool kIsFlagged>
+  [[gnu::always_inline]] std::string_view string() {
+    if (!more()) [[unlikely]] {
+      return fail();
+    }
+    size_t size = static_cast<uint8_t>(bytes_[offset_++]);
+    if ((size & (kIsFlagged ? 0x81U : 0x80U)) != 0) [[unlikely]] {
+      const size_t high = more() ? static_cast<uint8_t>(bytes_[offset_++]) : 0;
+      if ((kIsFlagged && size % 2 != 0) || high == 0 || high >= 0x80) return fail();
+      size = (size & 0x7fU) | high << 7U;
+    }
+    if (kIsFlagged) size /= 2;
+    const char* const first = bytes_.data() + offset_;
+    offset_ += size;
+    if (offset_ > bytes_.size()) [[unlikely]] {
+      return fail();
+    }
+    return {first, size};
+  }
+
   Kind kind_;
-  size_t size_;
-  Reader reader_;
-  uint16_t count_;
+  std::string_view bytes_;
+  size_t offset_;
 };
 
+// Exact up to kInlineCollectionBytesMax.
 size_t inline_size(Kind kind, const Element& element);
-// Writes inline_size() bytes.
+// Writes inline_size() bytes. Requires: those are at most kInlineCollectionBytesMax.
 void write_inline(char* to, Kind kind, const Element& element);
 
-// An element, and the offsets [begin, end) of its bytes.
-struct InlineSpot {
+// The offsets [begin, end) of some elements.
+struct InlineRange {
   size_t begin;
   size_t end;
-  Element element;
+
+  size_t bytes() const { return end - begin; }
 };
-std::optional<InlineSpot> find_inline(Kind kind, std::string_view bytes, std::string_view key);
+// Of the element with `key`. If there is none, the range is empty. Not for lists.
+InlineRange find_inline(Kind kind, std::string_view bytes, std::string_view key);
+// The element that begins at `offset`. Requires: offset >= kInlineHeadBytes.
+[[gnu::always_inline]] inline Element inline_element(Kind kind, std::string_view bytes,
+                                                     size_t offset) {
+  return InlineReader(kind, bytes, offset).next();
+}
 
 // Whether `a` has the lower rank. For kinds that are ordered by score or by key.
 inline bool is_before(const Element& a, const Element& b) {

@@ -33,34 +33,34 @@ Outcome push(Editor& list, const Operation& operation, AnswerWriter& answers) {
 }
 
 Outcome pop(Editor& list, const Operation& operation, AnswerWriter& answers) {
-  const View view = list.view();
-  if (view.size() == 0) {
+  const uint64_t size = list.size();
+  if (size == 0) {
     answers.nothing();
     return Outcome::kApplied;
   }
   const bool at_tail = has(operation, kListAtTail);
-  const uint64_t count = std::min(static_cast<uint64_t>(operation.delta), view.size());
-  const uint64_t end = at_tail ? view.size() - 1 : 0;
+  const uint64_t count = std::min(static_cast<uint64_t>(operation.delta), size);
+  const uint64_t end = at_tail ? size - 1 : 0;
   if (!list.work().examine(count)) return Outcome::kTooLarge;
   if (has(operation, kListPopAnswersOne)) {
-    answers.value(view.at(end).value);
+    answers.value(list.view().at(end).value);
   } else {
     AnswerList popped;
     if (has(operation, kListPopOfMany)) popped.value(operation.key);
     uint64_t left = count;
-    view.for_each(end, at_tail ? Direction::kBackward : Direction::kForward,
-                  [&](const Element& element) {
-                    if (left-- == 0) return false;
-                    popped.value(element.value);
-                    return !popped.is_too_large();
-                  });
+    list.view().for_each(end, at_tail ? Direction::kBackward : Direction::kForward,
+                         [&](const Element& element) {
+                           if (left-- == 0) return false;
+                           popped.value(element.value);
+                           return !popped.is_too_large();
+                         });
     if (popped.is_too_large()) return Outcome::kTooLarge;
     answers.list(popped);
   }
   if (has(operation, kListPopOfMany)) list.work().hand().put(std::string_view());
   if (count == 0) return Outcome::kApplied;
   if (at_tail) list.work().name_event("l rpop");
-  list.erase_range(at_tail ? view.size() - count : 0, count);
+  list.erase_range(at_tail ? size - count : 0, count);
   return Outcome::kApplied;
 }
 

@@ -8,13 +8,13 @@
 #include "base/check.h"
 #include "tree/lookup.h"
 #include "tree/version.h"
-#include "tree/walk.h"
 #include "value/cell.h"
 #include "value/inline_collection.h"
 #include "value/kind.h"
 #include "value/paged_string.h"
 #include "value/string_copies.h"
 #include "value/tree_element.h"
+#include "value/view_walk.h"
 
 namespace ram::value {
 
@@ -137,10 +137,10 @@ void View::append_to(std::string& out, uint64_t offset, uint64_t count) const {
 
 uint64_t View::size() const {
   RAM_CHECK(!exists_ || kind_ != Kind::kString);
-  return is_tree_ ? Views::tree_of(*this).count() : InlineReader(kind_, stored_).count();
+  return is_tree_ ? Views::tree_of(*this).count() : value::inline_count(stored_);
 }
 
-Element View::at(uint64_t rank) const {
+[[gnu::flatten]] Element View::at(uint64_t rank) const {
   RAM_CHECK(rank < size());
   if (is_tree_) return value::element_of(kind_, Views::tree_of(*this).at(rank));
   InlineReader reader(kind_, stored_);
@@ -155,9 +155,9 @@ std::optional<Element> View::find(std::string_view key) const {
     if (!lookup.found()) return std::nullopt;
     return value::element_of(kind_, *lookup.found());
   }
-  const std::optional<value::InlineSpot> found = value::find_inline(kind_, stored_, key);
-  if (!found) return std::nullopt;
-  return found->element;
+  const value::InlineRange found = value::find_inline(kind_, stored_, key);
+  if (found.bytes() == 0) return std::nullopt;
+  return value::inline_element(kind_, stored_, found.begin);
 }
 
 std::optional<uint64_t> View::rank_of(std::string_view key) const {
@@ -197,23 +197,17 @@ uint64_t View::count_below(std::string_view key, bool or_equal) const {
 
 void View::visit(uint64_t first, Direction direction, void* each, Call with) const {
   if (first >= size()) return;
-  const bool is_forward = direction == Direction::kForward;
-  if (is_tree_) {
-    const auto pass_on = [kind = kind_, each, with](const tree::Element& element) {
-      return with(each, value::element_of(kind, element));
-    };
-    if (is_forward) return tree::walk_forward(Views::tree_of(*this), first, pass_on);
-    tree::Cursor cursor = Views::tree_of(*this).cursor_at(first);
-    while (cursor.valid() && pass_on(cursor.element())) cursor.previous();
-    return;
+  if (direction == Direction::kForward) {
+    return value::walk_forward(*this, first, [=](const Element& one) { return with(each, one); });
   }
-  InlineReader reader(kind_, stored_);
-  if (is_forward) {
-    reader.skip(first);
-    while (reader.more() && with(each, reader.next())) {
+  if (is_tree_) {
+    tree::Cursor cursor = Views::tree_of(*this).cursor_at(first);
+    while (cursor.valid() && with(each, value::element_of(kind_, cursor.element()))) {
+      cursor.previous();
     }
     return;
   }
+  InlineReader reader(kind_, stored_);
   std::vector<Element> elements(first + 1);
   for (Element& element : elements) element = reader.next();
   while (!elements.empty() && with(each, elements.back())) elements.pop_back();

@@ -1,7 +1,10 @@
 // Work (cell.h).
 #include <algorithm>
 #include <deque>
+#include <memory>
 #include <optional>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "base/codec.h"
@@ -15,6 +18,14 @@ namespace {
 // What a large transaction needed beyond this is given back.
 constexpr size_t kTextsKept = 4096;
 constexpr size_t kTextBytesKept = 4096;
+
+[[gnu::noinline]] void add_text(std::vector<std::unique_ptr<std::string>>& texts) {
+  texts.push_back(std::make_unique<std::string>());
+}
+
+[[gnu::noinline]] void free_text(std::string& text) {
+  std::string().swap(text);
+}
 
 }  // namespace
 
@@ -43,10 +54,7 @@ struct Work::Collections {
   size_t captures_at_save = 0;
 
   Hand hand;
-  uint64_t parts = 0;
-  // Of the operation at hand.
-  std::string_view event;
-  std::optional<Operation> instead;
+  std::optional<Operation> instead;  // of the operation at hand
 };
 
 Work::Work(tree::Allocator* allocator) : allocator_(allocator) {}
@@ -63,27 +71,30 @@ Work::~Work() = default;
 // ---- texts ----
 
 std::string& Work::new_text() {
+  std::string& text = used_text();
+  text.clear();
+  return text;
+}
+
+std::string& Work::used_text() {
   if (is_in_use_ && !collections_->free_texts.empty()) {
     std::string& text = *collections_->free_texts.back();
     collections_->free_texts.pop_back();
-    text.clear();
     return text;
   }
-  if (texts_used_ == texts_.size()) texts_.emplace_back();
-  return texts_[texts_used_++];
+  if (texts_used_ == texts_.size()) add_text(texts_);
+  return *texts_[texts_used_++];
 }
 
 void Work::reset_texts() {
-  if (texts_.size() > kTextsKept) texts_.clear();
-  for (std::string& text : texts_) {
-    if (texts_used_-- == 0) break;
-    if (text.capacity() > kTextBytesKept) std::string().swap(text);
-    text.clear();
+  const size_t used = std::exchange(texts_used_, 0);
+  if (used > kTextsKept) return texts_.clear();
+  for (size_t i = 0; i < used; ++i) {
+    if (texts_[i]->capacity() > kTextBytesKept) free_text(*texts_[i]);
   }
-  texts_used_ = 0;
 }
 
-void Work::supersede(std::string& text) {
+[[gnu::noinline]] void Work::supersede(std::string& text) {
   collections().superseded.push_back(&text);
 }
 
@@ -109,16 +120,16 @@ bool Work::examine(uint64_t elements, size_t bytes) {
 }
 
 bool Work::spend_parts(uint64_t parts) {
-  uint64_t& spent = collections().parts;
-  spent += std::min<uint64_t>(parts, kTransactionParts + 1);
-  return spent <= kTransactionParts;
+  parts_ += std::min<uint64_t>(parts, kTransactionParts + 1);
+  return parts_ <= kTransactionParts;
 }
 
-Outcome Work::run(Cell& cell, const Operation& operation, AnswerWriter& answers) {
-  Collections& all = collections();
-  all.event = {};
-  all.instead.reset();
-  if ((operation.flags & kEmptiesHand) != 0) all.hand.clear();
+[[gnu::flatten]] Outcome Work::run(Cell& cell, const Operation& operation, AnswerWriter& answers) {
+  event_ = {};
+  if (is_in_use_) {
+    collections_->instead.reset();
+    if ((operation.flags & kEmptiesHand) != 0) collections_->hand.clear();
+  }
   const OperationRow& row = row_of(operation.kind);
   // Moves add too few to use up this margin.
   if (row.effect == Effect::kGrows && cell.is_tree() &&
@@ -141,13 +152,6 @@ bool Work::is_hand_empty() const {
 }
 uint64_t Work::hand_fills() const {
   return collections_ == nullptr ? 0 : collections_->hand.fills();
-}
-
-void Work::name_event(std::string_view event) {
-  collections().event = event;
-}
-std::string_view Work::named_event() const {
-  return is_in_use_ ? collections_->event : std::string_view();
 }
 
 void Work::send_instead(const Operation& edit) {
@@ -218,7 +222,7 @@ void Work::finish_collections() {
   Collections& all = *collections_;
   is_in_use_ = false;
   // What may have become large is given back.
-  if (all.hand.capacity() > kTextBytesKept || all.parts > kTextsKept || on_attempt()) {
+  if (all.hand.capacity() > kTextBytesKept || parts_ > kTextsKept || on_attempt()) {
     return collections_.reset();
   }
   all.drafts.clear();
@@ -230,7 +234,6 @@ void Work::finish_collections() {
   all.captures.clear();
   all.captures_at_save = 0;
   all.hand.clear();
-  all.parts = 0;
 }
 
 }  // namespace ram::value
