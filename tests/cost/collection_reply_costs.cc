@@ -53,6 +53,7 @@ TEST_F(CollectionReplyCosts, OfTheCommonCommands) {
   count("HGETALL, 10 elements", {"HGETALL", "h10"});
   count("HGETALL, 100 elements", {"HGETALL", "h100"});
   count("ZSCORE, large", {"ZSCORE", "z4000", name_of(5)});
+  count("ZRANGE, 10 elements", {"ZRANGE", "z10", "0", "-1"});
   count("ZRANGE WITHSCORES, 10 elements", {"ZRANGE", "z10", "0", "-1", "WITHSCORES"});
   count("ZRANGE WITHSCORES, 100 of many", {"ZRANGE", "z4000", "500", "599", "WITHSCORES"});
   count("HSET", {"HSET", "h10", name_of(5), name_of(5)});

@@ -85,6 +85,14 @@ class Lists(unittest.TestCase):
         self.assertEqual(self.client.call("SORT_RO", "long", "DESC", "LIMIT", 1, 2),
                          [b"99999", b"99998"])
 
+    def test_a_range_has_elements_of_every_length(self):
+        few = [b"x" * length for length in (0, 9, 10, 63, 64, 99, 100, 128)]
+        many = [bytes(range(length % 130)) for length in range(400)] + [b"y" * 99] * 100
+        for key, elements in (("few", few), ("many", many)):
+            self.client.call("RPUSH", key, *elements)
+            self.assertEqual(self.client.call("LRANGE", key, 0, -1), elements)
+            self.assertEqual(self.client.call("LRANGE", key, 2, -2), elements[2:-1])
+
     def test_the_largest_element_can_be_moved_and_popped(self):
         largest = b"x" * (16 << 20)
         self.client.call("RPUSH", "from", largest)

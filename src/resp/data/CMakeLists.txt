@@ -7,6 +7,6 @@ ram_folder(
           streams.cc
           commands_restore.cc commands_strings.cc commands_strings_set.cc edits.cc expiry_args.cc
           commands_lists.cc commands_lists_read.cc commands_sort.cc list_pops.cc
-          collections.cc commands_hashes.cc floats.cc
+          collections.cc commands_hashes.cc element_replies.cc floats.cc
           commands_compare.cc commands_hyperloglog.cc commands_ordered.cc common_replies.cc
   TESTS commands_expiry_test.cc commands_lcs_test.cc)

@@ -8,6 +8,7 @@
 #include "resp/data/collections.h"
 #include "resp/data/common_replies.h"
 #include "resp/data/edits.h"
+#include "resp/data/element_replies.h"
 #include "resp/data/floats.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
@@ -58,15 +59,12 @@ void hlen(ReadCall& call, Reply& reply) {
   reply.integer(hash_of(call).size());
 }
 
-template <bool with_fields, bool with_values>
+template <ElementParts kParts>
 void all_fields(ReadCall& call, Reply& reply) {
-  const auto element = [](Reply& out, const Element& field) {
-    if (with_fields) out.bulk(field.key);
-    if (with_values) out.bulk(field.value);
-    return true;
-  };
-  stream(call, reply, each_element(hash_of(call)), element,
-         with_fields && with_values ? map_of_count : array_of_count, "use HSCAN");
+  const View hash = hash_of(call);
+  reply_with_elements(call, reply, hash, {.count = hash.size()}, kParts,
+                      kParts == ElementParts::kKeyAndValue ? map_of_count : array_of_count,
+                      "use HSCAN");
 }
 
 void hscan(ReadCall& call, Reply& reply) {
@@ -176,7 +174,7 @@ const Command kRows[] = {
     row("hgetall", "key", 2, kReadonly, one_key(use::kRead), kAllFields,
         "All fields and their values, from one snapshot and in no particular order. Use HSCAN for "
         "a large hash.",
-        "map", all_fields<true, true>, "0.3.0"),
+        "map", all_fields<ElementParts::kKeyAndValue>, "0.3.0"),
     row("hgetdel", "key FIELDS numfields field [field ...]", -5, kWrite | kFast,
         one_key(use::kTake), kEachField, "Deletes fields and returns their values.",
         "array of bulks and nulls", hgetdel, "0.3.0"),
@@ -188,7 +186,8 @@ const Command kRows[] = {
         "optimistic transaction, so it can conflict with other writes to the hash.",
         "bulk: the new value", hincrbyfloat, "0.3.0"),
     row("hkeys", "key", 2, kReadonly, one_key(use::kRead), kAllFields,
-        "All fields, in the order of HGETALL.", "array of bulks", all_fields<true, false>, "0.3.0"),
+        "All fields, in the order of HGETALL.", "array of bulks", all_fields<ElementParts::kKey>,
+        "0.3.0"),
     row("hlen", "key", 2, kLookup, one_key(use::kMetadata), "O(1)", "The number of fields.",
         "integer", hlen, "0.3.0"),
     row("hmget", "key field [field ...]", -3, kLookup, one_key(use::kRead), kEachField,
@@ -215,7 +214,8 @@ const Command kRows[] = {
         "The length of a field's value in bytes.", "integer; 0 if the field is absent", hstrlen,
         "0.3.0"),
     row("hvals", "key", 2, kReadonly, one_key(use::kRead), kAllFields,
-        "All values, in the order of HGETALL.", "array of bulks", all_fields<false, true>, "0.3.0"),
+        "All values, in the order of HGETALL.", "array of bulks", all_fields<ElementParts::kValue>,
+        "0.3.0"),
 };
 
 }  // namespace hashes_family

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "resp/data/element_replies.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
 #include "value/list.h"
@@ -30,13 +31,8 @@ void lrange(ReadCall& call, Reply& reply) {
   if (!args.finish()) return;
   const View list = call.view(call.words[1], Kind::kList);
   const value::ListRange range = value::list_range(first, last, list.size());
-  stream(
-      call, reply, each_element(list, range.first, range.count),
-      [](Reply& out, const Element& element) {
-        out.bulk(element.value);
-        return true;
-      },
-      array_of_count, "ask for a smaller range");
+  reply_with_elements(call, reply, list, {range.first, range.count}, ElementParts::kValue,
+                      array_of_count, "ask for a smaller range");
 }
 
 struct PositionOptions {

@@ -6,6 +6,7 @@
 #include "ram/detail.h"
 #include "resp/data/collections.h"
 #include "resp/data/common_replies.h"
+#include "resp/data/element_replies.h"
 #include "resp/data/pop_count.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
@@ -89,12 +90,9 @@ void smismember(ReadCall& call, Reply& reply) {
 }
 
 void smembers(ReadCall& call, Reply& reply) {
-  const auto write = [](Reply& out, const Element& member) {
-    out.bulk(member.key);
-    return true;
-  };
-  stream(call, reply, each_element(call.view(call.words[1], Kind::kSet)), write, set_of_count,
-         "use SSCAN");
+  const View set = call.view(call.words[1], Kind::kSet);
+  reply_with_elements(call, reply, set, {.count = set.size()}, ElementParts::kKey, set_of_count,
+                      "use SSCAN");
 }
 
 void srandmember(ReadCall& call, Reply& reply) {

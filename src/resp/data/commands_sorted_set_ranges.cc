@@ -7,6 +7,7 @@
 #include "ram/detail.h"
 #include "resp/data/collections.h"
 #include "resp/data/common_replies.h"
+#include "resp/data/element_replies.h"
 #include "resp/protocol/scores.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
@@ -126,12 +127,9 @@ void reply_with_range(ReadCall& call, Reply& reply, Form form) {
   const View set = call.view(call.words[1], Kind::kSortedSet);
   const auto [lowest, count] = query.ranks_in(set);
   const uint64_t first = query.direction == Direction::kForward ? lowest : lowest + count - 1;
-  const auto write = [&query](Reply& out, const Element& member) {
-    query.with_scores ? write_scored(out, member.key, member.score) : out.bulk(member.key);
-    return true;
-  };
-  stream(call, reply, each_element(set, first, count, query.direction), write,
-         query.with_scores ? array_of_scored : array_of_count);
+  reply_with_elements(call, reply, set, {first, count, query.direction},
+                      query.with_scores ? ElementParts::kKeyAndScore : ElementParts::kKey,
+                      query.with_scores ? array_of_scored : array_of_count, kAskForLess);
 }
 
 void zrange(ReadCall& call, Reply& reply) {

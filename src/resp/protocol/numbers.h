@@ -2,23 +2,30 @@
 // no leading zeros, nothing behind the digits.
 #pragma once
 
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <type_traits>
 
 namespace ram::resp {
 
 template <class Number>
 std::optional<Number> parse_decimal(std::string_view text) {
-  const bool negative = !text.empty() && text.front() == '-';
-  const std::string_view digits = text.substr(negative ? 1 : 0);
-  if (digits.empty() || digits.front() < '0' || digits.front() > '9') return std::nullopt;
-  if (digits.front() == '0' && (digits.size() > 1 || negative)) return std::nullopt;
+  const bool negative = std::is_signed_v<Number> && text.starts_with('-');
+  if (negative) text.remove_prefix(1);
+  if (text.empty() || (text.front() == '0' && (text.size() > 1 || negative))) return std::nullopt;
+  uint64_t magnitude = 0;
+  for (const char c : text) {
+    const uint64_t digit = static_cast<uint8_t>(c) - uint64_t{'0'};
+    if (digit > 9 || __builtin_mul_overflow(magnitude, uint64_t{10}, &magnitude) ||
+        __builtin_add_overflow(magnitude, digit, &magnitude)) {
+      return std::nullopt;
+    }
+  }
   Number number = 0;
-  const char* end = text.data() + text.size();
-  const auto [stopped, error] = std::from_chars(text.data(), end, number);
-  if (error != std::errc() || stopped != end) return std::nullopt;
+  const bool overflows = negative ? __builtin_sub_overflow(0, magnitude, &number)
+                                  : __builtin_add_overflow(0, magnitude, &number);
+  if (overflows) return std::nullopt;
   return number;
 }
 

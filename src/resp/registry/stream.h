@@ -60,14 +60,16 @@ inline auto each_element(const View& view) {
   return each_element(view, 0, view.size());
 }
 
-// element(out, item) may write reply elements for an item, and returns whether the item counts.
-// header(out, count) is called after the last item, and writes what precedes the elements.
-// `advice` ends the error for a reply that is too large.
+inline constexpr std::string_view kAskForLess = "ask for less at once";
+
+// write_slice(out, progress) writes the elements of one turn, and updates the position (0: the end)
+// and the count of `progress`. header(out, count) is called after the last slice, and writes what
+// precedes the elements. `advice` ends the error for a reply that is too large.
 //
 // The handler is called again for each slice, so this must be the last thing that it does.
-template <class Source, class Element, class Header>
-void stream(ReadCall& call, Reply& reply, Source source, Element element, Header header,
-            std::string_view advice = "ask for less at once") {
+template <class WriteSlice, class Header>
+void stream_slices(ReadCall& call, Reply& reply, WriteSlice write_slice, Header header,
+                   std::string_view advice) {
   // A read that shares its snapshot gets one slice, and writes that directly into the reply.
   Progress single;
   Progress& progress = call.progress != nullptr ? *call.progress : single;
@@ -75,10 +77,7 @@ void stream(ReadCall& call, Reply& reply, Source source, Element element, Header
   std::string& bytes = call.progress != nullptr ? piece : reply.output();
   const size_t start = bytes.size();
   Reply out(bytes, reply.version());
-  progress.position = source(progress.position, call.keys_per_turn, [&](const auto& item) {
-    if (element(out, item)) ++progress.count;
-    return bytes.size() - start < call.turn_bytes_max;
-  });
+  write_slice(out, progress);
   progress.bytes += bytes.size() - start;
   if (progress.bytes > call.reply_bytes_max) {
     bytes.resize(start);
@@ -97,6 +96,21 @@ void stream(ReadCall& call, Reply& reply, Source source, Element element, Header
     header(before, progress.count);
     bytes.insert(start, piece);
   }
+}
+
+// The same for the items of a source. element(out, item) may write reply elements for an item, and
+// returns whether the item counts.
+template <class Source, class Element, class Header>
+void stream(ReadCall& call, Reply& reply, Source source, Element element, Header header,
+            std::string_view advice = kAskForLess) {
+  const auto write_slice = [&](Reply& out, Progress& progress) {
+    const size_t start = out.output().size();
+    progress.position = source(progress.position, call.keys_per_turn, [&](const auto& item) {
+      if (element(out, item)) ++progress.count;
+      return out.output().size() - start < call.turn_bytes_max;
+    });
+  };
+  stream_slices(call, reply, write_slice, std::move(header), advice);
 }
 
 // Headers for stream().
