@@ -28,9 +28,14 @@ ram_patch_lua(ldo.c "luaD_checkstack(L, p->maxstacksize);"
 
 # A script runs in two protected calls. With these frames, its commands would run deeper than the
 # processor predicts returns.
-foreach(function luaD_rawrunprotected luaD_pcall)
-  ram_patch_lua(ldo.c "int ${function} (" "[[gnu::always_inline]] inline int ${function} (")
+foreach(function "int luaD_rawrunprotected (" "int luaD_pcall (")
+  ram_patch_lua(ldo.c "${function}" "[[gnu::always_inline]] inline ${function}")
 endforeach()
+ram_patch_lua(lapi.c "LUA_API int lua_pcall (" [=[
+bool lua_protect (lua_State *L, void (*function)(lua_State *, void *), void *data) {
+  return luaD_pcall(L, function, data, savestack(L, L->top), 0) == 0;
+}
+LUA_API int lua_pcall (]=])
 
 # Whether a table has nothing but an array part of `size`, like a new one. KEYS and ARGV are reused.
 ram_patch_lua(ltable.c "int luaH_getn (Table *t) {" [[
@@ -39,6 +44,9 @@ bool lua_isplainarray (lua_State *L, int index, int size) {
   return lua_istable(L, index) && t->sizearray == size && t->node == dummynode && !t->metatable;
 }
 int luaH_getn (Table *t) {]])
+
+# Keys tend to have one length, so their hashes are compared first.
+ram_patch_lua(lstring.c "if (ts->tsv.len == l &&" "if (ts->tsv.hash == h && ts->tsv.len == l &&")
 
 # The other changes call functions of src/script/lua_hooks.h, which says why.
 ram_patch_lua(ldo.c "#include \"lzio.h\"" [[
@@ -70,6 +78,8 @@ file(CONFIGURE OUTPUT "${ram_lua_generated}/lua.hpp" CONTENT [[
 #include "lualib.h"
 #include "lauxlib.h"
 bool lua_isplainarray(lua_State* lua, int index, int size);
+// lua_cpcall() on the caller's stack, without a closure. False: there is an error on the stack.
+bool lua_protect(lua_State* lua, void (*function)(lua_State*, void*), void* data);
 ]])
 
 # One translation unit, without the libraries that reach files, processes or the debugger.

@@ -16,7 +16,7 @@ bool Budget::look() {
   if (end_ != End::kNone) return false;
   if (stop_ != nullptr && stop_->load(std::memory_order_relaxed)) {
     end_ = End::kStopped;
-  } else if (clock_.now() >= deadline_) {
+  } else if (last_look_.emplace(clock_.now()) >= deadline_) {
     end_ = End::kTime;
   } else {
     left_ = kWorkBetweenLooks;

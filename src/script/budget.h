@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -33,6 +34,7 @@ class Budget {
     stop_ = stop;
     end_ = End::kNone;
     left_ = 0;
+    last_look_.reset();
     note_collection();
   }
   // Skips the first deadline check. Call it after begin() if the deadline has not passed.
@@ -50,6 +52,8 @@ class Budget {
   }
   // Looks at the clock. False: it is over.
   bool look();
+  // The time of the last look since begin().
+  std::optional<Instant> last_look() const { return last_look_; }
   // How many instructions may pass until the next look. One of them may compare a whole string or
   // read it as a number, or search a whole table: the longer those may be, the fewer.
   int instructions_between_looks() const;
@@ -81,6 +85,7 @@ class Budget {
   Instant deadline_ = kNever;
   const std::atomic<bool>* stop_ = nullptr;
   End end_ = End::kNone;
+  std::optional<Instant> last_look_;
   size_t left_ = 0;  // work until the next look
   size_t used_ = 0;
   size_t collect_above_ = 0;

@@ -129,7 +129,6 @@ struct Interpreter::State {
   // In the registry.
   int globals = LUA_NOREF;
   int describe = LUA_NOREF;
-  int perform = LUA_NOREF;
   std::unordered_map<std::string, int>
       compiled;  // by SHA-1: scripts, and the callbacks of libraries
 };
@@ -147,19 +146,10 @@ struct Interpreter::Task {
   bool has_compiled = false;
 
   // Returns false if Lua has raised an error, which is then on the stack.
-  bool call(lua_State* lua) {
-    // lua_cpcall() makes a new closure each time.
-    if (state->perform == LUA_NOREF) return lua_cpcall(lua, perform, this) == 0;
-    lua_rawgeti(lua, LUA_REGISTRYINDEX, state->perform);
-    lua_pushlightuserdata(lua, this);
-    return lua_pcall(lua, 1, 0, 0) == 0;
-  }
+  bool call(lua_State* lua) { return lua_protect(lua, perform, this); }
 
  private:
-  static int perform(lua_State* lua) {
-    static_cast<Task*>(lua_touserdata(lua, 1))->perform_in(lua);
-    return 0;
-  }
+  static void perform(lua_State* lua, void* task) { static_cast<Task*>(task)->perform_in(lua); }
 
   [[gnu::always_inline]] void perform_in(lua_State* lua) {
     if (state->globals == LUA_NOREF) set_up([&] { open(lua); });
@@ -226,8 +216,6 @@ struct Interpreter::Task {
     state->globals = luaL_ref(lua, LUA_REGISTRYINDEX);
     lua_pushcfunction(lua, describe_error);
     state->describe = luaL_ref(lua, LUA_REGISTRYINDEX);
-    lua_pushcfunction(lua, perform);
-    state->perform = luaL_ref(lua, LUA_REGISTRYINDEX);
   }
 
   bool compile_script(lua_State* lua) const {
@@ -308,10 +296,11 @@ Ending Interpreter::perform(Task& task, Instant deadline, const std::atomic<bool
       task.reply.resize(before);
       task.reply += "-ERR " + std::string(string_at(lua, -1)) + "\r\n";
       task.ending = Ending::kFailed;
-      lua_settop(lua, 0);
     }
+    lua_settop(lua, 0);
   }
   compile_time_ = task.has_compiled ? std::optional(task.setup_time) : std::nullopt;
+  last_look_ = inside.budget.last_look();
   const Budget::End end = inside.budget.end();
   const bool is_over = end != Budget::End::kNone;
   if (is_over || inside.budget.used() > kKeptBytesMax) state_.reset();

@@ -85,6 +85,8 @@ class Interpreter {
   // How long the last call took to compile its program, with the setup of a new Lua state. Empty if
   // it did not have to, or did not finish.
   std::optional<Duration> compile_time() const { return compile_time_; }
+  // When the last call last read the clock, if it did. That was microseconds before its end.
+  std::optional<Instant> last_look() const { return last_look_; }
 
   // Whether it is a script at all. If not, the reply is why.
   Ending check(const Program& program, Instant deadline, std::string& reply);
@@ -104,6 +106,7 @@ class Interpreter {
   uint64_t seed_;
   std::unique_ptr<State> state_;  // kept from one script to the next
   std::optional<Duration> compile_time_;
+  std::optional<Instant> last_look_;
 };
 
 }  // namespace ram::script

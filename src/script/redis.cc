@@ -52,7 +52,7 @@ bool take_words(lua_State* lua, std::vector<std::string_view>& words) {
 }
 
 // Leaves the reply on the stack. Returns whether it is an error.
-bool call_command(lua_State* lua) {
+[[gnu::always_inline]] inline bool call_command(lua_State* lua) {
   constexpr size_t kReplyBytesKept = size_t{64} << 10;
   Inside& inside = inside_of(lua);
   if (!take_words(lua, inside.words)) return true;

@@ -240,8 +240,9 @@ int randomseed(lua_State* lua) {
 // The compiler takes the square of the time for some texts, as a long row of `elseif`.
 constexpr size_t kSourceBytesBetweenLooks = 1'024;
 constexpr size_t kMuch = size_t{4} << 20;
-// In percent of what was left by the last collection. Little is not worth the work.
-constexpr int kPause = 1'000;
+// In percent of what was left by the last collection. Little is not worth the work, but much
+// garbage pushes the table of strings out of the processor's cache.
+constexpr int kPause = 400;
 constexpr int kPauseWithMuch = 150;
 
 void look(lua_State* lua, lua_Debug*) {
