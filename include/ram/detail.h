@@ -67,8 +67,10 @@ class RAM_EXPORT Detail {
   // the first step, which is valid until the next call.
   static Batch& begin_step(Attempt& attempt);
   static Status apply_step(Attempt& attempt, BatchResult*& result);
-  // A hint that about so many edits will follow.
-  static void reserve_edits(Attempt& attempt, size_t count);
+  // A hint that about so many keys will be edited.
+  static void expect_edits(Attempt& attempt, size_t count);
+  // Whether Attempt::apply() refuses every batch from now on, even an empty one.
+  static bool is_spent(const Attempt& attempt);
   // Guards each table as a whole if the attempt has read many of its keys, and it has not changed
   // after `revision`. Returns whether there was one.
   static bool guard_unchanged_tables(Attempt& attempt, uint64_t revision);

@@ -84,7 +84,7 @@ bool Attempt::erase(std::string_view table, std::string_view key) {
   return done.ok() && done->answers.at(0).number != 0;
 }
 
-Status Attempt::Edits::apply(Batch& batch, BatchResult& result) {
+[[gnu::always_inline]] inline Status Attempt::Edits::apply(Batch& batch, BatchResult& result) {
   if (attempt.wrong_kind) return attempt_met_collection();
   BatchAccess::expect(batch, audience, expected);
   HeadroomBuffer transaction;
@@ -190,8 +190,12 @@ Status Detail::apply_step(Attempt& attempt, BatchResult*& result) {
   return applied;
 }
 
-void Detail::reserve_edits(Attempt& attempt, size_t count) {
-  attempt.edits_->attempt.reserve_edits(count);
+void Detail::expect_edits(Attempt& attempt, size_t count) {
+  attempt.edits_->attempt.expect_edits(count);
+}
+
+bool Detail::is_spent(const Attempt& attempt) {
+  return attempt.edits_->attempt.wrong_kind || attempt.edits_->attempt.is_spent();
 }
 
 bool Detail::guard_unchanged_tables(Attempt& attempt, uint64_t revision) {

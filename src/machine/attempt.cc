@@ -1,6 +1,7 @@
 #include "machine/attempt.h"
 
 #include <algorithm>
+#include <new>
 #include <utility>
 
 #include "base/check.h"
@@ -90,9 +91,13 @@ Attempt::Attempt(const store::Reading& reading, const value::Now& now, AttemptFa
 
 Attempt::Table& Attempt::table_of(std::string_view name) {
   const auto found = tables_.find(name);
-  if (found != tables_.end()) return found->second;
+  return found != tables_.end() ? found->second : add_table(name);
+}
+
+[[gnu::noinline]] Attempt::Table& Attempt::add_table(std::string_view name) {
   Table& table = tables_[std::string(name)];
   table.is_system = is_system_table(name);
+  if (!table.is_system) table.items.reserve(std::exchange(expected_keys_, 0));
   return table;
 }
 
@@ -114,7 +119,8 @@ Attempt::Item& Attempt::item_of(Table& table, std::string_view name, std::string
   if (Item* const found = table.items.find(wanted)) return *found;
   RAM_CHECK(reading_ != nullptr);
   Item& item = table.items.add(wanted);
-  item.cell = cell_of(name, wanted);
+  // In place: to copy a cell that was just written would wait for the cache.
+  new (&item.cell) value::Cell(cell_of(name, wanted));
   item.base = item.cell.revision();
   item.base_end = item.cell.end();
   return item;
@@ -207,7 +213,7 @@ void Attempt::run(HeadroomBuffer transaction, value::Reply& reply) {
   reply = value::Reply();
   saved_.clear();
   work_.forget_saved();
-  if (is_broken_ || work_.bytes() > kTransactionBytesMax) {  // what was refused has spent the rest
+  if (is_spent()) {
     reply.outcome = Outcome::kTooLarge;
     return;
   }

@@ -28,6 +28,7 @@
 #include "base/function_ref.h"
 #include "base/headroom_buffer.h"
 #include "base/ids.h"
+#include "base/limits.h"
 #include "machine/attempt_items.h"
 #include "machine/key_order.h"
 #include "store/reading.h"
@@ -106,6 +107,8 @@ class Attempt {
   std::optional<WrongKind> wrong_kind;
   // A run has failed, and its edits of trees could not be undone. The attempt must not commit.
   bool is_broken() const { return is_broken_; }
+  // Whether every further run fails with kTooLarge. What was refused counts towards the limit.
+  bool is_spent() const { return is_broken_ || work_.bytes() > kTransactionBytesMax; }
   // As if nothing had been run. What was looked at stays so.
   void undo();
 
@@ -132,7 +135,11 @@ class Attempt {
   // has not changed after `revision`. Returns whether it has replaced any.
   bool guard_unchanged_tables(Revision revision);
 
-  void reserve_edits(size_t count) { edits_.reserve(count); }
+  // A hint that about so many keys of one table will be edited.
+  void expect_edits(size_t count) {
+    edits_.reserve(count);
+    expected_keys_ = count;
+  }
   // What there is to be sent. Its strings live as long as this.
   const std::vector<value::Operation>& edits() const { return edits_; }
   void for_each_guard(FunctionRef<void(const value::Condition&)> each) const;
@@ -193,6 +200,7 @@ class Attempt {
   };
 
   Table& table_of(std::string_view name);
+  Table& add_table(std::string_view name);
   Table& look_at(std::string_view name);
   Item& item_of(Table& table, std::string_view name, std::string_view key);
   // Requires: the key was looked at.
@@ -234,6 +242,7 @@ class Attempt {
   value::Work work_;
   std::deque<HeadroomBuffer> transactions_;  // that were run: edits and cells are views of them
   std::map<std::string, Table, std::less<>> tables_;
+  size_t expected_keys_ = 0;  // of the next table that is not the system's
   uint64_t all_cleared_at_ = 0;
   uint64_t operations_ = 0;
   uint64_t guarded_rows_ = 0;  // of all range guards

@@ -45,6 +45,8 @@ class AttemptItems {
     return named.item;
   }
 
+  void reserve(size_t count) { by_hash_.reserve(count); }
+
   auto begin() { return all_.begin(); }
   auto end() { return all_.end(); }
   auto begin() const { return all_.begin(); }

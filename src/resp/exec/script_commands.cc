@@ -114,9 +114,10 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   };
   const UpdateCall::RunScript wrapped = std::cref(run_wrapped);
   call.run_script = &wrapped;
-  bool is_first = true;
+  just_now_ = began_;
   const auto may_run = [&](const Deferred& next) {
-    command_began_ = std::exchange(is_first, false) ? began_ : clock_.now();
+    command_began_ = just_now_ ? *just_now_ : clock_.now();
+    just_now_.reset();
     if (end == End::kDone) end = admit(job, next);
     return end == End::kDone;
   };
@@ -152,8 +153,10 @@ ScriptCommands::End ScriptCommands::admit(ScriptJob& job, const Deferred& next) 
   return End::kDone;
 }
 
-ScriptCommands::End ScriptCommands::run_scripted(ScriptJob& job, const Deferred& command,
-                                                 std::string& reply) {
+// This and run_program() are inlined: a script's commands run deeper than the processor predicts
+// returns, so each frame costs a misprediction.
+[[gnu::always_inline]] inline ScriptCommands::End ScriptCommands::run_scripted(
+    ScriptJob& job, const Deferred& command, std::string& reply) {
   const Words words = command.words();
   const Scripted scripted = std::get<Scripted>(command.command().handler);
   const std::string_view source = scripted == Scripted::kSource ? words[1]
@@ -271,9 +274,9 @@ std::optional<std::string> ScriptCommands::select_by_source(std::string_view sou
   return std::nullopt;
 }
 
-ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
-                                                const ScriptSources::Known& known, Words words,
-                                                ScriptJob& job, std::string& reply) {
+[[gnu::always_inline]] inline ScriptCommands::End ScriptCommands::run_program(
+    const script::Run& run, const ScriptSources::Known& known, Words words, ScriptJob& job,
+    std::string& reply) {
   if (has_slice(job) && is_slow(*known, job)) return End::kSlow;
   has_begun_ = true;
   Instant began = command_began_;
@@ -316,6 +319,8 @@ ScriptCommands::End ScriptCommands::run_program(const script::Run& run,
   // What is remembered is forgotten with a flush before it.
   if (!is_function && tries_->may_add && (has_flushed_ || sources_.is_wanted(run.program.sha))) {
     keep(run.program, job);
+  } else {
+    just_now_ = interpreter_.last_look();
   }
   const Instant slow_until = known->slow_until;
   if ((!known->has_run || began < slow_until) && clock_.now() - began < kScriptSlice) {

@@ -138,6 +138,7 @@ class ScriptCommands {
   Instant ended_{};
   Instant slice_end_{};
   Instant command_began_{};
+  std::optional<Instant> just_now_;  // a reading of the clock that can serve the next command
   bool has_begun_ = false;
   ScriptSources::Known late_;  // the script that took most of the slice, if one did
   // The clients whose scripts overran a slice, and until when they count as slow. This catches a

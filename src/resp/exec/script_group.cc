@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/limits.h"
+#include "ram/detail.h"
 #include "resp/registry/key_words.h"
 
 namespace ram::resp {
@@ -113,7 +114,7 @@ bool ScriptGroup::stays(ScriptJob& job, Attempt& attempt, bool is_first, bool ha
   if (end == End::kDone) {
     if (!is_clean_ || (!has_others && !is_row)) return true;
     // Not if commands of it failed since others had spent what an attempt can hold.
-    if (attempt.apply(Batch()).ok()) return true;
+    if (!Detail::is_spent(attempt)) return true;
   }
   // Not if it ended at a limit only for what somebody did who has left.
   const bool is_told = is_clean_ && end == End::kRefused;

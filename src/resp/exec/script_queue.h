@@ -5,7 +5,8 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <deque>
+#include <iterator>
+#include <span>
 #include <utility>
 #include <vector>
 
@@ -15,8 +16,8 @@ namespace ram::resp {
 
 class ScriptQueue {
  public:
-  bool empty() const { return jobs_.empty(); }
-  size_t size() const { return jobs_.size(); }
+  bool empty() const { return size() == 0; }
+  size_t size() const { return jobs_.size() - taken_; }
   size_t bytes() const { return bytes_; }
 
   void push(ScriptJob&& job) {
@@ -25,24 +26,41 @@ class ScriptQueue {
   }
   // Puts `jobs` at the front of the queue.
   void put_back(std::vector<ScriptJob> jobs) {
-    for (; !jobs.empty(); jobs.pop_back()) {
-      bytes_ += jobs.back().said->bytes;
-      jobs_.push_front(std::move(jobs.back()));
-    }
+    for (const ScriptJob& job : jobs) bytes_ += job.said->bytes;
+    jobs_.insert(first(), std::make_move_iterator(jobs.begin()),
+                 std::make_move_iterator(jobs.end()));
   }
   // Removes and returns up to `most` jobs from the front.
   std::vector<ScriptJob> take(size_t most) {
     std::vector<ScriptJob> taken;
-    taken.reserve(std::min(most, jobs_.size()));
-    for (; taken.size() < most && !jobs_.empty(); jobs_.pop_front()) {
-      bytes_ -= jobs_.front().said->bytes;
-      taken.push_back(std::move(jobs_.front()));
+    const size_t count = std::min(most, size());
+    taken.reserve(count);
+    if (count == jobs_.size()) {
+      // Usually all of them, and none has to move. The next group is likely to be as large.
+      taken.swap(jobs_);
+      bytes_ = 0;
+      return taken;
+    }
+    for (ScriptJob& job : std::span(first(), count)) {
+      bytes_ -= job.said->bytes;
+      taken.push_back(std::move(job));
+    }
+    taken_ += count;
+    if (taken_ >= size()) {
+      jobs_.erase(jobs_.begin(), first());
+      jobs_.shrink_to_fit();
+      taken_ = 0;
     }
     return taken;
   }
 
  private:
-  std::deque<ScriptJob> jobs_;
+  std::vector<ScriptJob>::iterator first() {
+    return jobs_.begin() + static_cast<ptrdiff_t>(taken_);
+  }
+
+  std::vector<ScriptJob> jobs_;
+  size_t taken_ = 0;  // the first so many have been moved out
   size_t bytes_ = 0;
 };
 

@@ -76,6 +76,27 @@ class ScriptRunning : public testing::Test {
 
 constexpr const char* kForEver = "redis.call('SET', 'a', 1) while true do end";
 
+TEST(ScriptQueue, KeepsTheOrderAndTheSizeHoweverJobsAreTaken) {
+  constexpr size_t kJobs = 10;
+  for (size_t most = 1; most <= kJobs + 1; ++most) {
+    ScriptQueue queue;
+    for (size_t i = 0; i < kJobs; ++i) {
+      auto said = std::make_shared<Transaction>();
+      said->bytes = 1;
+      ScriptJob job{};
+      job.said = std::move(said);
+      job.client = i;
+      queue.push(std::move(job));
+    }
+    for (size_t next = 0; next < kJobs;) {
+      queue.put_back(queue.take(2));
+      for (const ScriptJob& job : queue.take(most)) ASSERT_EQ(job.client, next++);
+      ASSERT_EQ(queue.size(), kJobs - next);
+      ASSERT_EQ(queue.bytes(), kJobs - next);
+    }
+  }
+}
+
 TEST_F(ScriptRunning, ManyThreadsAddToOneKey) {
   constexpr int kThreads = 4;
   constexpr int kEach = 50;

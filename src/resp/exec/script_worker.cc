@@ -130,7 +130,7 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
     {
       const Instant began = clock_.now();
       Attempt attempt = node_.attempt();
-      if (!only_reads) Detail::reserve_edits(attempt, count_commands(jobs));
+      if (!only_reads) Detail::expect_edits(attempt, count_commands(jobs));
       group_.run(jobs, attempt, tries, later);
       writes = attempt.changes();
       preparation = prepare(attempt, jobs, tries);
