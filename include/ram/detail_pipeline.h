@@ -18,9 +18,6 @@
 namespace ram {
 
 class Node;
-namespace value {
-struct Reply;
-}
 
 inline constexpr size_t kReadableKeysMax = 64;
 
@@ -29,12 +26,24 @@ inline constexpr size_t kReadableKeysMax = 64;
 RAM_EXPORT uint64_t readable_keys(const Node& node, std::string_view table,
                                   std::span<const std::string_view> keys, Reads reads);
 
-// Gets one push for each write of a CommitQueue, in the node's thread or from submit().
+// The reply to a write that was applied, in a form that costs less to copy than its result.
+// CommitQueue::decode() reads it.
+struct ShortReply {
+  static constexpr size_t kSizeMax = 512;  // for `answers` and `bytes`
+
+  uint64_t revision = 0;
+  uint32_t tag = 0;
+  uint16_t answers = 0;
+  uint16_t bytes = 0;  // of the encoded answers
+};
+
+// Gets one result for each write of a CommitQueue, in the node's thread or from submit(). Those of
+// applied writes come in order.
 class CommitSink {
  public:
   virtual void push(uint32_t tag, Result<BatchResult> result) = 0;
-  // A short reply, which costs less to copy than its result. CommitQueue::decode() reads it.
-  virtual void push(uint32_t tag, const value::Reply& reply) = 0;
+  // `answer_bytes` has the encoded answers of all `replies`, one after the other.
+  virtual void push(std::span<const ShortReply> replies, std::string_view answer_bytes) = 0;
 
  protected:
   ~CommitSink() = default;
@@ -51,14 +60,15 @@ class RAM_EXPORT CommitQueue {
   CommitQueue(const CommitQueue&) = delete;
   CommitQueue& operator=(const CommitQueue&) = delete;
 
-  void add(Batch&& batch, uint32_t tag);
+  // Leaves `batch` empty. It keeps some memory, so the next write is cheapest in the same object.
+  void add(Batch& batch, uint32_t tag);
   // The number of writes since the last submit().
   size_t size() const { return size_; }
   // Hands them to the node at once, and in order. `timeout` is as in WriteOptions.
   void submit(std::optional<std::chrono::nanoseconds> timeout);
 
   // Replaces `result`, and reuses its memory.
-  static void decode(const value::Reply& reply, Result<BatchResult>& result);
+  static void decode(const ShortReply& reply, std::string_view answer_bytes, BatchResult& result);
 
  private:
   struct Inside;

@@ -93,21 +93,27 @@ Batch& BatchAccess::condition(Batch& batch, const Condition& part) {
 }
 
 Batch& BatchAccess::edit(Batch& batch, const Operation& part) {
-  if (add(batch, part) && !batch.steps_.empty()) ++batch.steps_.back().edits;
+  if (batch.steps_.empty()) {
+    add(batch, part);
+  } else if (add_to_step(batch, part)) {
+    ++batch.steps_.back().edits;
+  }
   return batch;
 }
 
-bool BatchAccess::add(Batch& batch, Operation part) {
+bool BatchAccess::add_to_step(Batch& batch, Operation part) {
+  const Batch::Step& step = batch.steps_.back();
+  if (step.conditions + step.edits == 0) part.step = value::Step::kAlone;
+  return add(batch, part);
+}
+
+bool BatchAccess::add(Batch& batch, const Operation& part) {
   const bool is_valid = value::is_of_family(part.kind) ? count_arguments(batch, part)
                                                        : part.value.size() <= kValueBytesMax;
   if (!within_limits(part) || !is_valid || !has_room(batch.edit_bytes_)) {
     require(batch, value::row_of(part.kind).since);  // for the message of take()
     batch.too_large_ = true;
     return false;
-  }
-  if (!batch.steps_.empty()) {
-    const Batch::Step& step = batch.steps_.back();
-    if (step.conditions + step.edits == 0) part.step = value::Step::kAlone;
   }
   require(batch, value::encode(batch.edit_bytes_, part, HeadroomBuffer::kRoom));
   if (value::is_message(part.kind)) {
@@ -149,7 +155,7 @@ Batch& BatchAccess::step_condition(Batch& batch, const Condition& part) {
       batch.misplaced_ = true;
       return batch;
   }
-  if (add(batch, condition)) ++batch.steps_.back().conditions;
+  if (add_to_step(batch, condition)) ++batch.steps_.back().conditions;
   return batch;
 }
 
@@ -328,6 +334,38 @@ Result<HeadroomBuffer> BatchAccess::take(Batch batch) {
 }
 
 Status BatchAccess::take(Batch& batch, HeadroomBuffer& transaction) {
+  if (!is_valid(batch)) return why_invalid(batch);
+  transaction = take_valid(batch);
+  return {};
+}
+
+HeadroomBuffer BatchAccess::take_valid(Batch& batch) {
+  value::TransactionSections front = sections_of(batch);
+  const size_t room = batch.edit_bytes_.size() - std::exchange(front.operation_bytes, {}).size();
+  HeadroomBuffer transaction(std::move(batch.edit_bytes_), room);
+  RawWriter out(transaction.grow_front(front.size()));
+  front.write(out);
+  return transaction;
+}
+
+void BatchAccess::clear(Batch& batch, size_t kept_max) {
+  if (batch.condition_bytes_.capacity() + batch.edit_bytes_.capacity() > kept_max ||
+      has_expectations(batch)) {
+    // An assignment alone would leave the strings their memory.
+    std::exchange(batch, Batch());
+    return;
+  }
+  // The binding stops compiling when Batch gets another member.
+  auto& [condition_bytes, edit_bytes, conditions, edits, steps, published, writers, element_parts,
+         level, too_large, misplaced, allows_oom] = batch;
+  condition_bytes.clear();
+  edit_bytes.clear();
+  writers.clear();
+  conditions = edits = element_parts = level = 0;
+  too_large = misplaced = allows_oom = false;
+}
+
+Status BatchAccess::why_invalid(const Batch& batch) {
   if (batch.misplaced_) {
     return Status::invalid(
         "if_unchanged() applies to the whole batch: it has to be called before the first step()");
@@ -340,18 +378,11 @@ Status BatchAccess::take(Batch& batch, HeadroomBuffer& transaction) {
                            std::to_string(kTransactionBytesMax) +
                            (Level{batch.level_} < kLevelTwo ? "" : "; or a score is NaN"));
   }
-  if (batch.conditions_ + batch.edits_ + batch.element_parts_ > kTransactionParts) {
+  if (parts_of(batch) > kTransactionParts) {
     return too_many_parts(/*has_elements=*/batch.element_parts_ > 0);
   }
-  const size_t room = std::min(HeadroomBuffer::kRoom, batch.edit_bytes_.size());
-  transaction = HeadroomBuffer(std::move(batch.edit_bytes_), room);
-  value::complete_transaction(batch.conditions_, batch.condition_bytes_, batch.edits_, transaction,
-                              Level{batch.level_});
-  if (transaction.size() > kTransactionBytesMax) {
-    return Status::invalid("the batch takes more than " + std::to_string(kTransactionBytesMax) +
-                           " bytes; split it into several batches, each a separate transaction");
-  }
-  return {};
+  return Status::invalid("the batch takes more than " + std::to_string(kTransactionBytesMax) +
+                         " bytes; split it into several batches, each a separate transaction");
 }
 
 namespace {
@@ -481,21 +512,27 @@ Status BatchAccess::read(const value::Reply& reply, const Expected& expected, Ba
   return failure;
 }
 
-void BatchAccess::deliver(const value::Reply& reply, const Expected& expected, CommitSink& sink,
-                          uint32_t tag) {
-  // Longer answers are decoded here, so that they are copied only once.
-  constexpr size_t kCopiedBytesMax = 512;
-  if (reply.outcome == value::Outcome::kApplied && expected.empty() &&
-      reply.answer_bytes.size() <= kCopiedBytesMax) {
-    return sink.push(tag, reply);
+void CommitQueue::decode(const ShortReply& reply, std::string_view answer_bytes,
+                         BatchResult& result) {
+  result.outcome = Outcome::kApplied;
+  result.revision = reply.revision;
+  result.answers.resize(reply.answers);
+  result.steps.clear();
+  value::AnswerReader reader(reply.answers, answer_bytes);
+  value::Answer answer;
+  for (Answer& mine : result.answers) {
+    RAM_CHECK(reader.next(answer));
+    if (answer.outcome != value::Outcome::kApplied) result.outcome = public_outcome(answer.outcome);
+    mine.number = answer.number;
+    if (answer.value) {
+      mine.value = *answer.value;
+    } else {
+      mine.value.reset();
+    }
   }
-  sink.push(tag, result_of(reply, expected));
-}
-
-void CommitQueue::decode(const value::Reply& reply, Result<BatchResult>& result) {
-  RAM_CHECK(reply.outcome == value::Outcome::kApplied);
-  if (!result.ok()) result = BatchResult();
-  read_result(reply, {}, *result);
+  if (result.outcome == Outcome::kApplied) return;
+  result.revision = 0;
+  result.answers.clear();
 }
 
 }  // namespace ram

@@ -3,7 +3,9 @@
 // As thread-safe as the Batch.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <utility>
@@ -11,15 +13,15 @@
 
 #include "base/headroom_buffer.h"
 #include "base/level.h"
+#include "base/limits.h"
 #include "channels/subscriptions.h"
 #include "ram/batch.h"
 #include "ram/status.h"
 #include "value/answer.h"
 #include "value/operation.h"
+#include "value/transaction_sections.h"
 
 namespace ram {
-
-class CommitSink;
 
 // In the place of an Ending's cluster time, which is never so low, while an attempt has set the end
 // and the log has not worked it out: it is what the Ending has `left`, or when it is `at`.
@@ -53,6 +55,10 @@ class BatchAccess {
 
     bool empty() const { return steps.empty() && reached.empty(); }
   };
+  // Whether expected_of() is not empty.
+  static bool has_expectations(const Batch& batch) {
+    return !batch.steps_.empty() || !batch.published_.empty();
+  }
   // To be asked before it is taken.
   static Expected expected_of(const Batch& batch, const channels::Subscriptions& audience);
   // The same, in the memory of `expected`.
@@ -62,18 +68,37 @@ class BatchAccess {
   static Result<BatchResult> result_of(const value::Reply& reply, const Expected& expected);
   // The same, in the memory of `result`.
   static Status read(const value::Reply& reply, const Expected& expected, BatchResult& result);
-  // Pushes that result to `sink`, or the reply itself if CommitQueue::decode() can read it cheaply.
-  static void deliver(const value::Reply& reply, const Expected& expected, CommitSink& sink,
-                      uint32_t tag);
 
   // The transaction that `batch` describes, as bytes (value/transaction_codec.h); the batch is
   // spent. Not applied: kInvalid, something in it is beyond its limit.
   static Result<HeadroomBuffer> take(Batch batch);
   static Status take(Batch& batch, HeadroomBuffer& transaction);
 
+  // The parts of take(), for a caller that copies short transactions.
+  static value::TransactionSections sections_of(const Batch& batch) {
+    std::string_view edits = batch.edit_bytes_;
+    edits.remove_prefix(std::min(HeadroomBuffer::kRoom, edits.size()));
+    return {batch.conditions_, batch.condition_bytes_, batch.edits_, edits, Level{batch.level_}};
+  }
+  static bool is_valid(const Batch& batch) {
+    return !batch.misplaced_ && !batch.too_large_ && parts_of(batch) <= kTransactionParts &&
+           sections_of(batch).size() <= kTransactionBytesMax;
+  }
+  // Requires: !is_valid().
+  static Status why_invalid(const Batch& batch);
+  // Requires: is_valid().
+  static HeadroomBuffer take_valid(Batch& batch);
+  // Makes `batch` empty. It keeps its memory if its bytes take at most `kept_max`.
+  static void clear(Batch& batch, size_t kept_max);
+
  private:
+  static size_t parts_of(const Batch& batch) {
+    return batch.conditions_ + batch.edits_ + batch.element_parts_;
+  }
   static void require(Batch& batch, Level level);
-  static bool add(Batch& batch, value::Operation part);
+  static bool add(Batch& batch, const value::Operation& part);
+  // Adds a condition or an edit to the last step.
+  static bool add_to_step(Batch& batch, value::Operation part);
   // For an operation of a family. False: it is beyond a limit, or malformed.
   static bool count_arguments(Batch& batch, const value::Operation& part);
   static Batch& step_condition(Batch& batch, const value::Condition& part);

@@ -27,15 +27,18 @@ class HeadroomBuffer {
   std::string_view view() const { return std::string_view(bytes_).substr(room_); }
   size_t size() const { return bytes_.size() - room_; }
 
-  void put_in_front(std::string_view head) {
-    const size_t kept = room_ - (head.size() < room_ ? head.size() : room_);
-    bytes_.replace(kept, room_ - kept, head);
-    room_ = kept;
+  // Adds `bytes` in front, for the caller to write.
+  char* grow_front(size_t bytes) {
+    if (bytes > room_) [[unlikely]] {
+      bytes_.insert(0, bytes - room_, '\0');
+      room_ = bytes;
+    }
+    room_ -= bytes;
+    return bytes_.data() + room_;
   }
+  void put_in_front(std::string_view head) { head.copy(grow_front(head.size()), head.size()); }
   // Writes behind them.
   Writer end() { return Writer(bytes_); }
-  // So many more are to come there.
-  void expect(size_t bytes) { bytes_.reserve(bytes_.size() + bytes); }
 
   SharedBytes share() && {
     const SharedBytes block(std::move(bytes_));

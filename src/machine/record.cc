@@ -65,6 +65,13 @@ void RecordWriter::add(HeadroomBuffer transaction) {
   RAM_CHECK(bytes() <= kRecordBytesMax);
 }
 
+void RecordWriter::set(HeadroomBuffer transactions, uint32_t count) {
+  RAM_CHECK(count_ == 0);
+  transactions_ = std::move(transactions);
+  count_ = count;
+  RAM_CHECK(bytes() <= kRecordBytesMax);
+}
+
 SharedBytes RecordWriter::finish() {
   RAM_CHECK(count_ > 0);
   std::memcpy(header_.data() + header_.size() - sizeof count_, &count_, sizeof count_);

@@ -78,8 +78,8 @@ class RecordWriter {
 
   // Requires: the record stays within kRecordBytesMax (bytes()).
   void add(HeadroomBuffer transaction);
-  // Transactions of so many bytes are to come.
-  void expect(size_t bytes) { transactions_.expect(bytes); }
+  // Takes all `count` transactions at once, each behind its length. Requires: it has none yet.
+  void set(HeadroomBuffer transactions, uint32_t count);
 
   size_t bytes() const { return header_.size() + transactions_.size(); }
   uint32_t count() const { return count_; }

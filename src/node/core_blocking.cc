@@ -1,5 +1,6 @@
 // What the blocking calls of a NodeCore need of it (blocking/waiters.h).
 
+#include <memory>
 #include <utility>
 
 #include "node/core_inside.h"
@@ -12,7 +13,10 @@ bool NodeCore::Inside::is_leaving() const {
 
 void NodeCore::Inside::submit_pop(Instant now, HeadroomBuffer transaction, uint64_t series,
                                   WriteDone done) {
-  submit(now, std::move(transaction), kNever, std::move(done), /*allow_oom=*/true, {}, {}, series);
+  const auto write = std::make_shared<SingleWrite>(std::move(transaction), kNever, std::move(done));
+  write->allow_oom = true;
+  write->series = series;
+  submit(now, write);
 }
 
 void NodeCore::Inside::submit_repair(HeadroomBuffer transaction, WriteDone done) {

@@ -68,8 +68,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void start(Instant now);
   void receive(Instant now, const Peer& from, SharedBytes frame);
   void link_up(Instant now, const std::string& address);
-  void submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
-              bool allow_oom, owners::Writers writers, InReservation in, uint64_t series = 0);
+  void submit(Instant now, const std::shared_ptr<WriteGroup>& group, InReservation in = {});
   void reserve(Instant now, Reserve call);
   void release(Nonce reservation);
   void fence(Instant now, Instant deadline, Trust trust, FenceDone done);

@@ -74,7 +74,7 @@ TEST(CoreRecords, AValueIsNotCopiedBetweenItsBatchAndTheLog) {
                 HeadroomBuffer::kRoom);
   const char* const place = edits.data() + edits.size() - 1;
   HeadroomBuffer transaction(std::move(edits), HeadroomBuffer::kRoom);
-  value::complete_transaction(0, {}, 1, transaction, kLevelZero);
+  transaction.put_in_front(value::encode_transaction(0, {}, 1, {}));
   NodeCore& leader = hamlet.core(hamlet.leader());
   leader.submit(hamlet.now(), std::move(transaction), kNever,
                 [](const Status& status, const value::Reply*) { EXPECT_TRUE(status.ok()); });

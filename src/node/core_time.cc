@@ -83,7 +83,7 @@ void NodeCore::Inside::remove_overdue(std::string_view transaction, Instant dead
   for (std::string& removal : overdue.take_removals()) {
     own_.add(
         std::move(removal), deadline, [](const Status&, const value::Reply*) {},
-        /*allow_oom=*/false, {}, is_reserved);
+        /*allow_oom=*/false, is_reserved);
   }
 }
 

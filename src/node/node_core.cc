@@ -11,6 +11,16 @@
 #include "value/transaction_codec.h"
 
 namespace ram::node {
+namespace {
+
+constexpr size_t kPrefetchedBytesMax = size_t{16} << 10U;
+
+void prefetch_for_read(std::string_view bytes) {
+  constexpr size_t kLineBytes = 64;
+  for (size_t at = 0; at < bytes.size(); at += kLineBytes) __builtin_prefetch(bytes.data() + at);
+}
+
+}  // namespace
 
 NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& gate,
                          channels::Subscriptions& audience, changes::Watches& watches,
@@ -82,35 +92,36 @@ Status NodeCore::Inside::refusal(Instant now) const {
   return Status();
 }
 
-void NodeCore::Inside::submit(Instant now, HeadroomBuffer transaction, Instant deadline,
-                              WriteDone done, bool allow_oom, owners::Writers writers,
-                              InReservation in, uint64_t series) {
-  if (const Status status = refusal(now); !status.ok()) {
-    done(status, nullptr);
-    return;
-  }
+void NodeCore::Inside::submit(Instant now, const std::shared_ptr<WriteGroup>& group,
+                              InReservation in) {
+  if (const Status status = refusal(now); !status.ok()) return group->fail_all(status);
   if (membership_.departure().closed()) {
-    done(Status::unavailable("this node is leaving the cluster; not applied"), nullptr);
-    return;
-  }
-  if (const std::string why = level_.why_too_new(transaction.view()); !why.empty()) {
-    done(Status::invalid(why), nullptr);
-    return;
-  }
-  if (const Status status = ephemeral_.admit(transaction.view()); !status.ok()) {
-    done(status, nullptr);
-    return;
+    return group->fail_all(Status::unavailable("this node is leaving the cluster; not applied"));
   }
   node_.wake();
-  next_call_deadline_ = std::min(next_call_deadline_, deadline);
+  next_call_deadline_ = std::min(next_call_deadline_, group->deadline);
   const bool is_reserved = own_reservations_.is_running(in.id);
   // A removal would make the attempt conflict in its own reservation.
-  if (node_.slot().is_expiry_near() && !(is_reserved && in.is_prepared)) {
-    remove_overdue(transaction.view(), deadline, is_reserved);
-  }
-  const size_t work = estimate_work(node_.slot().current(), transaction.view());
-  own_.add(std::move(transaction), deadline, std::move(done), allow_oom, std::move(writers),
-           is_reserved, work, series);
+  const bool removes_overdue = node_.slot().is_expiry_near() && !(is_reserved && in.is_prepared);
+  // Another core has written them, and the walk from length to length would miss at each step.
+  prefetch_for_read(group->transactions.view().substr(0, kPrefetchedBytesMax));
+  group->for_each([&](uint32_t index, std::string_view transaction) {
+    size_t work = 0;
+    // Level 0 has neither owners nor collections.
+    if (value::level_of(transaction) != kLevelZero) {
+      if (value::level_of(transaction) > node_.machine().level()) {
+        return group->on_failure(index, Status::invalid(level_.why_too_new(transaction)));
+      }
+      const WriteSurvey survey = survey_write(node_.slot().current(), transaction);
+      if (survey.names_owner) {
+        const Status status = ephemeral_.admit(transaction);
+        if (!status.ok()) return group->on_failure(index, status);
+      }
+      work = survey.work;
+    }
+    if (removes_overdue) remove_overdue(transaction, group->deadline, is_reserved);
+    own_.add(group, index, transaction, is_reserved, work);
+  });
 }
 
 void NodeCore::Inside::wait_for_copies(Instant now, size_t wanted, Instant deadline,
@@ -258,8 +269,14 @@ void NodeCore::resolved(Instant now, const std::string& name, std::vector<std::s
 }
 void NodeCore::submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
                       bool allow_oom, owners::Writers writers, InReservation in) {
-  inside_->submit(now, std::move(transaction), deadline, std::move(done), allow_oom,
-                  std::move(writers), in);
+  const auto write =
+      std::make_shared<SingleWrite>(std::move(transaction), deadline, std::move(done));
+  write->allow_oom = allow_oom;
+  write->writers = std::move(writers);
+  inside_->submit(now, write, in);
+}
+void NodeCore::submit(Instant now, const std::shared_ptr<WriteGroup>& group) {
+  inside_->submit(now, group);
 }
 void NodeCore::reserve(Instant now, Reserve call) {
   inside_->reserve(now, std::move(call));

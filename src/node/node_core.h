@@ -163,6 +163,7 @@ struct InReservation {
 };
 
 class Waiters;
+class WriteGroup;
 
 class NodeCore {
  public:
@@ -194,6 +195,8 @@ class NodeCore {
   // `allow_oom`: see Batch::allow_oom().
   void submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
               bool allow_oom = false, owners::Writers writers = {}, InReservation in = {});
+  // Several transactions, each as by the function above (writes/write_group.h).
+  void submit(Instant now, const std::shared_ptr<WriteGroup>& group);
   // As Reservation::request(). `done` is called exactly once, perhaps at once.
   struct Reserve {
     Nonce id;  // never used before in this process

@@ -14,6 +14,7 @@ ram_layer(NAME resp_fake
           ${PROJECT_SOURCE_DIR}/src/api/batch.cc ${PROJECT_SOURCE_DIR}/src/api/moment.cc
           testing/fake_blocking.cc ${PROJECT_SOURCE_DIR}/src/api/list_edits.cc
           ${PROJECT_SOURCE_DIR}/src/api/frozen_keys.cc
+          ${PROJECT_SOURCE_DIR}/src/api/write_grouper.cc
           ${PROJECT_SOURCE_DIR}/src/api/moment_ranges.cc
           ${PROJECT_SOURCE_DIR}/src/node/report/names.cc
   DEPENDS machine value store changes channels owners base

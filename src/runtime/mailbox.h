@@ -30,24 +30,30 @@ template <class Item>
 class Mailbox {
  public:
   // `wake` is called from any thread, without the lock, after a push into an empty mailbox.
-  Mailbox(size_t items_max, size_t bytes_max, std::function<void()> wake)
-      : items_max_(items_max), bytes_max_(bytes_max), wake_(std::move(wake)) {}
+  Mailbox(size_t calls_max, size_t bytes_max, std::function<void()> wake)
+      : calls_max_(calls_max), bytes_max_(bytes_max), wake_(std::move(wake)) {}
 
   // Takes all of `items`, each of which makes an Item, or none; in their order and with nothing
   // between them. `bytes` is what they hold together; a single push may exceed the bytes' bound if
   // the mailbox is empty.
   template <class Items>
   Pushed push_all(Items& items, size_t bytes) {
+    return push_all(items, bytes, items.size());
+  }
+  // The same for items that stand for so many `calls` together.
+  template <class Items>
+  Pushed push_all(Items& items, size_t bytes, size_t calls) {
     if (items.empty()) return Pushed::kYes;
     bool was_empty = false;
     {
       const std::lock_guard lock(mutex_);
       if (closed_) return Pushed::kClosed;
       was_empty = waiting_.empty();
-      if (waiting_.size() + items.size() > items_max_) return Pushed::kFull;
+      if (calls_ + calls > calls_max_) return Pushed::kFull;
       if (!was_empty && (bytes_ >= bytes_max_ || bytes > bytes_max_ - bytes_)) {
         return Pushed::kFull;
       }
+      calls_ += calls;
       bytes_ += bytes;
       for (auto& item : items) waiting_.emplace_back(std::move(item));
     }
@@ -66,6 +72,7 @@ class Mailbox {
       const std::lock_guard lock(mutex_);
       if (closed_) return Pushed::kClosed;
       was_empty = waiting_.empty();
+      ++calls_;
       waiting_.push_back(std::move(item));
     }
     if (was_empty) wake_();
@@ -80,6 +87,7 @@ class Mailbox {
     RAM_CHECK(out.empty());
     const std::lock_guard lock(mutex_);
     waiting_.swap(out);
+    calls_ = 0;
     bytes_ = 0;
   }
 
@@ -89,17 +97,19 @@ class Mailbox {
     const std::lock_guard lock(mutex_);
     closed_ = true;
     waiting_.swap(out);
+    calls_ = 0;
     bytes_ = 0;
   }
 
  private:
-  const size_t items_max_;
+  const size_t calls_max_;
   const size_t bytes_max_;
   const std::function<void()> wake_;
 
   std::mutex mutex_;
   // Under mutex_.
   std::vector<Item> waiting_;
+  size_t calls_ = 0;
   size_t bytes_ = 0;
   bool closed_ = false;
 };

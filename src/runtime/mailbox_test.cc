@@ -97,6 +97,15 @@ TEST(Mailbox, TakesABatchWhollyOrNotAtAll) {
   EXPECT_EQ(counted.take(), (std::vector{1, 2, 3}));
 }
 
+TEST(Mailbox, CountsTheCallsThatAnItemStandsFor) {
+  Counted counted(/*items_max=*/3);
+  std::vector<Letter> group = {{.number = 1}};
+  EXPECT_EQ(counted.mailbox.push_all(group, 1, /*calls=*/3), Pushed::kYes);
+  EXPECT_EQ(counted.push(2), Pushed::kFull);
+  EXPECT_EQ(counted.take(), std::vector{1});
+  EXPECT_EQ(counted.push(2), Pushed::kYes);
+}
+
 TEST(Mailbox, AClosedOneHandsOutWhatItHasAndTakesNothing) {
   Counted counted;
   (void)counted.push(1);

@@ -15,6 +15,7 @@
 #include "net/clock_boot.h"
 #include "net/loop.h"
 #include "net/timer.h"
+#include "node/writes/write_group.h"
 #include "options/option_table.h"
 #include "ram/version.h"
 #include "runtime/directory.h"
@@ -275,7 +276,7 @@ void Runtime::pass() {
   const bool owners_ended = owners_->take_ended();
   mailbox_.take(taken_);
   const Instant now = look_at_clocks();
-  for (Call& call : taken_) feed(now, std::move(call));
+  for (Call& call : taken_) feed(now, call);
   if (owners_ended) {
     core_->end_owners();
     news_ = true;
@@ -358,12 +359,16 @@ Instant Runtime::look_at_clocks() {
   return loop_->now();
 }
 
-void Runtime::feed(Instant now, Call call) {
+void Runtime::feed(Instant now, Call& call) {
   std::visit(Overloaded{
                  [&](Write& write) {
                    core_->submit(now, std::move(write.transaction), write.deadline,
                                  std::move(write.done), write.allow_oom, std::move(write.writers),
                                  write.in);
+                   news_ = true;
+                 },
+                 [&](const std::shared_ptr<WriteGroup>& group) {
+                   core_->submit(now, group);
                    news_ = true;
                  },
                  [&](NodeCore::Reserve& reserve) {
@@ -460,6 +465,7 @@ void Runtime::arm_timer(Instant now) {
 void Runtime::refuse(Call& call, const Status& why) {
   std::visit(Overloaded{
                  [&](Write& write) { write.done(why, nullptr); },
+                 [&](const std::shared_ptr<WriteGroup>& group) { group->fail_all(why); },
                  [&](Fence& fence) { fence.done(why); },
                  [&](Wait& wait) { wait.done(why); },
                  [&](Copies& copies) { copies.done(why); },
@@ -537,6 +543,18 @@ void Runtime::submit(std::span<Write> writes) {
   const Status status = status_of(mailbox_.push_all(writes, bytes));
   if (status.ok()) return;
   for (const Write& write : writes) write.done(status, nullptr);
+}
+
+void Runtime::submit(std::span<std::shared_ptr<WriteGroup>> groups) {
+  size_t bytes = 0;
+  size_t calls = 0;
+  for (const auto& group : groups) {
+    bytes += group->transactions.size();
+    calls += group->count;
+  }
+  const Status status = status_of(mailbox_.push_all(groups, bytes, calls));
+  if (status.ok()) return;
+  for (const auto& group : groups) group->fail_all(status);
 }
 
 void Runtime::fence(Instant deadline, NodeCore::Trust trust, NodeCore::FenceDone done) {

@@ -106,6 +106,8 @@ class Runtime {
   void submit(Write write);
   // All in this order, with nothing between them; or all fail at once. Moves from `writes`.
   void submit(std::span<Write> writes);
+  // The same for groups, which belong to no reservation.
+  void submit(std::span<std::shared_ptr<WriteGroup>> groups);
   Nonce next_reservation_id() { return Nonce(++reservations_); }
   void reserve(NodeCore::Reserve call);
   // If the mailbox is full, the reservation ends when its time is over.
@@ -188,8 +190,9 @@ class Runtime {
     std::shared_ptr<Listening::Inside> ear;
     EventWatch watch;
   };
-  using Call = std::variant<Write, ForWaiters, Fence, Wait, Copies, OkWait, AdminCall, Recover,
-                            Listener, Look, Alarm, NodeCore::Reserve, Release>;
+  using Call =
+      std::variant<Write, std::shared_ptr<WriteGroup>, ForWaiters, Fence, Wait, Copies, OkWait,
+                   AdminCall, Recover, Listener, Look, Alarm, NodeCore::Reserve, Release>;
 
   Runtime(NodeOptions options, ReadClocks read_clocks);
   Status listen();
@@ -199,7 +202,7 @@ class Runtime {
   bool waits_for_join_list() const { return options_.wait_for_join && join_.empty(); }
   void pass();
   Instant look_at_clocks();
-  void feed(Instant now, Call call);
+  void feed(Instant now, Call& call);
   void turn_ok_waits(Instant now);
   void turn_leaving(Instant now);
   void ring_alarms(Instant now);

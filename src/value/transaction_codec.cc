@@ -5,9 +5,11 @@
 #include "base/check.h"
 #include "base/large_pages.h"
 #include "base/limits.h"
+#include "base/raw_writer.h"
 #include "base/table_name.h"
 #include "value/once_table.h"
 #include "value/operation_table.h"
+#include "value/transaction_sections.h"
 #include "value/zigzag.h"
 
 namespace ram::value {
@@ -24,107 +26,123 @@ EndForm form_of(const Until& until) {
   return until.is_after_all ? EndForm::kAtWallAfterAll : EndForm::kAtWall;
 }
 
-// What a part takes beyond its strings, mostly less: so that it grows its section at most once.
-constexpr size_t kPartHeadBytes = 16;
+// What a part takes beyond its strings, at most.
+constexpr size_t kPartHeadBytesMax = 64;
+// A longer value is appended, because it would take longer to zero its space first.
+constexpr size_t kZeroedBytesMax = 1024;
 
-// The head and, unless the section, which begins behind `room` bytes, began with the same one, the
-// table.
-void put_head(std::string& section, size_t room, uint8_t head, std::string_view table) {
+// Makes space for a part whose strings take `bytes`, behind at least `room` bytes.
+RawWriter begin_part(std::string& section, size_t room, size_t bytes) {
+  const size_t begin = std::max(section.size(), room);
+  section.append(begin - section.size() + kPartHeadBytesMax + bytes, '\0');
+  return RawWriter(section.data() + begin);
+}
+
+void end_part(std::string& section, const RawWriter& writer) {
+  section.erase(static_cast<size_t>(writer.end() - section.data()));
+}
+
+// The head and, unless the section, which begins at `first`, began with the same one, the table.
+void put_head(RawWriter& writer, const char* first, uint8_t head, std::string_view table) {
   RAM_CHECK(is_table_name(table));
-  if (section.size() > room) {
-    Reader first(std::string_view(section).substr(room));
-    first.u8();
-    if (first.bytes() == table) {
-      section.push_back(static_cast<char>(head | kSameTable));
-      return;
-    }
+  if (writer.end() > first && Reader({first + 1, writer.end()}).bytes() == table) {
+    return writer.u8(head | kSameTable);
   }
-  Writer writer(section);
   writer.u8(head);
   writer.bytes(table);
 }
 
-void put_key(Writer& writer, std::string_view key) {
+void put_key(RawWriter& writer, std::string_view key) {
   RAM_CHECK(key.size() <= kKeyBytesMax);
   writer.bytes(key);
 }
 
-// What stands before the operations.
-void put_front(std::string& out, size_t conditions, std::string_view condition_section,
-               size_t operations, Level level) {
-  Writer writer(out);
-  if (level != kLevelZero) {
-    writer.raw(kLevelMark);
-    writer.u8(static_cast<uint8_t>(level));
+// Reserves space for all of a part with a long value, so that the value is copied only once.
+[[gnu::noinline]] void reserve_long_part(std::string& section, size_t room, size_t bytes) {
+  section.reserve(std::max(section.size(), room) + 2 * kPartHeadBytesMax + bytes);
+  if (bytes >= kLargePageBytes) {
+    prefer_large_pages(section.data() + section.size(), section.capacity() - section.size());
   }
-  writer.varint(conditions);
-  writer.varint(operations);
-  writer.raw(condition_section);
+}
+
+[[gnu::noinline]] RawWriter append_long_value(std::string& section, RawWriter writer,
+                                              std::string_view value) {
+  writer.varint(value.size());
+  end_part(section, writer);
+  section += value;
+  return begin_part(section, 0, 0);
+}
+
+// Requires: no key follows.
+void put_value(std::string& section, RawWriter& writer, std::string_view value) {
+  if (value.size() > kZeroedBytesMax) {
+    writer = append_long_value(section, writer, value);
+  } else {
+    writer.bytes(value);
+  }
 }
 
 Status bad(const char* what) {
   return Status::invalid(what);
 }
 
-[[gnu::noinline]] void put_range(std::string& section, const Condition& condition) {
+void put_range(RawWriter& writer, const Condition& condition) {
   RAM_CHECK(std::max(condition.key.size(), condition.upper.size()) <= kBoundBytesMax);
   RAM_CHECK(condition.count <= kGuardedRowsMax);
-  Writer writer(section);
   writer.bytes(condition.key);
   writer.bytes(condition.upper);
   writer.varint(condition.count);
 }
 
-[[gnu::noinline]] void put_arguments(std::string& section, const Operation& operation) {
-  Writer writer(section);
+void put_arguments(std::string& section, RawWriter& writer, const Operation& operation) {
   writer.varint(operation.flags);
   writer.varint(zigzag(operation.delta));
   writer.varint(zigzag(operation.second));
   writer.varint(operation.count);
-  writer.bytes(operation.value);
+  put_value(section, writer, operation.value);
 }
 
 }  // namespace
 
-Level encode(std::string& section, const Condition& condition) {
+[[gnu::flatten]] Level encode(std::string& section, const Condition& condition) {
   const ConditionRow& row = row_of(condition.kind);
-  put_head(section, 0, static_cast<uint8_t>(condition.kind), condition.table);
-  Writer writer(section);
+  RawWriter writer = begin_part(
+      section, 0, condition.table.size() + condition.key.size() + condition.upper.size());
+  put_head(writer, section.data(), static_cast<uint8_t>(condition.kind), condition.table);
   for (const Operand operand : row.operands) {
     if (operand == Operand::kKey) put_key(writer, condition.key);
-    if (operand == Operand::kRange) put_range(section, condition);
+    if (operand == Operand::kRange) put_range(writer, condition);
     if (operand == Operand::kRevision) writer.varint(condition.revision.value);
   }
+  end_part(section, writer);
   return std::max(row.since, level_of_table(condition.table));
 }
 
-// Flattened, like complete_transaction(), for tests/cost, "encode a SET".
+// Flattened for tests/cost, "encode a SET".
 [[gnu::flatten]] Level encode(std::string& section, const Operation& operation, size_t room) {
   const OperationRow& row = row_of(operation.kind);
   RAM_CHECK(names_table(operation.kind) || operation.table.empty());
-  section.reserve(std::max(section.size(), room) + kPartHeadBytes + operation.table.size() +
-                  operation.key.size() + operation.value.size());
-  if (operation.value.size() >= kLargePageBytes) {
-    prefer_large_pages(section.data() + section.size(), section.capacity() - section.size());
-  }
-  if (section.empty()) section.resize(room);
+  const size_t names = operation.table.size() + operation.key.size();
+  const bool is_long = operation.value.size() > kZeroedBytesMax;
+  if (is_long) reserve_long_part(section, room, names + operation.value.size());
+  RawWriter writer = begin_part(section, room, names + (is_long ? 0 : operation.value.size()));
   const auto step = static_cast<uint8_t>(operation.step);
   const auto kind = static_cast<size_t>(operation.kind);
-  put_head(section, room,
+  put_head(writer, section.data() + room,
            static_cast<uint8_t>(std::min(kind, kLongHead) | size_t{step} << kStepShift),
            operation.table);
   const Level level =
       std::max({row.since, level_of_table(operation.table), step == 0 ? kLevelZero : Level{1}});
-  Writer writer(section);
   if (kind > kLongHead) writer.varint(kind);
   for (const Operand operand : row.operands) {
+    if (operand == Operand::kNone) break;
     switch (operand) {
       case Operand::kKey:
         put_key(writer, operation.key);
         break;
       case Operand::kValue:
         RAM_CHECK(operation.value.size() <= kValueBytesMax);
-        writer.bytes(operation.value);
+        put_value(section, writer, operation.value);
         break;
       case Operand::kDelta:
         writer.varint(zigzag(operation.delta));
@@ -148,31 +166,25 @@ Level encode(std::string& section, const Condition& condition) {
         writer.varint(operation.owner);
         break;
       case Operand::kArguments:
-        put_arguments(section, operation);
+        put_arguments(section, writer, operation);
         break;
       case Operand::kRange:
       case Operand::kNone:
-        return level;
+        break;
     }
   }
+  end_part(section, writer);
   return level;
 }
 
 std::string encode_transaction(size_t conditions, std::string_view condition_section,
                                size_t operations, std::string_view operation_section, Level level) {
-  std::string bytes;
-  bytes.reserve(kTransactionHeadBytesMax + condition_section.size() + operation_section.size());
-  put_front(bytes, conditions, condition_section, operations, level);
-  bytes += operation_section;
+  const TransactionSections sections{conditions, condition_section, operations, operation_section,
+                                     level};
+  std::string bytes(sections.size(), '\0');
+  RawWriter writer(bytes.data());
+  sections.write(writer);
   return bytes;
-}
-
-[[gnu::flatten]] void complete_transaction(size_t conditions, std::string_view condition_section,
-                                           size_t operations, HeadroomBuffer& operation_section,
-                                           Level level) {
-  std::string front;
-  put_front(front, conditions, condition_section, operations, level);
-  operation_section.put_in_front(front);
 }
 
 Level level_of(std::string_view transaction) {

@@ -50,14 +50,9 @@ Level encode(std::string& section, const Operation& operation, size_t room = 0);
 std::string encode_transaction(size_t conditions, std::string_view condition_section,
                                size_t operations, std::string_view operation_section,
                                Level level = kLevelZero);
-// The same around the section of operations, which is not copied if there is room in front.
-void complete_transaction(size_t conditions, std::string_view condition_section, size_t operations,
-                          HeadroomBuffer& operation_section, Level level);
 // The level that a transaction needs, from its first bytes. A member may send it to others once the
 // cluster has that level.
 Level level_of(std::string_view transaction);
-// What encode_transaction will return has at most this many bytes more than its two sections.
-inline constexpr size_t kTransactionHeadBytesMax = 20;
 
 // Whether the arguments of an operation are as its row says. TransactionReader leaves that to
 // check_transaction(), because it takes a walk through them.

@@ -9,12 +9,14 @@
 #include <cstdio>
 #include <deque>
 #include <memory>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
 #include "api/batch_access.h"
+#include "api/write_grouper.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/headroom_buffer.h"
@@ -147,6 +149,20 @@ class Village {
     houses_[at]->has_news = true;
     while (left > 0 || !letters_.empty()) pass();
   }
+  // The same, as the Redis server does it.
+  void set_in_groups(size_t at, uint64_t first, uint64_t together) {
+    for (uint64_t i = 0; i < together; ++i) {
+      std::string_view key;
+      uncounted([&] { key = key_of(first + i); });
+      grouper_.add(batch_.put("0", key, value_), 0);
+    }
+    sink_.left = together;
+    WriteGrouper::Groups& groups = grouper_.finish();
+    for (const auto& group : groups) houses_[at]->core->submit(clock_.time, group);
+    groups.clear();
+    houses_[at]->has_news = true;
+    while (sink_.left > 0 || !letters_.empty()) pass();
+  }
 
   // As a reader on any thread does under a lease.
   std::string get(size_t at, std::string_view key) {
@@ -194,6 +210,13 @@ class Village {
     House* to;
     SharedBytes bytes;
   };
+  struct CountingSink final : CommitSink {
+    void push(uint32_t, Result<BatchResult>) override { RAM_CHECK(false); }
+    void push(std::span<const ShortReply> replies, std::string_view) override {
+      left -= replies.size();
+    }
+    size_t left = 0;
+  };
   struct StandingClock final : Clock {
     Instant now() const override { return time; }
     WallMs wall() const override { return WallMs(1'000); }
@@ -232,6 +255,11 @@ class Village {
   std::deque<Letter> letters_;
   std::vector<std::unique_ptr<House>> houses_;
   size_t leader_ = 0;
+  const std::string value_ = std::string(kValueBytes, 'v');
+  const channels::Subscriptions no_subscriptions_;
+  CountingSink sink_;
+  WriteGrouper grouper_{no_subscriptions_, sink_};
+  Batch batch_;
 };
 
 void whole_way() {
@@ -244,6 +272,8 @@ void whole_way() {
   sets("SET at the leader, three nodes", village.leader(), 1);
   sets("SET at a follower, three nodes", village.follower(), 1);
   sets("SET at the leader, 64 at once, three nodes", village.leader(), 64);
+  count("SET at the leader, 64 in a group, three nodes", 16, 64,
+        [&](uint64_t i) { village.set_in_groups(village.leader(), i * 64, 64); });
   sets("SET at a follower, 64 at once, three nodes", village.follower(), 64);
   std::string_view key;
   count("look up under a lease", 2'000, 1, [&](uint64_t i) {

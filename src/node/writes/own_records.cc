@@ -8,6 +8,8 @@
 #include <vector>
 
 #include "base/check.h"
+#include "base/codec.h"
+#include "base/raw_writer.h"
 #include "machine/record.h"
 #include "value/answer.h"
 
@@ -21,29 +23,49 @@ constexpr size_t kWorkInFlightMax = kRecordWorkBytesMax;
 
 }  // namespace
 
-void OwnRecords::add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom,
-                     owners::Writers writers, bool is_reserved, size_t work, uint64_t series) {
+void OwnRecords::Run::fail(const Status& why) const {
+  for (uint32_t index = begin; index < end; ++index) group->on_failure(index, why);
+}
+
+void OwnRecords::add(const std::shared_ptr<WriteGroup>& group, uint32_t index,
+                     std::string_view transaction, bool is_reserved, size_t work) {
+  const size_t length_bytes = varint_bytes(transaction.size());
+  const std::string_view bytes(transaction.data() - length_bytes,
+                               length_bytes + transaction.size());
   // The writes that a reservation has paused do not keep its own write out.
   const bool is_exempt = is_reserved && !has_reserved_writes();
   if (!is_exempt &&
-      (waiting_.size() >= limits_.mailbox_calls ||
+      (waiting_count_ >= limits_.mailbox_calls ||
        waiting_bytes_ + transaction.size() > limits_.mailbox_bytes + kTransactionBytesMax)) {
-    done(Status::overloaded("too many writes are waiting on this node; try again after a pause"),
-         nullptr);
-    return;
+    return group->on_failure(
+        index,
+        Status::overloaded("too many writes are waiting on this node; try again after a pause"));
   }
-  waiting_bytes_ += transaction.size();
-  next_deadline_ = std::min(next_deadline_, deadline);
-  Waiting& write =
-      is_reserved ? *waiting_.emplace(std::ranges::find(waiting_, false, &Waiting::is_reserved),
-                                      std::move(transaction), deadline, std::move(done))
-                  : waiting_.emplace_back(std::move(transaction), deadline, std::move(done));
-  write.allow_oom = allow_oom;
-  write.writers = std::move(writers);
-  write.is_reserved = is_reserved;
-  write.work = work;
-  write.series = is_reserved ? 0 : series;
-  write.log_last = log_last_;
+  ++waiting_count_;
+  waiting_bytes_ += bytes.size();
+  if (!waiting_.empty()) {
+    Waiting& last = waiting_.back();
+    if (last.group == group && last.end == index && last.work == work) {
+      ++last.end;
+      last.bytes = {last.bytes.data(), last.bytes.size() + bytes.size()};
+      return;
+    }
+  }
+  next_deadline_ = std::min(next_deadline_, group->deadline);
+  Waiting run{{group, index, index + 1}, bytes, is_reserved, work, log_last_};
+  if (is_reserved) {
+    waiting_.insert(std::ranges::find(waiting_, false, &Waiting::is_reserved), std::move(run));
+  } else {
+    waiting_.push_back(std::move(run));
+  }
+}
+
+void OwnRecords::add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom,
+                     bool is_reserved) {
+  const std::shared_ptr<WriteGroup> write =
+      std::make_shared<SingleWrite>(std::move(transaction), deadline, std::move(done));
+  write->allow_oom = allow_oom;
+  add(write, 0, Reader(write->transactions.view()).bytes(), is_reserved, 0);
 }
 
 bool OwnRecords::note_log(LogIndex applied, LogIndex last) {
@@ -58,85 +80,136 @@ bool OwnRecords::has_room(size_t records_max) const {
       limits_.bytes_in_flight, std::min(records_max, kRecordsInFlightMax) * kRecordBytesWanted);
   return records_.size() < std::min(limits_.records_in_flight, records_max) &&
          record_bytes_ < bytes_max && work_ < kWorkInFlightMax &&
-         unanswered_.size() < limits_.transactions_in_flight;
+         in_flight_ < limits_.transactions_in_flight;
 }
 
 void OwnRecords::pack(Instant now, size_t records_max, const Send& send, const MemoryGate* gate) {
   while (!waiting_.empty() && has_room(records_max)) {
-    const std::optional<Footprint> first = admit_next(gate);
-    if (!first) return;
-    send_next(now, *first, waiting_.size(), gate, send);
+    Footprint first;
+    if (!admit_next(gate, first)) return;
+    send_next(now, first, waiting_count_, gate, send);
   }
 }
 
 void OwnRecords::send_first(Instant now, HeadroomBuffer transaction, Done done, const Send& send) {
-  waiting_bytes_ += transaction.size();
-  waiting_.emplace_front(std::move(transaction), kNever, std::move(done));
+  auto write = std::make_shared<SingleWrite>(std::move(transaction), kNever, std::move(done));
+  const std::string_view bytes = write->transactions.view();
+  ++waiting_count_;
+  waiting_bytes_ += bytes.size();
+  waiting_.push_front({{std::move(write), 0, 1}, bytes});
   send_next(now, {}, 1, nullptr, send);
 }
 
-std::optional<Footprint> OwnRecords::admit_next(const MemoryGate* gate) {
-  while (!waiting_.empty() && (!is_paused_ || waiting_.front().is_reserved)) {
-    if (gate == nullptr) return Footprint();
-    Waiting& write = waiting_.front();
-    const auto [action, footprint] =
-        gate->judge(write.transaction.view(), write.allow_oom, footprint_);
-    if (action == MemoryGate::Action::kSend) return footprint;
-    if (action == MemoryGate::Action::kWait) break;
-    awaits_log_ = log_applied_ < std::min(write.log_last, log_last_);
-    if (awaits_log_) break;
-    const Done done = std::move(write.done);
-    waiting_bytes_ -= write.transaction.size();
-    waiting_.pop_front();
-    ++refused_for_memory_;
-    done(gate->refusal(action), nullptr);
-  }
-  return std::nullopt;
+[[gnu::always_inline]] inline OwnRecords::Next OwnRecords::peek_next() const {
+  const std::string_view bytes = waiting_.front().bytes;
+  Reader in(bytes);
+  const std::string_view transaction = in.bytes();
+  return {transaction, bytes.size() - in.rest().size()};
 }
 
-void OwnRecords::send_next(Instant now, Footprint first, size_t transactions_max,
+[[gnu::always_inline]] inline void OwnRecords::pop_next(const Next& next) {
+  --waiting_count_;
+  waiting_bytes_ -= next.bytes;
+  Waiting& run = waiting_.front();
+  run.bytes.remove_prefix(next.bytes);
+  if (++run.begin == run.end) waiting_.pop_front();
+}
+
+bool OwnRecords::admit_next(const MemoryGate* gate, Footprint& footprint) {
+  while (!waiting_.empty() && (!is_paused_ || waiting_.front().is_reserved)) {
+    if (gate == nullptr) return true;
+    const Waiting& run = waiting_.front();
+    const Next next = peek_next();
+    const MemoryGate::Verdict verdict =
+        gate->judge(next.transaction, run.group->allow_oom, footprint_);
+    if (verdict.action == MemoryGate::Action::kSend) {
+      footprint = {verdict.footprint.bound, verdict.footprint.grows, verdict.footprint.frees};
+      return true;
+    }
+    if (verdict.action == MemoryGate::Action::kWait) break;
+    awaits_log_ = log_applied_ < std::min(run.log_last, log_last_);
+    if (awaits_log_) break;
+    const Run refused{run.group, run.begin, run.begin + 1};
+    pop_next(next);
+    ++refused_for_memory_;
+    refused.fail(gate->refusal(verdict.action));
+  }
+  return false;
+}
+
+void OwnRecords::send_next(Instant now, Footprint next_footprint, size_t transactions_max,
                            const MemoryGate* gate, const Send& send) {
-  machine::RecordWriter writer(self_, (applied_ + unanswered_.size()).next(), floor(), level_);
+  machine::RecordWriter writer(self_, last_sent().next(), floor(), level_);
   Footprint all;
+  uint32_t count = 0;
+  size_t bytes = 0;
   size_t work = 0;
   uint64_t last_series = 0;
-  for (std::optional<Footprint> next = first; next;) {
-    Waiting& write = waiting_.front();
-    const size_t bytes = write.transaction.size() + machine::kRecordPerTransactionBytesMax;
-    const bool fits = writer.bytes() + bytes <= limits_.record_bytes &&
-                      work + write.work <= kRecordWorkBytesWanted &&
-                      unanswered_.size() < limits_.transactions_in_flight;
-    if (writer.count() > 0 && !fits) break;
-    if (writer.count() == 1) {
-      const size_t rest = waiting_bytes_ + waiting_.size() * machine::kRecordPerTransactionBytesMax;
-      writer.expect(std::min(rest, limits_.record_bytes));
+  do {
+    const Waiting& run = waiting_.front();
+    const Next next = peek_next();
+    const bool fits = writer.bytes() + bytes + next.bytes <= limits_.record_bytes &&
+                      work + run.work <= kRecordWorkBytesWanted &&
+                      in_flight_ < limits_.transactions_in_flight;
+    if (count > 0 && !fits) break;
+    if (count == 0 || unanswered_.back().group != run.group ||
+        unanswered_.back().end != run.begin) {
+      unanswered_.push_back({{run.group, run.begin, run.begin}, last_sent()});
+      pieces_.push_back({run.group.get(), run.bytes.substr(0, 0)});
+      if (run.group->series != 0) last_series = run.group->series;
     }
-    waiting_bytes_ -= write.transaction.size();
-    work += write.work;
-    if (write.series != 0) last_series = write.series;
-    writer.add(std::move(write.transaction));
-    unanswered_.emplace_back(std::move(write));
-    waiting_.pop_front();
-    all.add(*next);
-    footprint_.add(*next);
-    next = writer.count() < transactions_max ? admit_next(gate) : std::nullopt;
-  }
-  records_.push_back({applied_ + unanswered_.size(), writer.finish(), now, all, work});
+    ++unanswered_.back().end;
+    ++unanswered_.back().last;
+    ++in_flight_;
+    std::string_view& piece = pieces_.back().bytes;
+    piece = {piece.data(), piece.size() + next.bytes};
+    ++count;
+    bytes += next.bytes;
+    work += run.work;
+    all.add(next_footprint);
+    footprint_.add(next_footprint);
+    pop_next(next);
+  } while (count < transactions_max && admit_next(gate, next_footprint));
+  writer.set(join_pieces(bytes), count);
+  records_.push_back({last_sent(), writer.finish(), now, all, work});
   record_bytes_ += records_.back().bytes.size();
   work_ += work;
   send(records_.back().bytes);
-  if (last_series != 0) withdraw(last_series);
+  if (last_series == 0) return;
+  const auto is_of_series = [last_series](const Waiting& run) {
+    return run.group->series == last_series;
+  };
+  for (const Run& withdrawn : take_waiting(is_of_series)) withdrawn.fail(Status());
 }
 
-void OwnRecords::withdraw(uint64_t series) {
-  std::vector<Done> withdrawn;
-  for (Waiting& write : waiting_) {
-    if (write.series != series) continue;
-    waiting_bytes_ -= write.transaction.size();
-    withdrawn.push_back(std::move(write.done));
+HeadroomBuffer OwnRecords::join_pieces(size_t bytes) {
+  HeadroomBuffer& first = pieces_.front().group->transactions;
+  if (pieces_.size() == 1 && first.size() == bytes) {
+    pieces_.clear();
+    return std::exchange(first, {});
   }
-  std::erase_if(waiting_, [series](const Waiting& write) { return write.series == series; });
-  for (const Done& done : withdrawn) done(Status(), nullptr);
+  std::string joined;
+  joined.reserve(HeadroomBuffer::kRoom + bytes);
+  joined.resize(HeadroomBuffer::kRoom);
+  for (const Piece& piece : pieces_) {
+    joined += piece.bytes;
+    HeadroomBuffer& source = piece.group->transactions;
+    if (piece.bytes.end() == source.view().end()) std::exchange(source, {});  // frees it
+  }
+  pieces_.clear();
+  return {std::move(joined), HeadroomBuffer::kRoom};
+}
+
+std::vector<OwnRecords::Run> OwnRecords::take_waiting(FunctionRef<bool(const Waiting&)> matches) {
+  std::vector<Run> taken;
+  for (const Waiting& run : waiting_) {
+    if (!matches(run)) continue;
+    waiting_count_ -= run.end - run.begin;
+    waiting_bytes_ -= run.bytes.size();
+    taken.push_back({run.group, run.begin, run.end});
+  }
+  std::erase_if(waiting_, matches);
+  return taken;
 }
 
 OwnRecords::Record OwnRecords::merged(std::span<const Record> records) const {
@@ -183,85 +256,93 @@ void OwnRecords::resend(Instant now, Sequence logged, const Send& send) {
   }
 }
 
-OwnRecords::Done OwnRecords::take_applied() {
-  RAM_CHECK(!unanswered_.empty());
-  Done done = std::move(unanswered_.front().done);
-  unanswered_.pop_front();
+const owners::Writers& OwnRecords::writers_of(Sequence sequence) const {
+  if (sequence <= unanswered_.front().last) return unanswered_.front().group->writers;
+  return std::ranges::lower_bound(unanswered_, sequence, {}, &Unanswered::last)->group->writers;
+}
+
+void OwnRecords::on_applied(const value::Reply* reply) {
+  RAM_CHECK(in_flight_ > 0);
+  --in_flight_;
   ++applied_;
-  while (!records_.empty() && records_.front().last <= applied_) {
-    record_bytes_ -= records_.front().bytes.size();
-    work_ -= records_.front().work;
-    footprint_.add(records_.front().footprint, -1);
-    records_.pop_front();
+  Unanswered& run = unanswered_.front();
+  WriteGroup& group = *run.group;
+  const uint32_t index = run.begin++;
+  const bool has_failed = run.has_failed;
+  std::shared_ptr<WriteGroup> finished;
+  if (run.begin == run.end) {
+    finished = std::move(run.group);
+    unanswered_.pop_front();
+    while (!records_.empty() && records_.front().last <= applied_) {
+      record_bytes_ -= records_.front().bytes.size();
+      work_ -= records_.front().work;
+      footprint_.add(records_.front().footprint, -1);
+      records_.pop_front();
+    }
   }
-  return done;
+  if (has_failed) return;
+  if (reply != nullptr) {
+    group.on_reply(index, *reply);
+  } else {
+    group.on_failure(
+        index,
+        Status::unknown_outcome(
+            "the write was applied, but its reply was lost: read the keys to see the result"));
+  }
+  if (finished != nullptr) group.flush();
 }
 
 void OwnRecords::on_reply(Sequence sequence, const value::Reply& reply) {
   RAM_CHECK(sequence == applied_.next());
-  if (const Done done = take_applied()) done(Status(), &reply);
+  on_applied(&reply);
 }
 
 void OwnRecords::on_reply_lost() {
-  if (const Done done = take_applied()) {
-    done(Status::unknown_outcome(
-             "the write was applied, but its reply was lost: read the keys to see the result"),
-         nullptr);
-  }
+  on_applied(nullptr);
 }
 
 Instant OwnRecords::expire(Instant now) {
   if (now < next_deadline_) return next_deadline_;
   next_deadline_ = kNever;
-  std::deque<Waiting> kept;
-  std::deque<Done> late;
-  for (Waiting& write : waiting_) {
-    if (write.deadline <= now) {
-      waiting_bytes_ -= write.transaction.size();
-      late.push_back(std::move(write.done));
+  const std::vector<Run> late =
+      take_waiting([now](const Waiting& run) { return run.group->deadline <= now; });
+  for (const Waiting& run : waiting_)
+    next_deadline_ = std::min(next_deadline_, run.group->deadline);
+  std::vector<Run> unknown;
+  for (Unanswered& run : unanswered_) {
+    if (run.has_failed) continue;
+    run.has_failed = run.group->deadline <= now;
+    if (run.has_failed) {
+      unknown.push_back({run.group, run.begin, run.end});
     } else {
-      next_deadline_ = std::min(next_deadline_, write.deadline);
-      kept.push_back(std::move(write));
-    }
-  }
-  waiting_.swap(kept);
-  std::deque<Done> unknown;
-  for (Unanswered& write : unanswered_) {
-    if (!write.done) continue;
-    if (write.deadline <= now) {
-      unknown.push_back(std::exchange(write.done, nullptr));
-    } else {
-      next_deadline_ = std::min(next_deadline_, write.deadline);
+      next_deadline_ = std::min(next_deadline_, run.group->deadline);
     }
   }
   // Callbacks last: they may add writes.
-  for (const Done& done : late) {
-    done(Status::unavailable("the write could not be sent before its deadline; not applied; `ram "
-                             "status` shows the leader"),
-         nullptr);
+  for (const Run& run : late) {
+    run.fail(
+        Status::unavailable("the write could not be sent before its deadline; not applied; `ram "
+                            "status` shows the leader"));
   }
-  for (const Done& done : unknown) {
-    done(Status::unknown_outcome("no reply before the deadline; the write was sent and may yet be "
-                                 "applied: read before you try again"),
-         nullptr);
+  for (const Run& run : unknown) {
+    run.fail(
+        Status::unknown_outcome("no reply before the deadline; the write was sent and may yet be "
+                                "applied: read before you try again"));
   }
   return next_deadline_;
 }
 
 void OwnRecords::fail_waiting(const Status& status) {
-  waiting_bytes_ = 0;
-  for (const Waiting& write : std::exchange(waiting_, {})) write.done(status, nullptr);
+  for (const Run& run : take_waiting([](const Waiting&) { return true; })) run.fail(status);
 }
 
 void OwnRecords::fail_all(const Status& status) {
   fail_waiting(status);
-  for (Unanswered& write : unanswered_) {
-    if (const Done done = std::exchange(write.done, nullptr)) {
-      done(Status::unknown_outcome(
-               "the node stopped before the reply; the write was sent and may yet "
-               "be applied: read before you try again"),
-           nullptr);
-    }
+  for (Unanswered& run : unanswered_) {
+    if (std::exchange(run.has_failed, true)) continue;
+    run.fail(
+        Status::unknown_outcome("the node stopped before the reply; the write was sent and may yet "
+                                "be applied: read before you try again"));
   }
 }
 
@@ -280,7 +361,16 @@ void OwnRecords::check_invariants() const {
   RAM_CHECK(bound == footprint_.bound);
   RAM_CHECK(bytes == record_bytes_);
   RAM_CHECK(work == work_);
-  RAM_CHECK(last == applied_ + unanswered_.size());
+  RAM_CHECK(last == last_sent());
+  RAM_CHECK(last == (unanswered_.empty() ? applied_ : unanswered_.back().last));
+  size_t waiting = 0;
+  size_t waiting_bytes = 0;
+  for (const Waiting& run : waiting_) {
+    waiting += run.end - run.begin;
+    waiting_bytes += run.bytes.size();
+  }
+  RAM_CHECK(waiting == waiting_count_);
+  RAM_CHECK(waiting_bytes == waiting_bytes_);
 }
 
 }  // namespace ram::node

@@ -16,17 +16,21 @@
 #include <cstddef>
 #include <deque>
 #include <functional>
-#include <optional>
+#include <memory>
 #include <span>
+#include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/bytes.h"
 #include "base/clock.h"
+#include "base/function_ref.h"
 #include "base/headroom_buffer.h"
 #include "base/ids.h"
 #include "base/level.h"
 #include "node/memory/memory_gate.h"
 #include "node/node_core.h"
+#include "node/writes/write_group.h"
 #include "owners/owners.h"
 #include "ram/status.h"
 #include "value/answer.h"
@@ -43,13 +47,15 @@ class OwnRecords {
 
   // From now on records are of `level`, which all members understand.
   void raise_to(Level level) { level_ = level; }
-  // Takes a write in; kOverloaded at once if too many wait. The writes of a reservation's holder
-  // (`is_reserved`) go ahead of the others.
-  // `work`: as estimate_work() gives it. Writes with the same `series`, unless that is 0, are never
-  // split over records: those that do not fit are withdrawn, and end with OK and no reply.
+  // Takes in write number `index` of `group`, whose bytes there are `transaction`; kOverloaded at
+  // once if too many wait. The writes of a reservation's holder (`is_reserved`) go ahead of the
+  // others. `work`: as survey_write() gives it.
+  // Requires: the writes of a group are added in order, and with the same `is_reserved`.
+  void add(const std::shared_ptr<WriteGroup>& group, uint32_t index, std::string_view transaction,
+           bool is_reserved, size_t work);
+  // The same for a single write that costs little work.
   void add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom = false,
-           owners::Writers writers = {}, bool is_reserved = false, size_t work = 0,
-           uint64_t series = 0);
+           bool is_reserved = false);
   // While paused, only reserved writes are packed. The others have no number yet, and leave no gap.
   void set_paused(bool is_paused) { is_paused_ = is_paused; }
   bool has_reserved_writes() const { return !waiting_.empty() && waiting_.front().is_reserved; }
@@ -78,9 +84,7 @@ class OwnRecords {
   Instant oldest_sent() const { return records_.empty() ? kNever : records_.front().sent; }
 
   // Who made that write. Requires: it is in flight.
-  const owners::Writers& writers_of(Sequence sequence) const {
-    return unanswered_[sequence - applied_.next()].writers;
-  }
+  const owners::Writers& writers_of(Sequence sequence) const;
   // The reply to one of our writes, in order of their numbers.
   void on_reply(Sequence sequence, const value::Reply& reply);
 
@@ -96,39 +100,35 @@ class OwnRecords {
 
   // All at or below have been applied and answered here.
   Sequence floor() const { return applied_; }
-  Sequence last_sent() const { return applied_ + unanswered_.size(); }
-  size_t waiting() const { return waiting_.size(); }
+  Sequence last_sent() const { return applied_ + in_flight_; }
+  size_t waiting() const { return waiting_count_; }
   size_t waiting_bytes() const { return waiting_bytes_; }
   uint64_t refused_for_memory() const { return refused_for_memory_; }  // writes, so far
   size_t in_flight_bytes() const { return record_bytes_; }
-  size_t in_flight() const { return unanswered_.size(); }
+  size_t in_flight() const { return in_flight_; }
   // Of the writes in flight that a gate has judged.
   const Footprint& footprint() const { return footprint_; }
   void check_invariants() const;
 
  private:
-  // These two are constructed in their queues: a callback is slow to move twice in a row.
-  struct Waiting {
-    Waiting(HeadroomBuffer&& bytes, Instant until, Done&& callback)
-        : transaction(std::move(bytes)), deadline(until), done(std::move(callback)) {}
+  // Consecutive writes of one group. Never empty.
+  struct Run {
+    std::shared_ptr<WriteGroup> group;
+    uint32_t begin = 0;
+    uint32_t end = 0;
 
-    HeadroomBuffer transaction;
-    Instant deadline;
-    Done done;
-    bool allow_oom = false;
-    owners::Writers writers = {};
-    bool is_reserved = false;
-    size_t work = 0;
-    uint64_t series = 0;
-    LogIndex log_last = {};  // at its arrival
+    void fail(const Status& why) const;
   };
-  struct Unanswered {
-    explicit Unanswered(Waiting&& sent)
-        : deadline(sent.deadline), done(std::move(sent.done)), writers(std::move(sent.writers)) {}
-
-    Instant deadline;
-    Done done;  // empty: its caller was told already
-    owners::Writers writers;
+  struct Waiting : Run {
+    std::string_view bytes;  // in the group, with the lengths
+    bool is_reserved = false;
+    size_t work = 0;         // of each write
+    LogIndex log_last = {};  // at their arrival
+  };
+  // In one record, so all of their replies come together.
+  struct Unanswered : Run {
+    Sequence last;
+    bool has_failed = false;  // the group was told already
   };
   struct Record {
     Sequence last;
@@ -138,27 +138,46 @@ class OwnRecords {
     size_t work;
   };
 
-  // Ends the first waiting writes, as long as `gate` refuses them. Returns the footprint of the
-  // next one if it may be sent.
-  std::optional<Footprint> admit_next(const MemoryGate* gate);
-  // Sends the first waiting write, whose footprint is `first`, and with it those that `gate`
-  // admits.
-  void send_next(Instant now, Footprint first, size_t transactions_max, const MemoryGate* gate,
-                 const Send& send);
-  void withdraw(uint64_t series);
+  // The first waiting write.
+  struct Next {
+    std::string_view transaction;
+    size_t bytes;  // with its length
+  };
+  // The bytes of a run in the record that is being packed.
+  struct Piece {
+    WriteGroup* group;
+    std::string_view bytes;
+  };
+
+  Next peek_next() const;
+  void pop_next(const Next& next);
+  // Ends the first waiting writes, as long as `gate` refuses them. Returns whether the next one may
+  // be sent, and then sets `footprint` to its own.
+  bool admit_next(const MemoryGate* gate, Footprint& footprint);
+  // Sends the first waiting write, whose footprint is `next_footprint`, and with it those that
+  // `gate` admits.
+  void send_next(Instant now, Footprint next_footprint, size_t transactions_max,
+                 const MemoryGate* gate, const Send& send);
+  // Empties pieces_, which have `bytes` together, into one buffer.
+  HeadroomBuffer join_pieces(size_t bytes);
+  // Removes the waiting runs that `matches` selects, and returns them.
+  std::vector<Run> take_waiting(FunctionRef<bool(const Waiting&)> matches);
   // Merges neighbours among the records after number `logged`, up to the size of a record.
   void merge_records_after(Sequence logged);
   Record merged(std::span<const Record> records) const;
-  // The next of our writes was applied; its caller.
-  Done take_applied();
+  // The next of our writes was applied. `reply`: null if it was lost.
+  void on_applied(const value::Reply* reply);
 
   const NodeId self_;
   const CoreLimits limits_;
   Level level_ = kLevelZero;
   std::deque<Waiting> waiting_;
+  size_t waiting_count_ = 0;
   size_t waiting_bytes_ = 0;
   uint64_t refused_for_memory_ = 0;
   std::deque<Unanswered> unanswered_;  // numbers applied_ + 1 and up
+  size_t in_flight_ = 0;               // the writes in unanswered_
+  std::vector<Piece> pieces_;
   std::deque<Record> records_;
   size_t record_bytes_ = 0;
   size_t work_ = 0;      // of records_, as estimated

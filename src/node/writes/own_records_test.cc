@@ -33,6 +33,22 @@ struct Origin {
               ended[index] = status.ok() ? "applied" : std::string(code_name(status.code()));
             });
   }
+  void add_group(const std::shared_ptr<WriteGroup>& group, size_t work = 0) {
+    group->for_each([&](uint32_t index, std::string_view transaction) {
+      own.add(group, index, transaction, /*is_reserved=*/false, work);
+    });
+  }
+  // The transactions of each record that was sent, joined.
+  std::vector<std::string> contents() const {
+    std::vector<std::string> all;
+    for (const SharedBytes& record : sent) {
+      machine::RecordReader reader(record.view());
+      all.emplace_back();
+      for (std::string_view next; reader.next(next);) all.back() += next;
+      EXPECT_TRUE(reader.finished());
+    }
+    return all;
+  }
   void pack(size_t records_max = kRecordsInFlightMax) {
     own.pack(at(0s), records_max, [this](const SharedBytes& record) { sent.push_back(record); });
     own.check_invariants();
@@ -49,6 +65,68 @@ struct Origin {
   std::vector<std::string> ended;
   std::vector<SharedBytes> sent;
 };
+
+// Has a transaction for each letter, and notes its calls.
+struct Letters final : WriteGroup {
+  explicit Letters(std::string_view letters) {
+    for (const char& letter : letters) transactions.end().bytes({&letter, 1});
+    count = static_cast<uint32_t>(letters.size());
+  }
+  void on_reply(uint32_t index, const value::Reply&) override {
+    calls += std::to_string(index) + " ";
+  }
+  void on_failure(uint32_t index, const Status& why) override {
+    calls += std::to_string(index) + ":" + std::string(code_name(why.code())) + " ";
+  }
+  void flush() override { calls += "flush "; }
+
+  std::string calls;
+};
+
+TEST(OwnRecords, AnswersTheWritesOfAGroupWithEachOfTheirRecords) {
+  Origin origin({.record_bytes = machine::kRecordHeaderBytes + 6});
+  const auto first = std::make_shared<Letters>("abcd");
+  const auto second = std::make_shared<Letters>("efg");
+  second->writers = {9};
+  origin.add_group(first);
+  origin.add_group(second);
+  origin.pack();
+  EXPECT_EQ(origin.contents(), (std::vector<std::string>{"abc", "def", "g"}));
+  EXPECT_EQ(first->transactions.size() + second->transactions.size(), 0U);
+  EXPECT_TRUE(origin.own.writers_of(Sequence(4)).empty());
+  EXPECT_EQ(origin.own.writers_of(Sequence(5)), owners::Writers{9});
+  for (uint64_t sequence = 1; sequence <= 6; ++sequence) origin.reply(sequence);
+  origin.own.on_reply_lost();
+  EXPECT_EQ(first->calls, "0 1 2 flush 3 flush ");
+  EXPECT_EQ(second->calls, "0 1 flush 2:unknown outcome flush ");
+}
+
+TEST(OwnRecords, EachWriteOfAGroupEndsByItself) {
+  Origin origin({.mailbox_calls = 3, .transactions_in_flight = 2});
+  const auto group = std::make_shared<Letters>("abcd");
+  group->deadline = at(1s);
+  origin.add_group(group);
+  origin.pack();
+  EXPECT_EQ(origin.own.expire(at(1s)), kNever);
+  origin.reply(1);
+  origin.reply(2);
+  origin.pack();
+  EXPECT_EQ(group->calls, "3:overloaded 2:unavailable 0:unknown outcome 1:unknown outcome ");
+  EXPECT_EQ(origin.contents(), std::vector<std::string>{"ab"});
+}
+
+TEST(OwnRecords, LeavesOutTheWritesOfAGroupThatWereNotAdded) {
+  Origin origin;
+  const auto group = std::make_shared<Letters>("abcde");
+  group->for_each([&](uint32_t index, std::string_view transaction) {
+    if (index == 3) origin.add(at(5s), "-");
+    if (index != 1) origin.own.add(group, index, transaction, /*is_reserved=*/false, 0);
+  });
+  origin.pack();
+  EXPECT_EQ(origin.contents(), std::vector<std::string>{"ac-de"});
+  for (uint64_t sequence = 1; sequence <= 5; ++sequence) origin.reply(sequence);
+  EXPECT_EQ(group->calls, "0 flush 2 flush 3 4 flush ");
+}
 
 TEST(OwnRecords, PacksAllThatWaitsIntoOneRecord) {
   Origin origin;
@@ -67,7 +145,9 @@ TEST(OwnRecords, WithdrawsThePartOfASeriesThatDoesNotFitItsRecord) {
     const auto done = [&withdrawn](const Status& status, const value::Reply* reply) {
       if (status.ok() && reply == nullptr) ++withdrawn;
     };
-    origin.own.add(std::string(1'000, 'x'), kNever, done, true, {}, false, 0, series);
+    const auto write = std::make_shared<SingleWrite>(std::string(1'000, 'x'), kNever, done);
+    write->series = series;
+    origin.add_group(write);
   }
   origin.pack();
   EXPECT_EQ(withdrawn, 2);
@@ -107,11 +187,11 @@ size_t sent_at_once(value::Operation edit) {
 
   edit.table = "t";
   edit.key = "z";
-  const size_t work = estimate_work(store, transaction_of(edit));
+  const size_t work = survey_write(store, transaction_of(edit)).work;
   Origin origin;
   const auto ignore = [](const Status&, const value::Reply*) {};
   for (int i = 0; i < 1'000; ++i) {
-    origin.own.add(transaction_of(edit), at(5s), ignore, false, {}, false, work);
+    origin.add_group(std::make_shared<SingleWrite>(transaction_of(edit), at(5s), ignore), work);
   }
   origin.pack();
   const size_t at_once = origin.own.in_flight();

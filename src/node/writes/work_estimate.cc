@@ -35,7 +35,8 @@ uint64_t elements_at_most(const value::Operation& operation) {
 }
 
 // A page for each argument, and the pages that it has to make first.
-size_t work_of_patch(const store::Store& store, const value::Operation& operation) {
+[[gnu::noinline]] size_t work_of_patch(const store::Store& store,
+                                       const value::Operation& operation) {
   const store::Table* const table = store.find_table(operation.table);
   const store::Entry* const entry =
       table == nullptr ? nullptr : store.find(*table, store.key(operation.key));
@@ -70,18 +71,19 @@ size_t work_of_operation(const store::Store& store, const value::Operation& oper
 
 }  // namespace
 
-size_t estimate_work(const store::Store& store, std::string_view transaction) {
-  if (value::level_of(transaction) < kLevelTwo) return 0;
+[[gnu::flatten]] WriteSurvey survey_write(const store::Store& store, std::string_view transaction) {
   value::TransactionReader reader(transaction);
-  size_t work = 0;
+  WriteSurvey survey;
   for (value::Condition condition; reader.next(condition);) {
-    if (condition.kind == value::ConditionKind::kRangeIs)
-      work += condition.count * kGuardedRowBytes;
+    if (condition.kind == value::ConditionKind::kRangeIs) {
+      survey.work += condition.count * kGuardedRowBytes;
+    }
   }
   for (value::Operation operation; reader.next(operation);) {
-    work += work_of_operation(store, operation);
+    survey.work += work_of_operation(store, operation);
+    survey.names_owner |= operation.kind == value::OperationKind::kOwn;
   }
-  return work;
+  return survey;
 }
 
 }  // namespace ram::node

@@ -12,8 +12,12 @@
 
 namespace ram::node {
 
-// Counts only the work that grows with the size of a collection or a string, by the sizes in
-// `store`; or with the rows of a range guard.
-size_t estimate_work(const store::Store& store, std::string_view transaction);
+struct WriteSurvey {
+  // Only the work that grows with the size of a collection or a string, by the sizes in the store;
+  // or with the rows of a range guard.
+  size_t work = 0;
+  bool names_owner = false;  // noted here to save the caller a pass over the transaction
+};
+WriteSurvey survey_write(const store::Store& store, std::string_view transaction);
 
 }  // namespace ram::node

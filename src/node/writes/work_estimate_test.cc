@@ -22,8 +22,9 @@ TEST(WorkEstimate, CountsTheRowsOfARangeGuard) {
   std::string operations;
   const Level level = value::encode(conditions, guard);
   (void)value::encode(operations, put);
-  EXPECT_GE(estimate_work(store, value::encode_transaction(1, conditions, 1, operations, level)),
-            kRows * value::Work::kElementBytes);
+  EXPECT_GE(
+      survey_write(store, value::encode_transaction(1, conditions, 1, operations, level)).work,
+      kRows * value::Work::kElementBytes);
 }
 
 }  // namespace

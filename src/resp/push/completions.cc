@@ -8,6 +8,8 @@
 namespace ram::resp {
 
 void Completed::clear() {
+  replies.clear();
+  answer_bytes.clear();
   writes.clear();
   calls.clear();
   fences.clear();
@@ -42,37 +44,44 @@ void Completions::add_and_wake(std::unique_lock<std::mutex>& lock, Add add, bool
 }
 
 template <class Add>
-void Completions::push_one(Add add, bool wakes) {
+void Completions::push_expected(size_t count, Add add, bool wakes) {
   std::shared_ptr<Completions> last;  // let go of after the lock
   std::unique_lock lock(mutex_);
-  RAM_CHECK(expected_ > 0);
-  if (--expected_ == 0) last = std::move(self_);
+  RAM_CHECK(expected_ >= count);
+  expected_ -= count;
+  if (expected_ == 0) last = std::move(self_);
   add_and_wake(lock, add, wakes);
 }
 
 void Completions::push(uint32_t call, Result<BatchResult> result) {
   auto decoded = std::make_unique<Result<BatchResult>>(std::move(result));
-  push_one([&](Completed& to) { to.writes.push_back({call, std::move(decoded), {}}); });
+  push_expected(1, [&](Completed& to) {
+    to.writes.push_back({call, to.replies.size(), std::move(decoded)});
+  });
 }
 
-void Completions::push(uint32_t call, const value::Reply& reply) {
-  push_one([&](Completed& to) {
-    Completed::Write& write = to.writes.emplace_back();
-    write.call = call;
-    write.reply = reply;
+void Completions::push(std::span<const ShortReply> replies, std::string_view answer_bytes) {
+  push_expected(replies.size(), [&](Completed& to) {
+    to.replies.insert(to.replies.end(), replies.begin(), replies.end());
+    to.answer_bytes += answer_bytes;
   });
 }
 
 void Completions::push(uint32_t call, AnswerFunction answer) {
-  push_one([&](Completed& to) { to.calls.push_back({call, std::move(answer)}); });
+  push_expected(1, [&](Completed& to) { to.calls.push_back({call, std::move(answer)}); });
 }
 
 void Completions::push_without_waking(uint32_t call, AnswerFunction answer) {
-  push_one([&](Completed& to) { to.calls.push_back({call, std::move(answer)}); }, /*wakes=*/false);
+  push_expected(
+      1,
+      [&](Completed& to) {
+        to.calls.push_back({call, std::move(answer)});
+      },
+      /*wakes=*/false);
 }
 
 void Completions::push_fence(uint64_t number, Status status) {
-  push_one([&](Completed& to) { to.fences.push_back({number, std::move(status)}); });
+  push_expected(1, [&](Completed& to) { to.fences.push_back({number, std::move(status)}); });
 }
 
 template <class Add>
@@ -120,8 +129,10 @@ void Completions::push_heard(uint64_t topic, const Result<Message>& heard) {
 
 void Completions::take(Completed& out) {
   RAM_CHECK(out.writes.empty() && out.calls.empty() && out.fences.empty() && out.lost.empty());
-  RAM_CHECK(out.counted.empty());
+  RAM_CHECK(out.counted.empty() && out.replies.empty() && out.answer_bytes.empty());
   const std::lock_guard lock(mutex_);
+  std::swap(waiting_.replies, out.replies);
+  std::swap(waiting_.answer_bytes, out.answer_bytes);
   std::swap(waiting_.writes, out.writes);
   std::swap(waiting_.calls, out.calls);
   std::swap(waiting_.fences, out.fences);

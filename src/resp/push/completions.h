@@ -17,7 +17,9 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -27,7 +29,6 @@
 #include "ram/status.h"
 #include "resp/protocol/reply.h"
 #include "resp/registry/finish.h"
-#include "value/answer.h"
 
 namespace ram::resp {
 
@@ -35,9 +36,8 @@ namespace ram::resp {
 struct Completed {
   struct Write {
     uint32_t call;
-    // Null: `reply` has it, for CommitQueue::decode().
+    size_t replies_before;  // its place among `replies`
     std::unique_ptr<Result<BatchResult>> result;
-    value::Reply reply;
   };
   struct Call {
     uint32_t call;
@@ -54,7 +54,9 @@ struct Completed {
     std::string text;
     Status ended;  // not OK: why the subscription has ended
   };
-  std::vector<Write> writes;
+  std::vector<ShortReply> replies;
+  std::string answer_bytes;   // of `replies`
+  std::vector<Write> writes;  // those without a short reply
   std::vector<Call> calls;
   std::vector<Fence> fences;
   std::vector<uint64_t> lost;     // clients that may have lost their ephemeral keys
@@ -62,8 +64,8 @@ struct Completed {
   std::vector<Heard> heard;
 
   bool empty() const {
-    return writes.empty() && calls.empty() && fences.empty() && lost.empty() && counted.empty() &&
-           heard.empty();
+    return replies.empty() && writes.empty() && calls.empty() && fences.empty() && lost.empty() &&
+           counted.empty() && heard.empty();
   }
   void clear();
 };
@@ -73,11 +75,11 @@ class Completions final : public AnswerSink, public CommitSink {
   // `wake` is called from any thread when the queue stops being empty.
   static std::shared_ptr<Completions> create(std::function<void()> wake);
 
-  // Announces `count` more results, one push for each.
+  // Announces `count` more results.
   void expect(size_t count);
 
   void push(uint32_t call, Result<BatchResult> result) override;
-  void push(uint32_t call, const value::Reply& reply) override;
+  void push(std::span<const ShortReply> replies, std::string_view answer_bytes) override;
   void push(uint32_t call, AnswerFunction answer) override;
   // The caller must wake the loop soon: until then, later pushes do not.
   void push_without_waking(uint32_t call, AnswerFunction answer);
@@ -102,9 +104,9 @@ class Completions final : public AnswerSink, public CommitSink {
  private:
   explicit Completions(std::function<void()> wake) : wake_(std::move(wake)) {}
 
-  // Calls `add` to append to waiting_.
+  // Calls `add` to append `count` results to waiting_.
   template <class Add>
-  void push_one(Add add, bool wakes = true);
+  void push_expected(size_t count, Add add, bool wakes = true);
   template <class Add>
   void push_unasked(Add add);
   // `lock` holds mutex_, and may be released.

@@ -230,9 +230,9 @@ const Owner* Connection::acquire_owner() {
   return owner_.get();
 }
 
-uint32_t Connection::commit(Batch&& batch, size_t bytes) {
+uint32_t Connection::commit(Batch& batch, size_t bytes) {
   if (owner_) batch.written_by(*owner_);
-  return front_.calls().commit(caller_, std::move(batch), bytes);
+  return front_.calls().commit(caller_, batch, bytes);
 }
 
 }  // namespace ram::resp

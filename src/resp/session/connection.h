@@ -102,7 +102,7 @@ class Connection final : public Subscriber {
     return command.has(kOwns) ? acquire_owner() : nullptr;
   }
   // NodeCalls::commit, for a write of this client.
-  uint32_t commit(Batch&& batch, size_t bytes);
+  uint32_t commit(Batch& batch, size_t bytes);
 
   // ---- closing ----
 

@@ -571,8 +571,9 @@ TEST_F(CrowdTest, RepliesThatAreNotWrittenYetCount) {
   }
   TestClient& writer = deaf(exchanges);
   EXPECT_GT(writer.connection.queued(), 10U);
+  const size_t encoded_bytes = 2 + old.size();  // with its type and length
   EXPECT_EQ(front_->report().unread_bytes,
-            writer.wire.unsent + writer.connection.queued() * old.size());
+            writer.wire.unsent + writer.connection.queued() * encoded_bytes);
   read_all(writer);
   EXPECT_EQ(writer.replies(), expected);
 

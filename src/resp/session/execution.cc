@@ -64,12 +64,11 @@ Executor::Context Execution::context() const {
 }
 
 void Execution::commit(Batch batch, size_t bytes) {
-  call_ = connection_.commit(std::move(batch), bytes);
+  call_ = connection_.commit(batch, bytes);
 }
 
 Result<BatchResult>* Execution::commit_result() {
-  NodeCalls::Call& call = front_.calls().call(call_.value());
-  return call.done ? &call.result : nullptr;
+  return front_.calls().is_done(call_.value()) ? &front_.calls().result(*call_) : nullptr;
 }
 
 void Execution::fence() {
@@ -96,7 +95,7 @@ void Execution::hand_to_worker(std::shared_ptr<const Transaction> transaction) {
 }
 
 ScriptJob::Replies* Execution::worker_result() {
-  if (!front_.calls().call(call_.value()).done) return nullptr;
+  if (!front_.calls().is_done(call_.value())) return nullptr;
   note_script_job(*from_worker_, front_, connection_, options_.is_tracked);
   return from_worker_.get();
 }
@@ -116,9 +115,8 @@ bool Execution::run_control(const Deferred& command, std::string& reply) {
     call_ = control.deferred();
     if (!call_) return true;
   }
-  const NodeCalls::Call& call = front_.calls().call(*call_);
-  if (!call.done) return false;
-  call.answer(to);
+  if (!front_.calls().is_done(*call_)) return false;
+  front_.calls().answer(*call_, to);
   release();
   return true;
 }

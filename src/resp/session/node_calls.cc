@@ -4,26 +4,21 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "resp/session/server_state.h"
 
 namespace ram::resp {
 namespace {
 
 const Status kOkStatus;
+// So far ahead, in the order in which they will be used.
+constexpr size_t kCallsPrefetched = 4;
 
 size_t bytes_of(const Result<BatchResult>& result) {
   size_t bytes = 0;
   if (!result.ok()) return bytes;
   for (const Answer& answer : result->answers) bytes += answer.value ? answer.value->size() : 0;
   return bytes;
-}
-
-// Whether the next write of the same index can decode its result into this one, whose memory is
-// too little to free.
-bool is_worth_keeping(const NodeCalls::Call& call) {
-  constexpr size_t kAnswersKeptMax = 4;
-  return call.result_bytes == 0 && call.result.ok() && call.result->steps.empty() &&
-         call.result->answers.capacity() <= kAnswersKeptMax;
 }
 
 }  // namespace
@@ -51,15 +46,18 @@ uint32_t NodeCalls::new_call(Caller& caller) {
   }
   const uint32_t index = free_calls_.back();
   free_calls_.pop_back();
+  if (free_calls_.size() >= kCallsPrefetched) {
+    prefetch_for_write(&calls_[*(free_calls_.end() - kCallsPrefetched)], sizeof(Call));
+  }
   calls_[index].caller = &caller;
   return index;
 }
 
-uint32_t NodeCalls::commit(Caller& caller, Batch&& batch, size_t bytes) {
+uint32_t NodeCalls::commit(Caller& caller, Batch& batch, size_t bytes) {
   const uint32_t index = new_call(caller);
   calls_[index].bytes = bytes;
   writing_bytes_ += bytes;
-  commits_.add(std::move(batch), index);
+  commits_.add(batch, index);
   return index;
 }
 
@@ -68,16 +66,31 @@ uint32_t NodeCalls::begin_call(Caller& caller) {
   return new_call(caller);
 }
 
+Result<BatchResult>& NodeCalls::result(uint32_t index) {
+  Call& call = calls_[index];
+  if (call.decoded == nullptr) {
+    call.decoded = std::make_unique<Decoded>();
+    CommitQueue::decode(call.reply, call.answer_bytes, *call.decoded->result);
+  }
+  return call.decoded->result;
+}
+
+const Result<BatchResult>& NodeCalls::peek_result(uint32_t index) {
+  const Call& call = calls_[index];
+  if (call.decoded != nullptr) return call.decoded->result;
+  CommitQueue::decode(call.reply, call.answer_bytes, *peeked_);
+  return peeked_;
+}
+
 void NodeCalls::release(uint32_t index) {
   Call& call = calls_[index];
-  if (call.caller != nullptr) call.caller->result_bytes -= call.result_bytes;
-  call.caller = nullptr;
+  Caller* const caller = std::exchange(call.caller, nullptr);
   if (!call.done) return;
-  // A large old value is freed now, not when the index is used again.
-  if (!is_worth_keeping(call)) call.result = BatchResult();
-  call.result_bytes = 0;
+  if (caller != nullptr) caller->result_bytes -= call.bytes;
+  call.bytes = 0;
   call.done = false;
-  call.answer = nullptr;
+  call.decoded.reset();
+  if (!call.answer_bytes.empty()) std::exchange(call.answer_bytes, {});  // frees its memory
   free_calls_.push_back(index);
 }
 
@@ -130,36 +143,67 @@ void NodeCalls::forget(Caller& caller) {
 // ---- in each turn ----
 
 void NodeCalls::collect(Completed& completed) {
-  for (Completed::Write& write : completed.writes) complete(write);
+  const std::vector<ShortReply>& replies = completed.replies;
+  std::string_view answer_bytes = completed.answer_bytes;
+  size_t next = 0;
+  const auto complete_replies = [&](size_t end) {
+    for (; next < end; ++next) {
+      if (next + kCallsPrefetched < replies.size()) {
+        prefetch_for_write(&calls_[replies[next + kCallsPrefetched].tag], sizeof(Call));
+      }
+      complete(replies[next], {answer_bytes.data(), replies[next].bytes});
+      answer_bytes.remove_prefix(replies[next].bytes);
+    }
+  };
+  for (Completed::Write& write : completed.writes) {
+    complete_replies(write.replies_before);
+    complete(write);
+  }
+  complete_replies(replies.size());
   for (Completed::Call& answered : completed.calls) complete(answered);
   for (Completed::Fence& ended : completed.fences) complete(ended);
+  completed.replies.clear();
+  completed.answer_bytes.clear();
   completed.writes.clear();
   completed.calls.clear();
   completed.fences.clear();
 }
 
-void NodeCalls::complete(Completed::Write& write) {
-  Call& call = calls_[write.call];
-  writing_bytes_ -= std::exchange(call.bytes, 0);
+NodeCalls::Call* NodeCalls::complete_write(uint32_t index, uint64_t revision, size_t result_bytes) {
+  Call& call = calls_[index];
+  writing_bytes_ -= std::exchange(call.bytes, result_bytes);
   call.done = true;
-  if (call.caller == nullptr) return release(write.call);
-  if (write.result != nullptr) {
-    call.result = std::move(*write.result);
-  } else {
-    CommitQueue::decode(write.reply, call.result);
+  if (call.caller == nullptr) {
+    release(index);
+    return nullptr;
   }
-  TrackingState* const tracked = call.caller->client.tracked.get();
-  if (tracked != nullptr && call.result.ok()) tracked->wrote(call.result->revision);
-  call.result_bytes = bytes_of(call.result);
-  call.caller->result_bytes += call.result_bytes;
+  if (TrackingState* const tracked = call.caller->client.tracked.get()) tracked->wrote(revision);
+  call.caller->result_bytes += result_bytes;
   run_queue_.mark(call.caller->entry);
+  return &call;
+}
+
+[[gnu::flatten]] void NodeCalls::complete(const ShortReply& reply, std::string_view answer_bytes) {
+  Call* const call = complete_write(reply.tag, reply.revision, reply.bytes);
+  if (call == nullptr) return;
+  call->reply = reply;
+  if (!answer_bytes.empty()) call->answer_bytes = answer_bytes;
+}
+
+void NodeCalls::complete(Completed::Write& write) {
+  Result<BatchResult>& result = *write.result;
+  Call* const call =
+      complete_write(write.call, result.ok() ? result->revision : 0, bytes_of(result));
+  if (call == nullptr) return;
+  call->decoded = std::make_unique<Decoded>(Decoded{std::move(result), nullptr});
 }
 
 void NodeCalls::complete(Completed::Call& answered) {
   Call& call = calls_[answered.call];
   call.done = true;
   if (call.caller == nullptr) return release(answered.call);
-  call.answer = std::move(answered.answer);
+  call.decoded = std::make_unique<Decoded>();
+  call.decoded->answer = std::move(answered.answer);
   run_queue_.mark(call.caller->entry);
 }
 

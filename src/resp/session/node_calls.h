@@ -11,6 +11,8 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "ram/detail_pipeline.h"
@@ -34,15 +36,6 @@ class NodeCalls {
     const SubscriberState& client;
     uint64_t fence_joined = 0;
     size_t result_bytes = 0;  // of writes that are done and have no reply yet
-  };
-  // A write, or a command that replies later.
-  struct Call {
-    Caller* caller = nullptr;  // null: abandoned
-    bool done = false;
-    size_t bytes = 0;
-    Result<BatchResult> result{BatchResult()};  // of a write, when done
-    size_t result_bytes = 0;
-    AnswerFunction answer;  // of any other call, when done
   };
 
   // The references outlive this. `wake` is called from any thread when there is something to take
@@ -69,10 +62,19 @@ class NodeCalls {
 
   // ---- calls, by index ----
 
-  uint32_t commit(Caller& caller, Batch&& batch, size_t bytes);
+  // An empty batch that has memory from earlier writes. Commit it, or assign it an empty one.
+  Batch& spare_batch() { return spare_batch_; }
+  // Leaves `batch` empty.
+  uint32_t commit(Caller& caller, Batch& batch, size_t bytes);
   uint32_t begin_call(Caller& caller);
   Finish finish_of(uint32_t index) { return Finish(completions_.get(), index); }
-  Call& call(uint32_t index) { return calls_[index]; }
+  bool is_done(uint32_t index) const { return calls_[index].done; }
+  // These three require is_done(). The result of a write, which is valid until it is released.
+  Result<BatchResult>& result(uint32_t index);
+  // The same, but cheaper, and valid only until the next call of this function.
+  const Result<BatchResult>& peek_result(uint32_t index);
+  // Writes the reply of a call that is no write.
+  void answer(uint32_t index, Reply& reply) const { calls_[index].decoded->answer(reply); }
   // Frees the index now, or when the node has answered.
   void release(uint32_t index);
 
@@ -98,6 +100,21 @@ class NodeCalls {
   void hand_over();
 
  private:
+  struct Decoded {
+    Result<BatchResult> result{BatchResult()};  // of a write
+    AnswerFunction answer;                      // of any other call
+  };
+  // A write, or a command that replies later. Thousands wait at a time, and leave the cache
+  // meanwhile. So they are small, and a short reply is decoded only when it is needed.
+  struct Call {
+    Caller* caller = nullptr;  // null: abandoned
+    bool done = false;
+    size_t bytes = 0;  // of the request; when done, of the result
+    // When done, it has `decoded` or the two others.
+    std::unique_ptr<Decoded> decoded;
+    ShortReply reply;
+    std::string answer_bytes;
+  };
   struct Fence {
     bool done = false;
     Status status;
@@ -106,6 +123,9 @@ class NodeCalls {
   };
 
   uint32_t new_call(Caller& caller);
+  // Returns null if the write is abandoned.
+  Call* complete_write(uint32_t index, uint64_t revision, size_t result_bytes);
+  void complete(const ShortReply& reply, std::string_view answer_bytes);
   void complete(Completed::Write& write);
   void complete(Completed::Call& answered);
   void complete(Completed::Fence& ended);
@@ -118,6 +138,8 @@ class NodeCalls {
 
   std::vector<Call> calls_;
   std::vector<uint32_t> free_calls_;
+  Batch spare_batch_;
+  Result<BatchResult> peeked_{BatchResult()};
   CommitQueue commits_;  // of this turn
   size_t waiting_ = 0;   // commands in the pipelines of this front
   size_t writing_bytes_ = 0;

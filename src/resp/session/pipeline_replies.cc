@@ -191,20 +191,18 @@ void Pipeline::prefetch_collections(const Moment& moment) {
 }
 
 bool Pipeline::answer_write(Queued& write) {
-  const NodeCalls::Call& call = front_.calls().call(write.call);
-  if (!call.done) return false;
+  if (!front_.calls().is_done(write.call)) return false;
+  const Result<BatchResult>& result = front_.calls().peek_result(write.call);
   return reply([&](Reply& to) {
-    call.result.ok() ? reply_to_write(write.answer, *call.result, to)
-                     : to.error(call.result.status());
+    result.ok() ? reply_to_write(write.answer, *result, to) : to.error(result.status());
     return true;
   });
 }
 
 bool Pipeline::answer_call(Queued& queued) {
-  NodeCalls::Call& call = front_.calls().call(queued.call);
-  if (!call.done) return false;
+  if (!front_.calls().is_done(queued.call)) return false;
   return reply([&](Reply& to) {
-    call.answer(to);
+    front_.calls().answer(queued.call, to);
     return true;
   });
 }

@@ -279,7 +279,7 @@ bool Pipeline::dispatch_write(const Command& command, Words words) {
   if (solo && !queue_.empty()) return false;
   if (must_wait(command, words) || !has_room()) return false;
 
-  Batch batch;
+  Batch& batch = front_.calls().spare_batch();
   WriteCall call{.table = client_.table,
                  .words = words,
                  .batch = batch,
@@ -290,6 +290,7 @@ bool Pipeline::dispatch_write(const Command& command, Words words) {
   std::string error;
   Reply to(error, client_.version);
   run_write(command, call, to);
+  if (call.needs_attempt || call.answer == nullptr || call.has_steps) std::exchange(batch, Batch());
   if (call.needs_attempt) return dispatch_alone(command, words);
   if (call.answer == nullptr) {
     if (!queue_.empty()) return false;
@@ -300,7 +301,7 @@ bool Pipeline::dispatch_write(const Command& command, Words words) {
   }
   // Members of version 0.1 know no steps. A transaction falls back to what they do know.
   if (call.has_steps) return dispatch_alone(command, words);
-  const uint32_t index = connection_.commit(std::move(batch), parser_.size());
+  const uint32_t index = connection_.commit(batch, parser_.size());
   enqueue({.command = &command,
            .kind = Kind::kWrite,
            .exclusive = solo,

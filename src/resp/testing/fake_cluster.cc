@@ -11,7 +11,6 @@
 #include "base/limits.h"
 #include "base/table_name.h"
 #include "machine/record.h"
-#include "ram/detail_pipeline.h"
 #include "resp/testing/fake_node.h"
 #include "store/store.h"
 #include "value/answer.h"
@@ -51,14 +50,6 @@ Result<BatchResult> FakeCluster::commit(Batch batch) {
   Result<BatchResult> result = apply(*std::move(transaction));
   expected_ = {};
   return result;
-}
-
-void FakeCluster::commit(Batch batch, CommitSink& sink, uint32_t tag) {
-  const BatchAccess::Expected expected = BatchAccess::expected_of(batch, *audience_);
-  Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(batch));
-  if (!transaction.ok()) return sink.push(tag, transaction.status());
-  (void)apply(*std::move(transaction));
-  BatchAccess::deliver(reply_, expected, sink, tag);
 }
 
 Result<BatchResult> FakeCluster::apply(HeadroomBuffer transaction) {

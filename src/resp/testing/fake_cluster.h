@@ -36,8 +36,8 @@ class FakeCluster final : private machine::ReplySink, private machine::ChangeSin
   Result<BatchResult> commit(Batch batch);
   // The same, of its bytes (value/transaction_codec.h).
   Result<BatchResult> apply(HeadroomBuffer transaction);
-  // As a CommitQueue does it.
-  void commit(Batch batch, CommitSink& sink, uint32_t tag);
+  // Of what was applied last.
+  const value::Reply& last_reply() const { return reply_; }
 
   // Nothing goes by itself: a key that is due is there until it is removed.
   void pass(std::chrono::milliseconds time);

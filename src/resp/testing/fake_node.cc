@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "api/frozen_keys.h"
+#include "api/write_grouper.h"
 #include "base/check.h"
 #include "ram/detail_pipeline.h"
 #include "ram/reservation.h"
@@ -146,20 +147,16 @@ void Node::commit(std::vector<Call> calls, WriteOptions options) {
 
 struct CommitQueue::Inside {
   FakeNode& fake;
-  CommitSink& sink;
-  std::vector<FakeNode::Task> writes = {};
+  WriteGrouper grouper;
 };
 
-CommitQueue::CommitQueue(Node&, CommitSink& sink) : inside_(new Inside{fake_node(), sink}) {}
+CommitQueue::CommitQueue(Node&, CommitSink& sink)
+    : inside_(new Inside{fake_node(), {fake_node().cluster().audience(), sink}}) {}
 CommitQueue::~CommitQueue() = default;
 
-void CommitQueue::add(Batch&& batch, uint32_t tag) {
+void CommitQueue::add(Batch& batch, uint32_t tag) {
   ++size_;
-  inside_->writes.emplace_back(
-      [&fake = inside_->fake, &sink = inside_->sink, tag, batch = std::move(batch)]() mutable {
-        const Status failed = fake.write_status ? fake.write_status() : Status();
-        failed.ok() ? fake.cluster().commit(std::move(batch), sink, tag) : sink.push(tag, failed);
-      });
+  inside_->grouper.add(batch, tag);
 }
 
 void CommitQueue::submit(std::optional<std::chrono::nanoseconds> timeout) {
@@ -169,8 +166,19 @@ void CommitQueue::submit(std::optional<std::chrono::nanoseconds> timeout) {
     fake.commit_timeout = timeout;
     ++fake.commits;
   }
-  for (FakeNode::Task& write : inside_->writes) fake.add_write(std::move(write));
-  inside_->writes.clear();
+  WriteGrouper::Groups& groups = inside_->grouper.finish();
+  for (const auto& group : groups) {
+    group->for_each([&](uint32_t index, std::string_view transaction) {
+      fake.add_write([&fake, group, index, transaction] {
+        const Status failed = fake.write_status ? fake.write_status() : Status();
+        if (!failed.ok()) return group->on_failure(index, failed);
+        (void)fake.cluster().apply(std::string(transaction));
+        group->on_reply(index, fake.cluster().last_reply());
+        group->flush();
+      });
+    });
+  }
+  groups.clear();
   size_ = 0;
 }
 
