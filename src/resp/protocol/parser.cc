@@ -55,6 +55,18 @@ bool has_crlf_at(std::string_view input, size_t at) {
   return at + 2 <= input.size() && std::memcmp(input.data() + at, "\r\n", 2) == 0;
 }
 
+// Nearly all numbers are a few digits, and have arrived with the end of their line. Returns the
+// offset behind the line of such a number at `at`, or 0.
+size_t read_short_number(std::string_view input, size_t at, size_t& number) {
+  constexpr size_t kDigitsMax = 9;
+  const auto digit_at = [input](size_t i) { return static_cast<uint8_t>(input[i] - '0'); };
+  if (at + 3 > input.size() || digit_at(at) == 0 || digit_at(at) > 9) return 0;
+  number = digit_at(at);
+  const size_t most = std::min(input.size() - 2, at + kDigitsMax);
+  for (++at; at < most && digit_at(at) <= 9; ++at) number = number * 10 + digit_at(at);
+  return std::memcmp(input.data() + at, "\r\n", 2) == 0 ? at + 2 : 0;
+}
+
 }  // namespace
 
 // Flattened, with the errors and the inline form out of line: tests/cost, "parse a SET".
@@ -72,6 +84,8 @@ bool has_crlf_at(std::string_view input, size_t at) {
   }
   while (state_ != State::kDone) {
     if (state_ == State::kBulkSize) {
+      take_whole_bulks(seen);
+      if (state_ == State::kDone) break;
       if (const Progress step = step_bulk_size(seen); step != Progress::kRequest) return step;
     }
     if (const Progress step = step_bulk(seen); step != Progress::kRequest) return step;
@@ -147,24 +161,33 @@ bool Parser::split_words(std::span<char> line, size_t offset) {
   }
 }
 
-// Nearly all numbers are a few digits, and have arrived with the end of their line.
-Parser::Progress Parser::read_number(std::string_view input, const char* what, int64_t& number) {
-  constexpr size_t kDigitsMax = 9;
-  const size_t first = at_ + 1;
-  const size_t most = std::min(input.size(), first + kDigitsMax);
-  size_t end = first;
-  int64_t read = 0;
-  for (; end < most && input[end] >= '0' && input[end] <= '9'; ++end) {
-    read = read * 10 + (input[end] - '0');
+void Parser::take_whole_bulks(std::string_view input) {
+  input = input.substr(0, limits_.request_bytes_max);
+  size_t at = at_;
+  size_t left = words_left_;
+  for (; left > 0 && at < input.size() && input[at] == '$'; --left) {
+    size_t bytes = 0;
+    const size_t begin = read_short_number(input, at + 1, bytes);
+    if (begin == 0 || bytes > limits_.bulk_bytes_max || !has_crlf_at(input, begin + bytes)) break;
+    words_.push_back({static_cast<uint32_t>(begin), static_cast<uint32_t>(bytes)});
+    at = begin + bytes + 2;
   }
-  if (end == first || input[first] == '0' || !has_crlf_at(input, end)) [[unlikely]] {
+  at_ = at;
+  words_left_ = left;
+  if (left == 0) state_ = State::kDone;
+}
+
+Parser::Progress Parser::read_number(std::string_view input, const char* what, int64_t& number) {
+  size_t read = 0;
+  const size_t end = read_short_number(input, at_ + 1, read);
+  if (end == 0) [[unlikely]] {
     int64_t any = 0;
     const Progress progress = read_any_number(input, what, any);
     number = any;
     return progress;
   }
-  number = read;
-  at_ = end + 2;
+  number = static_cast<int64_t>(read);
+  at_ = end;
   return Progress::kRequest;
 }
 

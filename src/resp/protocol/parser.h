@@ -89,6 +89,8 @@ class Parser {
   Progress step_count(std::string_view input);
   Progress step_bulk_size(std::string_view input);
   Progress step_bulk(std::string_view input);
+  // Takes the bulks that have arrived whole and are valid, and leaves the rest to the steps.
+  void take_whole_bulks(std::string_view input);
   // Both read "<digits>CRLF" at at_ + 1 and move behind it.
   Progress read_number(std::string_view input, const char* what, int64_t& number);
   Progress read_any_number(std::string_view input, const char* what, int64_t& number);

@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/prefetch.h"
+
 namespace ram::resp {
 
 template <class T>
@@ -26,6 +28,13 @@ class Fifo {
   template <class... Arguments>
   T& emplace(Arguments&&... arguments) {
     return items_.emplace_back(std::forward<Arguments>(arguments)...);
+  }
+
+  // For a queue that leaves the cache between its uses: prefetches the space of a later item.
+  void prefetch_space() const {
+    constexpr size_t kItemsAhead = 2;
+    if (items_.size() + kItemsAhead >= items_.capacity()) return;
+    prefetch_for_write(items_.data() + items_.size() + kItemsAhead, 1);
   }
 
   // Requires: count <= size().

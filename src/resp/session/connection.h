@@ -51,6 +51,12 @@ class Connection final : public Subscriber {
 
   // For the front, when something may have changed: answers, parses and runs as much as possible.
   void pump();
+  // As in Pipeline.
+  std::optional<std::string_view> peek_lone_key() {
+    // pump() may be about to raise the parser's limits.
+    if (!is_open() || is_unauthenticated_) return std::nullopt;
+    return pipeline_.peek_lone_key();
+  }
   // For the front, at the end of a turn: hands the replies to the wire.
   void flush();
   // For the front, about once a second: closes a client that does not read, and releases memory.

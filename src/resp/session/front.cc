@@ -168,6 +168,7 @@ void Front::turn() {
   if (absent_keys_.is_active()) absent_keys_.catch_up();
   run_queue_.begin_turn();
   if (run_queue_.has_waiting_for_room() && calls_.has_room()) run_queue_.on_room();
+  prefetch_lone_reads();
 
   // Once there is too much to read, the others have the next turn.
   run_queue_.run_batch([this] { return !output_budget_.is_exceeded(); },
@@ -194,6 +195,24 @@ void Front::turn() {
     wake_();
   }
   in_turn_ = false;
+}
+
+// Clients without a pipeline wait for memory together, as the reads of one pipeline do. What is
+// prefetched for more of them would leave the cache before their turn.
+void Front::prefetch_lone_reads() {
+  constexpr size_t kClientsMin = 3;
+  constexpr size_t kKeysMax = 256;
+  if (run_queue_.ready().size() < kClientsMin) return;
+  lone_keys_.clear();
+  std::string_view table;
+  for (RunQueue::Entry* const entry : run_queue_.ready()) {
+    const std::optional<std::string_view> key = entry->connection.peek_lone_key();
+    if (!key) continue;
+    if (lone_keys_.empty()) table = entry->connection.client().table;
+    if (entry->connection.client().table == table) lone_keys_.push_back(*key);
+    if (lone_keys_.size() == kKeysMax) break;
+  }
+  if (lone_keys_.size() > 1) node_.moment().prefetch(table, lone_keys_);
 }
 
 void Front::collect() {

@@ -132,6 +132,7 @@ class Front {
   void limit_tracking();
   void count_tracking();
   void collect();
+  void prefetch_lone_reads();
   void publish_misses();
   void sample_rate(Instant now);
   void record_interval(Duration length);
@@ -149,6 +150,7 @@ class Front {
 
   RunQueue run_queue_;
   NodeCalls calls_;
+  std::vector<std::string_view> lone_keys_;  // of prefetch_lone_reads()
   Completed completed_;  // kept for its memory, and for messages that wait for the next turn
   const std::shared_ptr<LoopLink> loop_link_;
   AclCache acl_;

@@ -89,7 +89,8 @@ bool Pipeline::must_wait(const Command& command, Words words) {
   return waits;
 }
 
-void Pipeline::on_enqueued(Words words) {
+[[gnu::flatten]] void Pipeline::on_enqueued(Words words) {
+  queue_.prefetch_space();
   Queued& queued = queue_.back();
   queued.asked = client_.active_at;
   ++number_;
@@ -103,6 +104,7 @@ void Pipeline::on_enqueued(Words words) {
     for (const Span span : parser_.words()) words_.push(span);
   } else {
     arguments_.emplace(*queued.command, words);
+    arguments_.prefetch_space();
   }
   solo_ = queued.exclusive;
 }

@@ -61,6 +61,9 @@ class Pipeline {
   // Answers, parses and starts as much as one turn allows.
   void run(bool may_parse);
 
+  // The key of the next request, if that is a read and the only one. Valid until run().
+  std::optional<std::string_view> peek_lone_key();
+
   bool empty() const { return queue_.empty(); }
   size_t size() const { return queue_.size(); }
   // Whether there are requests that cannot be started yet.

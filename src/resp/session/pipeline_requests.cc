@@ -89,6 +89,20 @@ bool Pipeline::parse() {
   return taken;
 }
 
+std::optional<std::string_view> Pipeline::peek_lone_key() {
+  if (!queue_.empty() || held_) return std::nullopt;
+  held_ = parser_.next(input_.from(parsed_)) == Parser::Progress::kRequest;
+  if (!held_ || parser_.words().size() < 2 || parser_.size() < unparsed_bytes())
+    return std::nullopt;
+  const Words words = request();
+  const Command* const command = find_command(words);
+  if (command == nullptr || !command->is<ReadHandler>() || command->keys.first != 1 ||
+      words[1].size() > kKeyBytesMax) {
+    return std::nullopt;
+  }
+  return words[1];
+}
+
 // The words of the request that the parser has.
 Words Pipeline::request() {
   return words_at(parsed_, parser_.words());
