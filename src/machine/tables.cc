@@ -20,20 +20,32 @@ namespace {
                      entry.end());
 }
 
-// The share of `entry`, which was just written from `value`. That is hashed, not its fresh copy,
-// which may not have reached the cache yet.
-uint64_t sum_up(uint64_t key_digest, const store::Entry& entry, std::string_view value) {
-  store::LargeValue* const large = entry.large();
-  const uint64_t share = entry_digest(key_digest, entry.revision(), entry.type(), value,
-                                      entry.end(), large == nullptr ? nullptr : &large->hash);
-  if (large != nullptr) large->share = share;
-  return share;
+struct Written {
+  const store::Entry& entry;
+  uint64_t share;  // of the digest
+};
+
+Written put_and_hash(store::Store& store, store::Table& table, const store::Key& key,
+                     uint64_t key_digest, std::string_view value, Revision revision, uint8_t type,
+                     const std::optional<End>& end) {
+  if (value.size() < kLargeValueBytes) {
+    // Before the put: XXH3 waits until all earlier stores have reached the cache.
+    const uint64_t share = entry_digest(key_digest, revision, type, value, end);
+    return {store.put(table, key, value, revision, type, end), share};
+  }
+  const store::Entry& entry = store.put(table, key, value, revision, type, end);
+  store::LargeValue& large = *entry.large();
+  large.share = entry_digest(key_digest, revision, type, value, end, &large.hash);
+  return {entry, large.share};
 }
-uint64_t sum_up(uint64_t key_digest, const store::Entry& entry, const tree::Draft& /*value*/) {
-  return share_of_tree(key_digest, entry);
+Written put_and_hash(store::Store& store, store::Table& table, const store::Key& key,
+                     uint64_t key_digest, tree::Draft& draft, Revision revision, uint8_t type,
+                     const std::optional<End>& end) {
+  const store::Entry& entry = store.put(table, key, draft, revision, type, end);
+  return {entry, share_of_tree(key_digest, entry)};
 }
 
-// The same again.
+// The same share again.
 uint64_t share_of(uint64_t key_digest, const store::Entry& entry) {
   if (entry.is_tree()) return share_of_tree(key_digest, entry);
   if (const store::LargeValue* const large = entry.large()) return large->share;
@@ -86,9 +98,10 @@ template <class Value>
   const uint64_t gone = old == nullptr ? 0 : share_of(key_digest, *old);
   const uint64_t less = old == nullptr ? 0 : bytes_of(*old);
   if (old == nullptr) ++entries_;
-  const store::Entry& entry = store_.put(*table.stored, key, value, revision, type, end);
-  const uint64_t change = sum_up(key_digest, entry, value) - gone;
-  const uint64_t more = bytes_of(entry) - less;
+  const Written written =
+      put_and_hash(store_, *table.stored, key, key_digest, value, revision, type, end);
+  const uint64_t change = written.share - gone;
+  const uint64_t more = bytes_of(written.entry) - less;
   table.sum += change;
   entries_sum_ += change;
   table.bytes += more;

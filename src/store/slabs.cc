@@ -21,7 +21,7 @@ constexpr size_t kSlabsInRegion = kRegionBytes / Slabs::kSlabBytes;
 constexpr size_t kSmallRegions = 2;
 constexpr size_t kEmptySlabsKept = kSlabsInRegion;
 // Of the next block. The processor prefetches the rest of a longer one by itself.
-constexpr size_t kPrefetchedBytesMax = 256;
+constexpr size_t kPrefetchedBytesMax = 512;
 
 }  // namespace
 
