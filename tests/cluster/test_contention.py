@@ -74,6 +74,23 @@ class Contention(unittest.TestCase):
                     taken += int(replies[-1][2])
         self.assertEqual(taken + int(self.cluster[0].ask("GET", "hits") or 0), sum(counts))
 
+    def test_pipelines_of_scripts_at_all_nodes_lose_no_update(self):
+        """Each has enough keys to be guarded by its table, and they begin at the same time."""
+        add = "return redis.call('SET', KEYS[1], (redis.call('GET', KEYS[1]) or 0) + 1)"
+        keys = [f"k{i}" for i in range(16)]
+
+        def add_to_all(node):
+            with node.connect() as client:
+                # A table that has never been written counts as unchanged at every node.
+                client.call("SELECT", "unwritten")
+                client.call_all([("EVAL", add, 1, key) for key in keys])
+
+        with concurrent.futures.ThreadPoolExecutor(len(self.cluster)) as pool:
+            list(pool.map(add_to_all, self.cluster))
+        with self.cluster[0].connect() as client:
+            client.call("SELECT", "unwritten")
+            self.assertEqual([int(value) for value in client.call("MGET", *keys)], [3] * len(keys))
+
     def test_every_node_gets_its_share_of_a_hot_script(self):
         scripts = [contention.Load(node, contention.HOT_SCRIPT, 4) for node in self.cluster]
         writers = [contention.Load(node, ("INCR", "id")) for node in self.cluster]
