@@ -18,6 +18,9 @@
 namespace ram {
 namespace {
 
+// To copy a shorter transaction costs less than to allocate memory for the next.
+constexpr size_t kCopiedBytesMax = 512;
+
 // For each of `edits`, whether it puts a large value that a later one replaces, and none between
 // them needs: of one that is changed a hundred times, bit by bit, the last is enough. Empty: none.
 std::vector<bool> replaced_values(const std::vector<value::Operation>& edits) {
@@ -86,11 +89,15 @@ bool Attempt::erase(std::string_view table, std::string_view key) {
 
 [[gnu::always_inline]] inline Status Attempt::Edits::apply(Batch& batch, BatchResult& result) {
   if (attempt.wrong_kind) return attempt_met_collection();
+  if (!BatchAccess::is_valid(batch)) return BatchAccess::why_invalid(batch);
   BatchAccess::expect(batch, audience, expected);
-  HeadroomBuffer transaction;
-  if (Status taken = BatchAccess::take(batch, transaction); !taken.ok()) return taken;
   value::Reply reply;
-  attempt.run(std::move(transaction), reply);
+  const value::TransactionSections sections = BatchAccess::sections_of(batch);
+  if (sections.size() <= kCopiedBytesMax) {
+    attempt.run(sections, reply);
+  } else {
+    attempt.run(BatchAccess::take_valid(batch), reply);
+  }
   return BatchAccess::read(reply, expected, result);
 }
 

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/raw_writer.h"
 #include "base/table_name.h"
 #include "machine/digest.h"
 #include "machine/steps.h"
@@ -210,14 +211,28 @@ uint64_t Attempt::scan(std::string_view name, uint64_t cursor, size_t count,
 // ---- editing ----
 
 void Attempt::run(HeadroomBuffer transaction, value::Reply& reply) {
+  if (begin_run(reply)) run_kept(transactions_.emplace_back(std::move(transaction)).view(), reply);
+}
+
+void Attempt::run(const value::TransactionSections& transaction, value::Reply& reply) {
+  if (!begin_run(reply)) return;
+  const size_t size = transaction.size();
+  char* const copy = static_cast<char*>(copies_.allocate(size, 1));
+  RawWriter out(copy);
+  transaction.write(out);
+  run_kept({copy, size}, reply);
+}
+
+bool Attempt::begin_run(value::Reply& reply) {
   reply = value::Reply();
   saved_.clear();
   work_.forget_saved();
-  if (is_spent()) {
-    reply.outcome = Outcome::kTooLarge;
-    return;
-  }
-  value::TransactionReader reader(transactions_.emplace_back(std::move(transaction)).view());
+  if (is_spent()) reply.outcome = Outcome::kTooLarge;
+  return !is_spent();
+}
+
+void Attempt::run_kept(std::string_view transaction, value::Reply& reply) {
+  value::TransactionReader reader(transaction);
   for (Condition condition; reader.next(condition);) {
     if (holds(condition)) continue;
     reply.outcome = Outcome::kConditionFailed;

@@ -19,6 +19,7 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory_resource>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -38,6 +39,7 @@
 #include "value/operation.h"
 #include "value/operation_table.h"
 #include "value/transaction_codec.h"
+#include "value/transaction_sections.h"
 
 namespace ram::machine {
 
@@ -99,6 +101,8 @@ class Attempt {
   // Works out `transaction`, which comes next, on top of those before it: its conditions see them,
   // too. Sets the outcome and the answers of `reply`. Requires: it is whole.
   void run(HeadroomBuffer transaction, value::Reply& reply);
+  // The same for a copy of `transaction`.
+  void run(const value::TransactionSections& transaction, value::Reply& reply);
   // A key that the caller wanted as a string holds a collection, so the attempt must not commit.
   struct WrongKind {
     std::string table;
@@ -215,6 +219,10 @@ class Attempt {
   uint64_t last_clear(const Table& table) const {
     return table.is_system ? table.cleared_at : std::max(table.cleared_at, all_cleared_at_);
   }
+  // Starts a run. False: the attempt is spent, and `reply` says so.
+  bool begin_run(value::Reply& reply);
+  // `transaction` lives as long as this.
+  void run_kept(std::string_view transaction, value::Reply& reply);
   bool holds(const value::Condition& condition);
   Revision found(const value::Condition& condition, value::About about);
   template <class Operations, class Worker>
@@ -241,6 +249,7 @@ class Attempt {
   const AttemptFaults faults_;
   value::Work work_;
   std::deque<HeadroomBuffer> transactions_;  // that were run: edits and cells are views of them
+  std::pmr::monotonic_buffer_resource copies_{std::pmr::new_delete_resource()};  // the same, copied
   std::map<std::string, Table, std::less<>> tables_;
   size_t expected_keys_ = 0;  // of the next table that is not the system's
   uint64_t all_cleared_at_ = 0;

@@ -87,9 +87,14 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
   has_begun_ = false;
   late_ = nullptr;
   const End end = run_commands(job);
-  ended_ = clock_.now();
+  ended_ = take_time();
   job.ran += ended_ - began_;
   return end;
+}
+
+Instant ScriptCommands::take_time() {
+  const std::optional<Instant> known = std::exchange(just_now_, std::nullopt);
+  return known ? *known : clock_.now();
 }
 
 void ScriptCommands::begin_portion(const ScriptJob& job) {
@@ -116,8 +121,7 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   call.run_script = &wrapped;
   just_now_ = began_;
   const auto may_run = [&](const Deferred& next) {
-    command_began_ = just_now_ ? *just_now_ : clock_.now();
-    just_now_.reset();
+    command_began_ = take_time();
     if (end == End::kDone) end = admit(job, next);
     return end == End::kDone;
   };

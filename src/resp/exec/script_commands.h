@@ -93,6 +93,8 @@ class ScriptCommands {
   }
 
  private:
+  // just_now_ if it is set, which it then no longer is; otherwise the clock.
+  Instant take_time();
   void begin_portion(const ScriptJob& job);
   End run_commands(ScriptJob& job);
   // Whether the next command may run here.
@@ -138,7 +140,7 @@ class ScriptCommands {
   Instant ended_{};
   Instant slice_end_{};
   Instant command_began_{};
-  std::optional<Instant> just_now_;  // a reading of the clock that can serve the next command
+  std::optional<Instant> just_now_;  // a reading of the clock that need not be repeated
   bool has_begun_ = false;
   ScriptSources::Known late_;  // the script that took most of the slice, if one did
   // The clients whose scripts overran a slice, and until when they count as slow. This catches a

@@ -96,7 +96,7 @@ void Execution::hand_to_worker(std::shared_ptr<const Transaction> transaction) {
 
 ScriptJob::Replies* Execution::worker_result() {
   if (!front_.calls().is_done(call_.value())) return nullptr;
-  note_script_job(*from_worker_, front_, connection_, options_.is_tracked);
+  note_script_job(*from_worker_, front_, connection_.client().id, options_.is_tracked);
   return from_worker_.get();
 }
 
@@ -153,12 +153,13 @@ ScriptJob script_job_for(Front& front, const Connection& connection,
           .asked = front.clock().now()};
 }
 
-void note_script_job(const ScriptJob::Replies& replies, Front& front, Connection& connection,
+void note_script_job(const ScriptJob::Replies& replies, Front& front, uint64_t client,
                      bool is_tracked) {
   front.stats().lookups += replies.lookups;
   front.note_misses(replies.looked);
-  if (is_tracked) front.tracking().follow(connection, replies.looked);
+  if (is_tracked) front.tracking().follow(*front.find(client), replies.looked);
   if (replies.denied.empty()) return;
+  Connection& connection = *front.find(client);
   const Instant now = front.clock().now();
   front.server().acl_log().add({.reason = replies.denied,
                                 .context = "lua",

@@ -67,7 +67,8 @@ ScriptJob script_job_for(Front& front, const Connection& connection,
                          std::shared_ptr<const Transaction> transaction, bool is_tracked);
 
 // Passes what a job has read or was denied on to INFO, ACL LOG, notifications and tracking.
-void note_script_job(const ScriptJob::Replies& replies, Front& front, Connection& connection,
+// Requires: `client` is still connected to `front`.
+void note_script_job(const ScriptJob::Replies& replies, Front& front, uint64_t client,
                      bool is_tracked);
 
 }  // namespace ram::resp

@@ -131,7 +131,6 @@ class Pipeline {
                bool is_alone);
   // Scripts that arrived together are handed over together, at the end of pump().
   bool dispatch_script(const Command& command, Words words);
-  bool is_next_script();
   void hand_over_scripts();
   // Queues the command for EXEC.
   bool defer(const Command& command, Words words);

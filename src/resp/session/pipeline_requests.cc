@@ -73,8 +73,6 @@ bool Pipeline::parse() {
       front_.again(connection_);
       break;
     }
-    // Only a script may join others.
-    if (scripts_ != nullptr && !is_next_script()) break;
     const uint64_t last_queued = number_;
     if (!dispatch()) break;
     // A command that was not queued has written its reply.
@@ -110,8 +108,13 @@ Words Pipeline::request() {
 
 bool Pipeline::dispatch() {
   const Words words = request();
-  if (words.empty()) return true;
+  if (words.empty()) return scripts_ == nullptr;
   const Command* command = find_command(words);
+  // Only a script may join others.
+  if (scripts_ != nullptr &&
+      (command == nullptr || !command->is<Scripted>() || client_.skip_next_reply)) {
+    return false;
+  }
   const auto on_rejected = [&] {
     front_.command_stats().rejected(*command);
     if (arity_fits(*command, words)) on_failed(*command, client_);  // else it named no key

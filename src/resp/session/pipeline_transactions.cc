@@ -6,7 +6,6 @@
 
 #include "base/limits.h"
 #include "resp/exec/script_runner.h"
-#include "resp/registry/command_table.h"
 #include "resp/session/connection.h"
 #include "resp/session/execution.h"
 #include "resp/session/front.h"
@@ -135,12 +134,6 @@ void Pipeline::append_replies(CommandReplies& replies) {
 //
 // Pipelined scripts go to the script threads together, and share a commit if they can.
 
-bool Pipeline::is_next_script() {
-  const Words words = request();
-  const Command* const command = words.empty() ? nullptr : find_command(words);
-  return command != nullptr && is_script(*command) && !client_.skip_next_reply;
-}
-
 bool Pipeline::dispatch_script(const Command& command, Words words) {
   if (scripts_ != nullptr) {
     // A script that follows SCRIPT FLUSH is cached only after the flush has taken effect.
@@ -180,8 +173,7 @@ void Pipeline::hand_over_scripts() {
               is_tracked, front = &front_, id = client_.id](ScriptJob::Replies done) {
     completions->push_without_waking(
         call, [front, id, count, is_tracked, replies = std::move(done)](Reply& reply) {
-          // The connection still exists, or its reply would not be written.
-          note_script_job(replies, *front, *front->find(id), is_tracked);
+          note_script_job(replies, *front, id, is_tracked);
           for (size_t i = 0; i < count; ++i) {
             replies.is_refused ? reply.error(replies.refusal) : reply.raw(replies.each[i]);
           }
