@@ -3,7 +3,7 @@ ram_layer(NAME net
           listener.cc listening_socket.cc loop.cc out_queue.cc peer_security.cc resolver.cc
           stranger_log.cc stream.cc text.cc timer.cc unread_buffer.cc
   DEPENDS tls base
-  PRIVATE_THIRD_PARTY libuv)
+  PRIVATE_THIRD_PARTY libuv xxhash)
 
 ram_test(NAME net
   SOURCES address_test.cc buffers_test.cc dialler_test.cc frame_test.cc inbound_test.cc link_test.cc
