@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <new>
 
 #include "base/check.h"
 #include "value/collection_prefetch.h"
@@ -125,7 +126,9 @@ void ReadAhead::prefetch_bucket(Part& part, std::string_view table, std::string_
     const Part& part = at(number);
     if (!part.is_of_family || part.table == nullptr) continue;
     if (last == nullptr || last->table != part.table || last->key_hash != part.key_hash) {
-      view = view_of(tables_.store().find(*part.table, {part.operation.key, part.key_hash}));
+      // In place: to copy a view that was just written would wait for the cache.
+      new (&view)
+          View(view_of(tables_.store().find(*part.table, {part.operation.key, part.key_hash})));
     }
     last = &part;
     prefetch.add_write(view, part.operation);

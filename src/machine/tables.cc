@@ -14,46 +14,50 @@
 namespace ram::machine {
 namespace {
 
-[[gnu::noinline]] uint64_t share_of_tree(uint64_t key_digest, const store::Entry& entry) {
-  const tree::Version tree = entry.tree();
+[[gnu::noinline]] uint64_t share_of_tree(uint64_t key_digest, const store::Entry& entry,
+                                         const tree::Version& tree) {
   return tree_digest(key_digest, entry.revision(), entry.type(), tree.count(), tree.digest(),
                      entry.end());
 }
 
-struct Written {
-  const store::Entry& entry;
-  uint64_t share;  // of the digest
-};
-
-Written put_and_hash(store::Store& store, store::Table& table, const store::Key& key,
-                     uint64_t key_digest, std::string_view value, Revision revision, uint8_t type,
-                     const std::optional<End>& end) {
+// These return the share of the digest that the new entry has.
+uint64_t put_and_hash(store::Store& store, store::Table& table, const store::Key& key,
+                      uint64_t key_digest, std::string_view value, Revision revision, uint8_t type,
+                      const std::optional<End>& end) {
   if (value.size() < kLargeValueBytes) {
     // Before the put: XXH3 waits until all earlier stores have reached the cache.
     const uint64_t share = entry_digest(key_digest, revision, type, value, end);
-    return {store.put(table, key, value, revision, type, end), share};
+    store.put(table, key, value, revision, type, end);
+    return share;
   }
   const store::Entry& entry = store.put(table, key, value, revision, type, end);
   store::LargeValue& large = *entry.large();
   large.share = entry_digest(key_digest, revision, type, value, end, &large.hash);
-  return {entry, large.share};
+  return large.share;
 }
-Written put_and_hash(store::Store& store, store::Table& table, const store::Key& key,
-                     uint64_t key_digest, tree::Draft& draft, Revision revision, uint8_t type,
-                     const std::optional<End>& end) {
+uint64_t put_and_hash(store::Store& store, store::Table& table, const store::Key& key,
+                      uint64_t key_digest, tree::Draft& draft, Revision revision, uint8_t type,
+                      const std::optional<End>& end) {
   const store::Entry& entry = store.put(table, key, draft, revision, type, end);
-  return {entry, share_of_tree(key_digest, entry)};
+  return share_of_tree(key_digest, entry, draft.version());
 }
 
 // The same share again.
 uint64_t share_of(uint64_t key_digest, const store::Entry& entry) {
-  if (entry.is_tree()) return share_of_tree(key_digest, entry);
+  if (entry.is_tree()) return share_of_tree(key_digest, entry, entry.tree());
   if (const store::LargeValue* const large = entry.large()) return large->share;
   return entry_digest(key_digest, entry.revision(), entry.type(), entry.value(), entry.end());
 }
 
 [[gnu::always_inline]] inline uint64_t bytes_of(const store::Entry& entry) {
   return entry.key().size() + (entry.is_tree() ? entry.tree().bytes() : entry.value().size());
+}
+
+uint64_t bytes_of(std::string_view value) {
+  return value.size();
+}
+uint64_t bytes_of(const tree::Draft& value) {
+  return value.version().bytes();
 }
 
 uint64_t mark_digest(size_t mark, Revision revision) {
@@ -98,10 +102,9 @@ template <class Value>
   const uint64_t gone = old == nullptr ? 0 : share_of(key_digest, *old);
   const uint64_t less = old == nullptr ? 0 : bytes_of(*old);
   if (old == nullptr) ++entries_;
-  const Written written =
-      put_and_hash(store_, *table.stored, key, key_digest, value, revision, type, end);
-  const uint64_t change = written.share - gone;
-  const uint64_t more = bytes_of(written.entry) - less;
+  const uint64_t change =
+      put_and_hash(store_, *table.stored, key, key_digest, value, revision, type, end) - gone;
+  const uint64_t more = key.bytes.size() + bytes_of(value) - less;
   table.sum += change;
   entries_sum_ += change;
   table.bytes += more;
@@ -117,9 +120,10 @@ template <class Value>
   write(table, key, old, value, revision, type, end);
 }
 
-[[gnu::noinline]] void Tables::put(Table& table, const store::Key& key, const store::Entry* old,
-                                   tree::Draft& draft, Revision revision, uint8_t type,
-                                   const std::optional<End>& end) {
+[[gnu::noinline, gnu::flatten]] void Tables::put(Table& table, const store::Key& key,
+                                                 const store::Entry* old, tree::Draft& draft,
+                                                 Revision revision, uint8_t type,
+                                                 const std::optional<End>& end) {
   mark(table.name_hash, revision);
   if (table.is_ordered && old == nullptr) add_to_order(table, key.bytes);
   write(table, key, old, draft, revision, type, end);

@@ -35,8 +35,9 @@ Store::~Store() {
   return entry;
 }
 
-const Entry& Store::put(Table& table, const Key& key, tree::Draft& draft, Revision revision,
-                        uint8_t type, const std::optional<End>& end) {
+[[gnu::flatten]] const Entry& Store::put(Table& table, const Key& key, tree::Draft& draft,
+                                         Revision revision, uint8_t type,
+                                         const std::optional<End>& end) {
   const tree::Version version = trees_.commit(draft);
   const Entry& entry = add(table, key.hash, {key.bytes, {}, revision, type, end, &version});
   Tree& tree = Tree::of(version);

@@ -248,7 +248,8 @@ void Editor::append(std::span<const Element> elements) {
         root_ = leaf;
       } else {
         const Leaf& last = path.node[0]->leaf();
-        replace_leaf(path, {2, {{{{}, &last}, {between(last, *leaf), leaf}}}}, Change::kGrewAtBack);
+        Parts parts{2, {{{{}, &last}, {between(last, *leaf), leaf}}}};
+        replace_leaf(path, parts, Change::kGrewAtBack);
       }
     }
     elements = elements.subspan(count);
@@ -270,7 +271,9 @@ void Editor::splice(const Path& path, size_t removed, std::span<const Element> a
     const bool is_updated = update(order_, content, i, of_removed, of_added);
     leaf->set_content(is_updated ? content : leaf->sum_up(0, leaf->slots));
     const bool fits = leaf->used_bytes() <= shape_.leaf_bytes || leaf->slots == 1;
-    parts = fits ? Parts{1, {{{{}, leaf}}}} : split(*leaf, change);
+    parts.size = 1;
+    parts.child[0].node = leaf;
+    if (!fits) parts = split(*leaf, change);
   }
   if (removed > 0) unlink(old.long_block(i));
   unlink(&old);
@@ -346,7 +349,7 @@ const Node* Editor::widen(const Inner& parent, size_t i, const Summary& before,
   return node;
 }
 
-void Editor::replace_leaf(const Path& path, Parts parts, Change change) {
+void Editor::replace_leaf(const Path& path, Parts& parts, Change change) {
   Summary before = path.node[0]->summary();
   for (size_t level = 1; level <= path.top; ++level) {
     const Inner& parent = path.node[level]->inner();

@@ -78,7 +78,8 @@ class Editor {
 
   void splice(const Path& path, size_t removed, std::span<const Element> added, Change change);
   Parts split(const Leaf& leaf, Change change);
-  void replace_leaf(const Path& path, Parts parts, Change change);
+  // Overwrites `parts`.
+  void replace_leaf(const Path& path, Parts& parts, Change change);
   const Node* repoint(const Inner& parent, size_t i, const Summary& before, const Node& child);
   const Node* widen(const Inner& parent, size_t i, const Summary& before, const Parts& parts);
   Parts rebuild(const Inner& parent, size_t i, const Parts& parts, Change change);

@@ -14,6 +14,7 @@
 // Source: Bayer and Unterauer, "Prefix B-trees" (1977), for the separators.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
@@ -135,7 +136,13 @@ struct Leaf : Node {
   static constexpr uint16_t kFlag = 0x4000;
 
   static size_t prefix_bytes(Order order) {
-    return order == Order::kScored ? 8 : order == Order::kHashed ? 4 : 0;
+    static constexpr auto kByOrder = [] {
+      std::array<uint8_t, 16> bytes{};  // for any value of Block::order
+      bytes[static_cast<size_t>(Order::kHashed)] = 4;
+      bytes[static_cast<size_t>(Order::kScored)] = 8;
+      return bytes;
+    }();
+    return kByOrder[static_cast<size_t>(order)];
   }
   size_t prefix_bytes() const { return prefix_bytes(ordered_by()); }
   const uint16_t* slot_array() const {

@@ -14,7 +14,7 @@ namespace ram::tree {
 // Calls each(const Element&) from the position `first` on, until it returns false or the tree ends.
 // Requires: first < version.count().
 template <class Each>
-void walk_forward(const Version& version, uint64_t first, Each each) {
+[[gnu::always_inline]] inline void walk_forward(const Version& version, uint64_t first, Each each) {
   Path path;
   descend(*version.root, first, path);
   do {
