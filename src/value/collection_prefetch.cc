@@ -32,7 +32,7 @@ void prefetch_inline(std::string_view bytes) {
 
 }  // namespace
 
-void CollectionPrefetch::add_read(const View& view, std::optional<std::string_view> key) {
+void CollectionPrefetch::add_read(const View& view, const std::optional<std::string_view>& key) {
   if (view.kind() == Kind::kString) return;
   if (!Views::is_tree(view)) return prefetch_inline(Views::inline_bytes(view));
   trees_.add(Views::tree_of(view), {.key = key});

@@ -17,7 +17,7 @@ namespace ram::value {
 class CollectionPrefetch {
  public:
   // For a read of the element with `key`, or of the first elements.
-  void add_read(const View& view, std::optional<std::string_view> key);
+  void add_read(const View& view, const std::optional<std::string_view>& key);
   // For the first element that `operation` names, or the end of a list that it edits.
   void add_write(const View& view, const Operation& operation);
   void run() { trees_.run(); }

@@ -17,12 +17,14 @@ namespace ram::value {
 // Calls each(const Element&) from the rank `first` on, until it returns false or the collection
 // ends. Requires: first < view.size().
 template <class Each>
-[[gnu::always_inline]] inline void walk_forward(const View& view, uint64_t first, Each each) {
+[[gnu::always_inline]] inline void walk_forward(const View& view, uint64_t first, Each&& each) {
   const Kind kind = view.kind();
   if (Views::is_tree(view)) {
-    return tree::walk_forward(Views::tree_of(view), first, [&](const tree::Element& element) {
+    // The attribute of a lambda has no standard syntax before C++23.
+    const auto pass_on = [&](const tree::Element& element) __attribute__((always_inline)) {
       return each(element_of(kind, element));
-    });
+    };
+    return tree::walk_forward(Views::tree_of(view), first, pass_on);
   }
   InlineReader reader(kind, Views::inline_bytes(view));
   reader.skip(first);

@@ -31,8 +31,8 @@ void lrange(ReadCall& call, Reply& reply) {
   if (!args.finish()) return;
   const View list = call.view(call.words[1], Kind::kList);
   const value::ListRange range = value::list_range(first, last, list.size());
-  reply_with_elements(call, reply, list, {range.first, range.count}, ElementParts::kValue,
-                      array_of_count, "ask for a smaller range");
+  reply_with_elements(call, reply, list, {.first = range.first, .count = range.count},
+                      ElementParts::kValue, array_of_count, "ask for a smaller range");
 }
 
 struct PositionOptions {

@@ -127,7 +127,7 @@ void reply_with_range(ReadCall& call, Reply& reply, Form form) {
   const View set = call.view(call.words[1], Kind::kSortedSet);
   const auto [lowest, count] = query.ranks_in(set);
   const uint64_t first = query.direction == Direction::kForward ? lowest : lowest + count - 1;
-  reply_with_elements(call, reply, set, {first, count, query.direction},
+  reply_with_elements(call, reply, set, {first, query.direction, count},
                       query.with_scores ? ElementParts::kKeyAndScore : ElementParts::kKey,
                       query.with_scores ? array_of_scored : array_of_count, kAskForLess);
 }

@@ -60,37 +60,50 @@ class BulkWriter {
   char* at_;
 };
 
+// Writes each element that it is called with, and returns whether it wants another one.
+template <ElementParts kParts>
+class ElementWriter {
+ public:
+  ElementWriter(Reply& out, BulkWriter::Buffer& buffer, uint64_t count, size_t bytes_max)
+      : to_(out, buffer), version_(out.version()), left_(count), bytes_max_(bytes_max) {}
+
+  [[gnu::always_inline]] bool operator()(const Element& element) {
+    if (kParts == ElementParts::kKeyAndScore && version_ == Version::k3) {
+      to_.write_directly([&](Reply& out) { write_scored(out, element.key, element.score); });
+    } else {
+      to_.bulk(kParts == ElementParts::kValue ? element.value : element.key);
+      if (kParts == ElementParts::kKeyAndValue) to_.bulk(element.value);
+      if (kParts == ElementParts::kKeyAndScore) to_.bulk(ScoreText(element.score).text());
+    }
+    return --left_ > 0 && to_.bytes() < bytes_max_;
+  }
+  // Returns how many elements are left.
+  [[gnu::always_inline]] uint64_t finish() {
+    to_.flush();
+    return left_;
+  }
+
+ private:
+  BulkWriter to_;
+  const Version version_;
+  uint64_t left_;
+  const size_t bytes_max_;
+};
+
 // Stops early once it has written `bytes_max`. Returns the number of elements that it wrote.
 // Requires: the range is not empty.
 template <ElementParts kParts>
-[[gnu::flatten]] uint64_t write_elements(Reply& out, const View& view, const ElementRange& range,
-                                         size_t bytes_max) {
+uint64_t write_elements(Reply& out, const View& view, const ElementRange& range, size_t bytes_max) {
   BulkWriter::Buffer buffer;
-  const auto write = [bytes_max](BulkWriter& to, uint64_t& left, Version version,
-                                 const Element& element) {
-    if (kParts == ElementParts::kKeyAndScore && version == Version::k3) {
-      to.write_directly([&](Reply& pair) { write_scored(pair, element.key, element.score); });
-    } else {
-      to.bulk(kParts == ElementParts::kValue ? element.value : element.key);
-      if (kParts == ElementParts::kKeyAndValue) to.bulk(element.value);
-      if (kParts == ElementParts::kKeyAndScore) to.bulk(ScoreText(element.score).text());
-    }
-    return --left > 0 && to.bytes() < bytes_max;
-  };
-  // Each direction has its own variables, so that the forward loop can keep them in registers.
-  const auto write_all = [&](auto for_each) {
-    BulkWriter writer(out, buffer);
-    uint64_t left = range.count;
-    for_each([&, version = out.version()](const Element& element) {
-      return write(writer, left, version, element);
-    });
-    writer.flush();
-    return range.count - left;
-  };
+  // Each direction has its own writer, so that the forward loop can keep it in registers.
   if (range.direction == Direction::kForward) {
-    return write_all([&](auto each) { value::walk_forward(view, range.first, each); });
+    ElementWriter<kParts> write(out, buffer, range.count, bytes_max);
+    value::walk_forward(view, range.first, write);
+    return range.count - write.finish();
   }
-  return write_all([&](auto each) { view.for_each(range.first, Direction::kBackward, each); });
+  ElementWriter<kParts> write(out, buffer, range.count, bytes_max);
+  view.for_each(range.first, Direction::kBackward, [&](const Element& one) { return write(one); });
+  return range.count - write.finish();
 }
 
 constexpr std::array kElementWriters = {
@@ -99,22 +112,29 @@ constexpr std::array kElementWriters = {
 
 }  // namespace
 
-void reply_with_elements(ReadCall& call, Reply& reply, const View& view, const ElementRange& range,
-                         ElementParts parts, void (*header)(Reply& out, uint64_t count),
-                         std::string_view advice) {
+[[gnu::flatten]] void reply_with_elements(ReadCall& call, Reply& reply, const View& view,
+                                          const ElementRange& range, ElementParts parts,
+                                          void (*header)(Reply& out, uint64_t count),
+                                          std::string_view advice) {
+  // The count is known, so a reply of one slice need not be moved to make room for its header.
+  const bool is_one_slice = call.progress == nullptr;
   const auto write_slice = [&](Reply& out, Progress& progress) {
+    if (is_one_slice) header(out, range.count);
     const uint64_t done = progress.count;
     const ElementRange slice{
         .first = range.direction == Direction::kForward ? range.first + done : range.first - done,
-        .count = std::min<uint64_t>(call.keys_per_turn, range.count - done),
-        .direction = range.direction};
+        .direction = range.direction,
+        .count = std::min<uint64_t>(call.keys_per_turn, range.count - done)};
     if (slice.count > 0) {
       progress.count +=
           kElementWriters[static_cast<size_t>(parts)](out, view, slice, call.turn_bytes_max);
     }
     progress.position = progress.count == range.count ? 0 : progress.count;
   };
-  stream_slices(call, reply, write_slice, header, advice);
+  const auto write_header = [&](Reply& out, uint64_t count) {
+    if (!is_one_slice) header(out, count);
+  };
+  stream_slices(call, reply, write_slice, write_header, advice);
 }
 
 }  // namespace ram::resp

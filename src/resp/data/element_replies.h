@@ -19,8 +19,8 @@ enum class ElementParts : uint8_t { kKey, kValue, kKeyAndValue, kKeyAndScore };
 // `count` elements from the rank `first` on. Requires: they exist.
 struct ElementRange {
   uint64_t first = 0;
-  uint64_t count = 0;
   Direction direction = Direction::kForward;
+  uint64_t count = 0;
 };
 
 // `header` and `advice` are those of stream(). Like that, this must be the last thing that a

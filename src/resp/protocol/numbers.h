@@ -9,8 +9,9 @@
 
 namespace ram::resp {
 
+// Inlined, because a caller would wait for an optional that is returned through memory.
 template <class Number>
-std::optional<Number> parse_decimal(std::string_view text) {
+[[gnu::always_inline]] inline std::optional<Number> parse_decimal(std::string_view text) {
   const bool negative = std::is_signed_v<Number> && text.starts_with('-');
   if (negative) text.remove_prefix(1);
   if (text.empty() || (text.front() == '0' && (text.size() > 1 || negative))) return std::nullopt;
@@ -29,7 +30,7 @@ std::optional<Number> parse_decimal(std::string_view text) {
   return number;
 }
 
-inline std::optional<int64_t> parse_i64(std::string_view text) {
+[[gnu::always_inline]] inline std::optional<int64_t> parse_i64(std::string_view text) {
   return parse_decimal<int64_t>(text);
 }
 inline std::optional<uint64_t> parse_u64(std::string_view text) {

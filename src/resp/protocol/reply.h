@@ -83,7 +83,15 @@ class Reply {
   static constexpr uint64_t kIntegerMax = INT64_MAX;
 
   void crlf() { out_.append("\r\n", 2); }
-  void header(char type, int64_t number) {
+  [[gnu::flatten]] void header(char type, int64_t number) {
+    if (number >= 0 && number < 100) {
+      // Byte by byte: a copy of bytes that were just stored one by one would wait for them.
+      out_.push_back(type);
+      if (number >= 10) out_.push_back(static_cast<char>('0' + number / 10));
+      out_.push_back(static_cast<char>('0' + number % 10));
+      out_.push_back('\r');
+      return out_.push_back('\n');
+    }
     char line[24];
     line[0] = type;
     char* end = std::to_chars(line + 1, line + sizeof line - 2, number).ptr;

@@ -140,11 +140,13 @@ struct ReadCall {
   // These look up a key of the table, and count a hit or a miss. A key of another kind looks
   // absent, and WRONGTYPE then replaces whatever the handler replies.
   View view(std::string_view key, Kind kind) {
-    const View found = find(key);
+    View found = find(key);  // one result, so that it is made in place
     if (progress == nullptr || progress->position == 0) count_lookup(found.exists());
-    if (!found.exists() || found.kind() == kind) return found;
-    has_wrong_kind = true;
-    return {};
+    if (found.exists() && found.kind() != kind) {
+      has_wrong_kind = true;
+      found = {};
+    }
+    return found;
   }
   // Copies a paged string. To read a part of a string, or to reply with it, use view().
   std::optional<Found> get(std::string_view key) {

@@ -68,7 +68,7 @@ inline constexpr std::string_view kAskForLess = "ask for less at once";
 //
 // The handler is called again for each slice, so this must be the last thing that it does.
 template <class WriteSlice, class Header>
-void stream_slices(ReadCall& call, Reply& reply, WriteSlice write_slice, Header header,
+void stream_slices(ReadCall& call, Reply& reply, const WriteSlice& write_slice, Header header,
                    std::string_view advice) {
   // A read that shares its snapshot gets one slice, and writes that directly into the reply.
   Progress single;
@@ -94,7 +94,7 @@ void stream_slices(ReadCall& call, Reply& reply, WriteSlice write_slice, Header 
   } else {
     Reply before(piece, reply.version());
     header(before, progress.count);
-    bytes.insert(start, piece);
+    if (!piece.empty()) bytes.insert(start, piece);
   }
 }
 
