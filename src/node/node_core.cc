@@ -106,21 +106,20 @@ void NodeCore::Inside::submit(Instant now, const std::shared_ptr<WriteGroup>& gr
   // Another core has written them, and the walk from length to length would miss at each step.
   prefetch_for_read(group->transactions.view().substr(0, kPrefetchedBytesMax));
   group->for_each([&](uint32_t index, std::string_view transaction) {
-    size_t work = 0;
+    WriteSurvey survey;
     // Level 0 has neither owners nor collections.
     if (value::level_of(transaction) != kLevelZero) {
       if (value::level_of(transaction) > node_.machine().level()) {
         return group->on_failure(index, Status::invalid(level_.why_too_new(transaction)));
       }
-      const WriteSurvey survey = survey_write(node_.slot().current(), transaction);
+      survey = survey_write(node_.slot().current(), transaction);
       if (survey.names_owner) {
         const Status status = ephemeral_.admit(transaction);
         if (!status.ok()) return group->on_failure(index, status);
       }
-      work = survey.work;
     }
     if (removes_overdue) remove_overdue(transaction, group->deadline, is_reserved);
-    own_.add(group, index, transaction, is_reserved, work);
+    own_.add(group, index, transaction, is_reserved, survey);
   });
 }
 

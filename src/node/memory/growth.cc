@@ -257,6 +257,10 @@ int64_t growth_bound_of(const store::Store& store, std::string_view transaction)
   return bound;
 }
 
+int64_t growth_overhead_of(const value::Operation& operation) {
+  return kKeyOverheadBytes + overhead_of(operation);
+}
+
 uint64_t string_bytes(const store::Store& store, std::string_view table, std::string_view key) {
   const store::Table* const stored = store.find_table(table);
   const store::Entry* const entry =

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "store/store.h"
+#include "value/operation.h"
 
 namespace ram::node {
 
@@ -33,6 +34,9 @@ Growth growth_of(const store::Store& store, std::string_view transaction);
 // An upper bound of the growth, whatever the store holds; except that a patch counts the zeros
 // that it adds to its string as that is now. Cost: O(1), or at level 2 O(operations).
 int64_t growth_bound_of(const store::Store& store, std::string_view transaction);
+
+// What an operation other than a patch adds to that bound, besides its own bytes.
+int64_t growth_overhead_of(const value::Operation& operation);
 
 // The length of the string that `key` holds; 0 if it holds none.
 uint64_t string_bytes(const store::Store& store, std::string_view table, std::string_view key);

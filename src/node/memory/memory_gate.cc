@@ -62,8 +62,12 @@ MemoryGate::MemoryGate(const store::Store& store, const MemoryLimit& limit, cons
 
 MemoryGate::Verdict MemoryGate::judge(std::string_view transaction, bool allow_oom,
                                       Footprint in_flight) const {
+  return judge(transaction, growth_bound_of(store_, transaction), allow_oom, in_flight);
+}
+
+MemoryGate::Verdict MemoryGate::judge(std::string_view transaction, int64_t bound, bool allow_oom,
+                                      Footprint in_flight) const {
   if (rules_.faults.ignores_writes_in_flight) in_flight = {};
-  const int64_t bound = growth_bound_of(store_, transaction);
   const int64_t all = in_flight.bound + bound;
   if (in_flight.bound > 0 && all > window_) return {Action::kWait};
   const bool surely_fits = data_ + all <= ceiling_ && all <= replies_room_;

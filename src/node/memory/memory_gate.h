@@ -61,6 +61,9 @@ class MemoryGate {
   // `allow_oom`: see Batch::allow_oom(). A write that waits can go on once one of this node's
   // writes in flight, or its eviction, has been applied.
   Verdict judge(std::string_view transaction, bool allow_oom, Footprint in_flight) const;
+  // The same for a caller that knows growth_bound_of() the transaction.
+  Verdict judge(std::string_view transaction, int64_t bound, bool allow_oom,
+                Footprint in_flight) const;
   // Requires: `action` is neither kSend nor kWait.
   Status refusal(Action action) const;
 

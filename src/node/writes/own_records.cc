@@ -28,7 +28,7 @@ void OwnRecords::Run::fail(const Status& why) const {
 }
 
 void OwnRecords::add(const std::shared_ptr<WriteGroup>& group, uint32_t index,
-                     std::string_view transaction, bool is_reserved, size_t work) {
+                     std::string_view transaction, bool is_reserved, const WriteSurvey& survey) {
   const size_t length_bytes = varint_bytes(transaction.size());
   const std::string_view bytes(transaction.data() - length_bytes,
                                length_bytes + transaction.size());
@@ -45,14 +45,14 @@ void OwnRecords::add(const std::shared_ptr<WriteGroup>& group, uint32_t index,
   waiting_bytes_ += bytes.size();
   if (!waiting_.empty()) {
     Waiting& last = waiting_.back();
-    if (last.group == group && last.end == index && last.work == work) {
+    if (last.group == group && last.end == index && last.survey == survey) {
       ++last.end;
       last.bytes = {last.bytes.data(), last.bytes.size() + bytes.size()};
       return;
     }
   }
   next_deadline_ = std::min(next_deadline_, group->deadline);
-  Waiting run{{group, index, index + 1}, bytes, is_reserved, work, log_last_};
+  Waiting run{{group, index, index + 1}, bytes, is_reserved, survey, log_last_};
   if (is_reserved) {
     waiting_.insert(std::ranges::find(waiting_, false, &Waiting::is_reserved), std::move(run));
   } else {
@@ -65,7 +65,7 @@ void OwnRecords::add(HeadroomBuffer transaction, Instant deadline, Done done, bo
   const std::shared_ptr<WriteGroup> write =
       std::make_shared<SingleWrite>(std::move(transaction), deadline, std::move(done));
   write->allow_oom = allow_oom;
-  add(write, 0, Reader(write->transactions.view()).bytes(), is_reserved, 0);
+  add(write, 0, Reader(write->transactions.view()).bytes(), is_reserved, {});
 }
 
 bool OwnRecords::note_log(LogIndex applied, LogIndex last) {
@@ -120,10 +120,14 @@ bool OwnRecords::admit_next(const MemoryGate* gate, Footprint& footprint) {
     if (gate == nullptr) return true;
     const Waiting& run = waiting_.front();
     const Next next = peek_next();
+    const bool allow_oom = run.group->allow_oom;
+    const int64_t overhead = run.survey.growth_overhead;
     const MemoryGate::Verdict verdict =
-        gate->judge(next.transaction, run.group->allow_oom, footprint_);
+        overhead == 0 ? gate->judge(next.transaction, allow_oom, footprint_)
+                      : gate->judge(next.transaction, std::ssize(next.transaction) + overhead,
+                                    allow_oom, footprint_);
     if (verdict.action == MemoryGate::Action::kSend) {
-      footprint = {verdict.footprint.bound, verdict.footprint.grows, verdict.footprint.frees};
+      footprint = verdict.footprint;
       return true;
     }
     if (verdict.action == MemoryGate::Action::kWait) break;
@@ -149,7 +153,7 @@ void OwnRecords::send_next(Instant now, Footprint next_footprint, size_t transac
     const Waiting& run = waiting_.front();
     const Next next = peek_next();
     const bool fits = writer.bytes() + bytes + next.bytes <= limits_.record_bytes &&
-                      work + run.work <= kRecordWorkBytesWanted &&
+                      work + run.survey.work <= kRecordWorkBytesWanted &&
                       in_flight_ < limits_.transactions_in_flight;
     if (count > 0 && !fits) break;
     if (count == 0 || unanswered_.back().group != run.group ||
@@ -165,7 +169,7 @@ void OwnRecords::send_next(Instant now, Footprint next_footprint, size_t transac
     piece = {piece.data(), piece.size() + next.bytes};
     ++count;
     bytes += next.bytes;
-    work += run.work;
+    work += run.survey.work;
     all.add(next_footprint);
     footprint_.add(next_footprint);
     pop_next(next);

@@ -30,6 +30,7 @@
 #include "base/level.h"
 #include "node/memory/memory_gate.h"
 #include "node/node_core.h"
+#include "node/writes/work_estimate.h"
 #include "node/writes/write_group.h"
 #include "owners/owners.h"
 #include "ram/status.h"
@@ -49,10 +50,10 @@ class OwnRecords {
   void raise_to(Level level) { level_ = level; }
   // Takes in write number `index` of `group`, whose bytes there are `transaction`; kOverloaded at
   // once if too many wait. The writes of a reservation's holder (`is_reserved`) go ahead of the
-  // others. `work`: as survey_write() gives it.
+  // others.
   // Requires: the writes of a group are added in order, and with the same `is_reserved`.
   void add(const std::shared_ptr<WriteGroup>& group, uint32_t index, std::string_view transaction,
-           bool is_reserved, size_t work);
+           bool is_reserved, const WriteSurvey& survey);
   // The same for a single write that costs little work.
   void add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom = false,
            bool is_reserved = false);
@@ -122,8 +123,8 @@ class OwnRecords {
   struct Waiting : Run {
     std::string_view bytes;  // in the group, with the lengths
     bool is_reserved = false;
-    size_t work = 0;         // of each write
-    LogIndex log_last = {};  // at their arrival
+    WriteSurvey survey = {};  // of each write
+    LogIndex log_last = {};   // at their arrival
   };
   // In one record, so all of their replies come together.
   struct Unanswered : Run {

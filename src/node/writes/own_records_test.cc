@@ -35,7 +35,7 @@ struct Origin {
   }
   void add_group(const std::shared_ptr<WriteGroup>& group, size_t work = 0) {
     group->for_each([&](uint32_t index, std::string_view transaction) {
-      own.add(group, index, transaction, /*is_reserved=*/false, work);
+      own.add(group, index, transaction, /*is_reserved=*/false, {.work = work});
     });
   }
   // The transactions of each record that was sent, joined.
@@ -120,7 +120,7 @@ TEST(OwnRecords, LeavesOutTheWritesOfAGroupThatWereNotAdded) {
   const auto group = std::make_shared<Letters>("abcde");
   group->for_each([&](uint32_t index, std::string_view transaction) {
     if (index == 3) origin.add(at(5s), "-");
-    if (index != 1) origin.own.add(group, index, transaction, /*is_reserved=*/false, 0);
+    if (index != 1) origin.own.add(group, index, transaction, /*is_reserved=*/false, {});
   });
   origin.pack();
   EXPECT_EQ(origin.contents(), std::vector<std::string>{"ac-de"});

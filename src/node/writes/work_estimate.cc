@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "node/memory/growth.h"
 #include "tree/draft.h"
 #include "value/cell.h"
 #include "value/kind.h"
@@ -79,10 +80,14 @@ size_t work_of_operation(const store::Store& store, const value::Operation& oper
       survey.work += condition.count * kGuardedRowBytes;
     }
   }
+  bool has_patch = false;
   for (value::Operation operation; reader.next(operation);) {
+    has_patch |= value::is_patch(operation.kind);
+    survey.growth_overhead += growth_overhead_of(operation);
     survey.work += work_of_operation(store, operation);
     survey.names_owner |= operation.kind == value::OperationKind::kOwn;
   }
+  if (has_patch) survey.growth_overhead = 0;
   return survey;
 }
 

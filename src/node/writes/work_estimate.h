@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <string_view>
 
 #include "store/store.h"
@@ -16,7 +17,12 @@ struct WriteSurvey {
   // Only the work that grows with the size of a collection or a string, by the sizes in the store;
   // or with the rows of a range guard.
   size_t work = 0;
-  bool names_owner = false;  // noted here to save the caller a pass over the transaction
+  // The rest is noted here to save other passes over the transaction.
+  // growth_bound_of() less the transaction's size; 0: unknown, or it depends on the store.
+  int64_t growth_overhead = 0;
+  bool names_owner = false;
+
+  bool operator==(const WriteSurvey&) const = default;
 };
 WriteSurvey survey_write(const store::Store& store, std::string_view transaction);
 
