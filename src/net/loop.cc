@@ -120,6 +120,16 @@ void Loop::Inside::on_check() {
   if (ripe_at != kNever) timers.run(std::exchange(ripe_at, kNever));
 }
 
+// Inline, because each return that follows a system call is mispredicted.
+[[gnu::always_inline]] inline void Deferred::run() {
+  place_ = 0;
+  if (heir_ != nullptr) return (*fn_)();  // called from itself
+  Function orphan;
+  heir_ = &orphan;
+  (*fn_)();
+  if (orphan == nullptr) heir_ = nullptr;
+}
+
 void Loop::Inside::run_deferred(Deferred::When when) {
   std::vector<Deferred*>& asked = list(when);
   for (size_t i = 0; i < asked.size(); ++i) {  // grows meanwhile
@@ -298,12 +308,11 @@ std::span<char> Loop::scratch() {
 }
 
 Deferred::Deferred(Loop& loop, When when, std::function<void()> fn)
-    : loop_(loop), when_(when), fn_(std::make_shared<const std::function<void()>>(std::move(fn))) {}
+    : loop_(loop), when_(when), fn_(std::make_unique<const std::function<void()>>(std::move(fn))) {}
 
-void Deferred::run() {
-  place_ = 0;
-  const auto fn = fn_;
-  (*fn)();
+Deferred::~Deferred() {
+  cancel();
+  if (heir_ != nullptr) *heir_ = std::move(fn_);
 }
 
 void Deferred::ask() {

@@ -104,7 +104,7 @@ class Deferred {
   static constexpr size_t kFew = 4;
 
   Deferred(Loop& loop, When when, std::function<void()> fn);
-  ~Deferred() { cancel(); }
+  ~Deferred();
   Deferred(const Deferred&) = delete;
   Deferred& operator=(const Deferred&) = delete;
 
@@ -119,8 +119,10 @@ class Deferred {
 
   Loop& loop_;
   const When when_;
-  std::shared_ptr<const std::function<void()>> fn_;  // shared: see Timer
-  size_t place_ = 0;                                 // in the loop's list, from 1; 0: not asked
+  using Function = std::unique_ptr<const std::function<void()>>;
+  Function fn_;
+  Function* heir_ = nullptr;  // while fn_ runs: takes it if this is destroyed
+  size_t place_ = 0;          // in the loop's list, from 1; 0: not asked
 };
 
 }  // namespace ram::net

@@ -138,6 +138,20 @@ TEST(Loop, DeferredWorkRunsOnceAroundOnPass) {
   EXPECT_EQ(order, "abc");
 }
 
+TEST(Loop, DeferredWorkMayDestroyItself) {
+  Loop loop;
+  const auto captured = std::make_shared<int>();
+  std::unique_ptr<Deferred> work;
+  work = std::make_unique<Deferred>(loop, Deferred::When::kBeforeOnPass, [&, copy = captured] {
+    work.reset();
+    EXPECT_EQ(captured.use_count(), 2);
+    loop.stop();
+  });
+  work->ask();
+  loop.run();
+  EXPECT_EQ(captured.use_count(), 1);
+}
+
 TEST(Loop, FlushRunsWhatWaitsForTheEndOfThePass) {
   Loop loop;
   std::string order;

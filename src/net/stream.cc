@@ -494,7 +494,8 @@ void Stream::Inside::seal() {
 }
 
 // Offers the front of `out`, which is `wanted` bytes, to the kernel. Returns as uv_try_write().
-int Stream::Inside::try_write(size_t& wanted) {
+// Inline, like flush(), because each return that follows a system call is mispredicted.
+[[gnu::always_inline]] inline int Stream::Inside::try_write(size_t& wanted) {
   // One piece is the usual case, and send() skips the file layer that write() goes through.
   std::string_view first;
   out.front({&first, 1}, kWriteBytesMax);
@@ -516,7 +517,7 @@ int Stream::Inside::try_write(size_t& wanted) {
   return uv_try_write(handle(), buffers.data(), static_cast<unsigned>(count));
 }
 
-void Stream::Inside::flush() {
+[[gnu::always_inline]] inline void Stream::Inside::flush() {
   if (closed || connecting || lent_bytes != 0 || write_error != 0) return;
   for (int i = 0; i < kWritesInARow; ++i) {
     if (session) seal();
