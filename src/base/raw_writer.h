@@ -7,8 +7,9 @@
 #include <bit>
 #include <cstddef>
 #include <cstdint>
-#include <cstring>
 #include <string_view>
+
+#include "base/copy_bytes.h"
 
 namespace ram {
 
@@ -27,15 +28,7 @@ class RawWriter {
     for (; value >= 0x80; value >>= 7U) u8(static_cast<uint8_t>(value | 0x80U));
     u8(static_cast<uint8_t>(value));
   }
-  void raw(std::string_view bytes) {
-    // The tables of the Redis server have names of one byte.
-    if (bytes.size() == 1) {
-      *at_ = bytes[0];
-    } else if (!bytes.empty()) {
-      std::memcpy(at_, bytes.data(), bytes.size());
-    }
-    at_ += bytes.size();
-  }
+  void raw(std::string_view bytes) { at_ = copy_bytes(at_, bytes); }
   void bytes(std::string_view bytes) {
     varint(bytes.size());
     raw(bytes);

@@ -57,6 +57,7 @@ class Connection final : public Subscriber {
     if (!is_open() || is_unauthenticated_) return std::nullopt;
     return pipeline_.peek_lone_key();
   }
+  void note_lone_key_readable() { pipeline_.note_lone_key_readable(); }
   // For the front, at the end of a turn: hands the replies to the wire.
   void flush();
   // For the front, about once a second: closes a client that does not read, and releases memory.

@@ -114,6 +114,33 @@ TEST_F(ConnectionTest, UnderALeaseReadsAskNobody) {
   EXPECT_EQ(fake_node().fenced_as, Reads::kQuorum);
 }
 
+TEST_F(ConnectionTest, ConnectionsThatShareALeaseCheckGetTheirOwnAnswers) {
+  const std::string null = "$-1\r\n";
+  const std::string waited = "-CLUSTERDOWN no leader\r\n";
+  fake_node().lease = true;
+  std::vector<TestClient*> clients(150);
+  for (TestClient*& client : clients) {
+    client = &connect();
+    EXPECT_EQ(ask(*client, "GET a\r\n"), null);
+  }
+  constexpr size_t kStrict = 70;
+  EXPECT_EQ(ask(*clients[kStrict], "RAM.READS quorum\r\n"), "+OK\r\n");
+  fake_node().pending_key = "pending";
+  fake_node().fence_status = [] { return Status::unavailable("no leader"); };
+  // In the last round, a check that an earlier one has passed must not count.
+  for (const size_t pending : {0U, 63U, 64U, 149U, 150U}) {
+    fake_node().lease = pending < clients.size();
+    for (size_t i = 0; i < clients.size(); ++i) {
+      clients[i]->type(i == pending ? "GET pending\r\n" : "GET a\r\n");
+    }
+    settle();
+    for (size_t i = 0; i < clients.size(); ++i) {
+      const bool waits = i == pending || i == kStrict || !fake_node().lease;
+      EXPECT_EQ(clients[i]->replies(), waits ? waited : null) << pending << " " << i;
+    }
+  }
+}
+
 TEST_F(ConnectionTest, OnlyTheReadOfAPendingKeyNeedsTheBarrier) {
   fake_node().lease = true;
   fake_node().pending_key = "pending";

@@ -1,6 +1,7 @@
 #include "resp/session/front.h"
 
 #include <algorithm>
+#include <array>
 #include <string>
 #include <utility>
 
@@ -153,6 +154,7 @@ void Front::count_tracking() {
 void Front::turn() {
   in_turn_ = true;
   arrival_.reset();
+  recent_time_uses_ = 0;
   acl_.begin_turn();
   output_budget_.begin_turn();
   calls_.begin_turn();
@@ -168,7 +170,7 @@ void Front::turn() {
   if (absent_keys_.is_active()) absent_keys_.catch_up();
   run_queue_.begin_turn();
   if (run_queue_.has_waiting_for_room() && calls_.has_room()) run_queue_.on_room();
-  prefetch_lone_reads();
+  check_lone_reads();
 
   // Once there is too much to read, the others have the next turn.
   run_queue_.run_batch([this] { return !output_budget_.is_exceeded(); },
@@ -197,22 +199,35 @@ void Front::turn() {
   in_turn_ = false;
 }
 
-// Clients without a pipeline wait for memory together, as the reads of one pipeline do. What is
-// prefetched for more of them would leave the cache before their turn.
-void Front::prefetch_lone_reads() {
-  constexpr size_t kClientsMin = 3;
-  constexpr size_t kKeysMax = 256;
-  if (run_queue_.ready().size() < kClientsMin) return;
-  lone_keys_.clear();
-  std::string_view table;
-  for (RunQueue::Entry* const entry : run_queue_.ready()) {
-    const std::optional<std::string_view> key = entry->connection.peek_lone_key();
-    if (!key) continue;
-    if (lone_keys_.empty()) table = entry->connection.client().table;
-    if (entry->connection.client().table == table) lone_keys_.push_back(*key);
-    if (lone_keys_.size() == kKeysMax) break;
+// The reads of clients without a pipeline share a check of the lease, and wait for memory together,
+// as those of one pipeline do. All have arrived before the check. The reads that it leaves out or
+// does not pass are checked when they start.
+void Front::check_lone_reads() {
+  const std::span<RunQueue::Entry* const> ready = run_queue_.ready();
+  if (ready.size() < 2) return;
+  std::array<Connection*, kReadableKeysMax> readers{};
+  std::array<std::string_view, kReadableKeysMax> keys;
+  for (size_t next = 0; next < ready.size();) {
+    size_t count = 0;
+    for (; next < ready.size() && count < keys.size(); ++next) {
+      Connection& reader = ready[next]->connection;
+      if (count > 0 && (reader.client().table != readers[0]->client().table ||
+                        reader.client().reads != readers[0]->client().reads)) {
+        continue;
+      }
+      if (const std::optional<std::string_view> key = reader.peek_lone_key()) {
+        keys[count] = *key;
+        readers[count++] = &reader;
+      }
+    }
+    if (count == 0) return;
+    const Client& first = readers[0]->client();
+    const uint64_t readable =
+        readable_keys(node_, first.table, std::span(keys).first(count), first.reads);
+    for (size_t i = 0; i < count; ++i) {
+      if ((readable >> i & 1U) != 0) readers[i]->note_lone_key_readable();
+    }
   }
-  if (lone_keys_.size() > 1) node_.moment().prefetch(table, lone_keys_);
 }
 
 void Front::collect() {

@@ -73,6 +73,12 @@ class Front {
     if (!arrival_) arrival_ = clock_.now();
     return *arrival_;
   }
+  // A time in this turn, which is read anew for every few connections. For the slow log.
+  Instant recent_time() {
+    constexpr size_t kUsesPerReading = 8;
+    if (recent_time_uses_++ % kUsesPerReading == 0) recent_time_ = clock_.now();
+    return recent_time_;
+  }
   // Something happened to `connection`: it is pumped in this turn.
   void mark(Connection& connection) { run_queue_.mark(connection.run_entry()); }
   // Runs `connection` in the next turn, which follows at once.
@@ -132,7 +138,7 @@ class Front {
   void limit_tracking();
   void count_tracking();
   void collect();
-  void prefetch_lone_reads();
+  void check_lone_reads();
   void publish_misses();
   void sample_rate(Instant now);
   void record_interval(Duration length);
@@ -150,7 +156,8 @@ class Front {
 
   RunQueue run_queue_;
   NodeCalls calls_;
-  std::vector<std::string_view> lone_keys_;  // of prefetch_lone_reads()
+  Instant recent_time_;
+  size_t recent_time_uses_ = 0;  // in this turn
   Completed completed_;  // kept for its memory, and for messages that wait for the next turn
   const std::shared_ptr<LoopLink> loop_link_;
   AclCache acl_;

@@ -35,6 +35,7 @@ void Pipeline::run(bool may_parse) {
     drain();
     if (!stalled_) break;  // the input has no more requests
   }
+  is_held_readable_ = false;
   if (scripts_ != nullptr) hand_over_scripts();
   input_.release_to(queue_.empty() ? parsed_ : queue_.front().begin);
 }
@@ -118,7 +119,7 @@ void Pipeline::release(const Queued& queued) {
   front_.calls().on_dequeued();
 }
 
-void Pipeline::dequeue() {
+[[gnu::flatten]] void Pipeline::dequeue() {
   const Queued& queued = queue_.front();
   release(queued);
   if (queued.exclusive) {

@@ -12,7 +12,8 @@
 // - Nothing is parsed while too much is queued here or on the server, or too many replies are
 //   unread.
 //
-// The reads of one key each that are parsed together share one check of the read lease.
+// The reads of one key each that are parsed together share one check of the read lease. So do
+// the lone reads of all connections in a turn (Front).
 //
 // A read is executed when its reply is written, on a snapshot (Moment) taken then. That is after
 // its barrier, after the writes before it, and before any later command that it conflicts with.
@@ -61,8 +62,10 @@ class Pipeline {
   // Answers, parses and starts as much as one turn allows.
   void run(bool may_parse);
 
-  // The key of the next request, if that is a read and the only one. Valid until run().
+  // The key of the next request, if that is the only one, and reads one key. Valid until run().
   std::optional<std::string_view> peek_lone_key();
+  // That key has passed the check of the read lease. It holds for the next run().
+  void note_lone_key_readable() { is_held_readable_ = true; }
 
   bool empty() const { return queue_.empty(); }
   size_t size() const { return queue_.size(); }
@@ -178,6 +181,7 @@ class Pipeline {
   Parser parser_;
   uint64_t parsed_ = 0;  // the stream offset of the request being parsed
   bool held_ = false;    // the parser has a request that waits
+  bool is_held_readable_ = false;
 
   Fifo<Queued> queue_;
   Fifo<Span> words_;  // of queued commands that need them, in order; counted from their `begin`

@@ -1,6 +1,7 @@
 // What a client is answered: from the front of the queue, as far as it is known.
 #include <algorithm>
 #include <memory>
+#include <new>
 #include <utility>
 
 #include "base/check.h"
@@ -46,6 +47,10 @@ bool Pipeline::reply(FunctionRef<bool(Reply&)> write) {
 
 void Pipeline::drain() {
   if (queue_.empty()) return;
+  const Queued& first = queue_.front();
+  if (execution_ == nullptr && first.kind == Kind::kWrite && !front_.calls().is_done(first.call)) {
+    return;
+  }
   const size_t unsent = connection_.output_bytes() - output_.size();
   const size_t unread_max = front_.output_budget().connection_bytes_max();
   const auto may_answer = [&] {
@@ -53,7 +58,7 @@ void Pipeline::drain() {
     return slow_ != nullptr || execution_ != nullptr || output_.size() + unsent < unread_max;
   };
   std::optional<Taken> taken;
-  const Instant begun = front_.clock().now();
+  const Instant begun = front_.recent_time();
   TurnTimer timer(front_.clock());
   bool has_slow = false;
   while (!queue_.empty() && !connection_.gone() && may_answer()) {
@@ -184,13 +189,14 @@ void Pipeline::prefetch_collections(const Moment& moment) {
       const Span span = words_[first_word + number];
       return std::string_view(input_.from(read.begin).data() + span.offset, span.size);
     };
-    if (key != word(1)) view = moment.find(client_.table, key.emplace(word(1)));
+    // In place: copying a View that was just made waits for its stores.
+    if (key != word(1)) new (&view) View(moment.find(client_.table, key.emplace(word(1))));
     prefetch.add_read(view, read.words == 3 ? std::optional(word(2)) : std::nullopt);
   }
   prefetch.run();
 }
 
-bool Pipeline::answer_write(Queued& write) {
+[[gnu::flatten]] bool Pipeline::answer_write(Queued& write) {
   if (!front_.calls().is_done(write.call)) return false;
   const Result<BatchResult>& result = front_.calls().peek_result(write.call);
   return reply([&](Reply& to) {

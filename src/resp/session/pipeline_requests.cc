@@ -82,23 +82,25 @@ bool Pipeline::parse() {
     parsed_ += parser_.size();
     parser_.accept();
     held_ = false;
+    is_held_readable_ = false;
   }
   if (words_.size() > first_word) check_reads(first, first_word);
   return taken;
 }
 
 std::optional<std::string_view> Pipeline::peek_lone_key() {
-  if (!queue_.empty() || held_) return std::nullopt;
+  if (!queue_.empty() || held_ || client_.in_multi()) return std::nullopt;
   held_ = parser_.next(input_.from(parsed_)) == Parser::Progress::kRequest;
-  if (!held_ || parser_.words().size() < 2 || parser_.size() < unparsed_bytes())
-    return std::nullopt;
+  if (!held_ || parser_.words().empty() || parser_.size() < unparsed_bytes()) return std::nullopt;
   const Words words = request();
   const Command* const command = find_command(words);
-  if (command == nullptr || !command->is<ReadHandler>() || command->keys.first != 1 ||
-      words[1].size() > kKeyBytesMax) {
+  if (command == nullptr || !command->is<ReadHandler>() || !arity_fits(*command, words) ||
+      command->keys.are_scattered || count_keys(*command, words) != 1) {
     return std::nullopt;
   }
-  return words[1];
+  const std::string_view key = words[static_cast<size_t>(command->keys.first)];
+  if (key.size() > kKeyBytesMax) return std::nullopt;
+  return key;
 }
 
 // The words of the request that the parser has.
@@ -246,14 +248,14 @@ bool Pipeline::dispatch_read(const Command& command, Words words) {
   if (solo && command.shortcut != nullptr && command.blocks == nullptr)
     return dispatch_control(command, command.shortcut, words);
   if (must_wait(command, words) || !has_room()) return false;
-  const bool is_unchecked = keys == 1 && !command.keys.are_scattered;
-  const bool waits = !is_unchecked && !may_read_now(front_.node(), client_, command, words);
+  const bool has_one_key = keys == 1 && !command.keys.are_scattered;
+  const bool waits = !has_one_key && !may_read_now(front_.node(), client_, command, words);
   const uint64_t fence = waits ? front_.calls().join_fence(connection_.caller(), client_.reads) : 0;
   enqueue({.command = &command,
            .kind = Kind::kRead,
            .exclusive = solo,
            .is_tracked = client_.tracked != nullptr && client_.tracked->remembers(),
-           .is_unchecked = is_unchecked,
+           .is_unchecked = has_one_key && !is_held_readable_,
            .words = static_cast<uint32_t>(words.size()),
            .call = 0,
            .fence = fence,
@@ -291,7 +293,7 @@ void Pipeline::check_reads(size_t first, size_t first_word) {
   }
 }
 
-bool Pipeline::dispatch_write(const Command& command, Words words) {
+[[gnu::flatten]] bool Pipeline::dispatch_write(const Command& command, Words words) {
   const bool solo = command.has(kSolo);
   if (solo && !queue_.empty()) return false;
   if (must_wait(command, words) || !has_room()) return false;

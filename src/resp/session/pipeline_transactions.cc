@@ -49,7 +49,7 @@ bool Pipeline::dispatch_exec(const Command& command, Words words) {
 }
 
 // The client's watched keys stay watched.
-bool Pipeline::dispatch_alone(const Command& command, Words words) {
+[[gnu::noinline]] bool Pipeline::dispatch_alone(const Command& command, Words words) {
   if (!queue_.empty()) return false;
   auto alone = std::make_unique<Transaction>();
   alone->table = client_.table;

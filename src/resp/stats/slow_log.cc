@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/copy_bytes.h"
+
 namespace ram::resp {
 
 SlowLogArguments::SlowLogArguments(const Command& command, Words words)
@@ -11,7 +13,7 @@ SlowLogArguments::SlowLogArguments(const Command& command, Words words)
   if (first == 0 || first >= words.size()) return;
   const std::string_view key = words[first];
   key_bytes_ = static_cast<uint16_t>(key.size());
-  std::copy_n(key.begin(), std::min(key.size(), key_.size()), key_.begin());
+  copy_bytes(key_.data(), key.substr(0, key_.size()));
 }
 
 std::vector<std::string> SlowLogArguments::words(const Command& command) const {
