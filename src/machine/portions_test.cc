@@ -9,6 +9,8 @@
 #include "base/limits.h"
 #include "base/random.h"
 #include "machine/testing/testing.h"
+#include "value/ordered_tables.h"
+#include "value/paged_string.h"
 
 namespace ram::machine {
 namespace {
@@ -56,6 +58,26 @@ TEST(MachinePortions, PayForTheVersionsThatTheyLeave) {
   Transaction appends;
   for (int i = 0; i < 100; ++i) appends.step(Step::kPortion).append("k", "v");
   EXPECT_EQ(node.run(appends), "too large");
+}
+
+// The string leaves its buffer when it becomes paged, and the next key takes that buffer.
+TEST(MachinePortions, EachReportsItsOwnValueThoughALaterOneMakesTheStringPaged) {
+  Node node;
+  Transaction at_level_two;
+  at_level_two.operation({.kind = value::kCreateOrdered, .table = "o"});
+  node.run(at_level_two.put("other", ""));
+  node.changes().clear();
+  const std::string tail(value::kContiguousBytesMax, 'x');
+  node.run(Transaction()
+               .append("log", "first")
+               .step(Step::kPortion)
+               .append("log", tail)
+               .step(Step::kPortion)
+               .append("other", "secret"));
+  ASSERT_EQ(node.changes().size(), 3U);
+  EXPECT_EQ(node.changes()[0].value, "first");
+  EXPECT_EQ(node.changes()[1].value, "first" + tail);
+  EXPECT_EQ(node.changes()[2].value, "secret");
 }
 
 // The same to both.

@@ -15,8 +15,9 @@ void make_empty(ReplyChunk& chunk) {
     reply.revision = Revision();
     reply.outcome = value::Outcome::kApplied;
     reply.answers = 0;
-    if (reply.answer_bytes.capacity() > kSpareAnswerBytesMax)
+    if (reply.answer_bytes.capacity() > kSpareAnswerBytesMax) {
       std::string().swap(reply.answer_bytes);
+    }
     reply.answer_bytes.clear();
   }
   chunk.size = 0;

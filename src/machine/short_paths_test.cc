@@ -1,6 +1,6 @@
-// Staging has short paths for a transaction of one operation, and for portions. They
-// must do exactly what the general path does. A node that reports keyspace events takes neither,
-// unless nothing changes, so it serves as the reference.
+// Staging has short paths for a transaction of one operation, and for portions. They must do
+// exactly what the general path does. A node that reports keyspace events takes neither, unless
+// nothing changes, so it serves as the reference.
 #include <cstdint>
 #include <iterator>
 #include <string>
@@ -10,9 +10,11 @@
 
 #include <gtest/gtest.h>
 
+#include "machine/digest.h"
 #include "machine/testing/level_two_operations.h"
 #include "machine/testing/testing.h"
 #include "value/ordered_tables.h"
+#include "value/paged_string.h"
 
 namespace ram::machine {
 namespace {
@@ -25,6 +27,17 @@ using value::OperationKind;
 using value::Step;
 
 constexpr NodeId kOrigin{7};
+
+// All that a ChangeSink can learn from `cell`, except for the elements of a collection.
+std::string describe(const value::Cell& cell) {
+  if (!cell.exists()) return "gone " + std::to_string(static_cast<int>(cell.why_gone()));
+  std::string text = "type " + std::to_string(cell.type());
+  text += " owner " + std::to_string(cell.owner());
+  if (cell.end()) text += " until " + std::to_string(static_cast<int64_t>(cell.end()->at));
+  if (cell.is_collection()) return text;
+  std::string copy;
+  return text + " hash " + std::to_string(digest_of(value::whole_string(cell, copy), 0));
+}
 
 class RecordingNode : public ReplySink, public ChangeSink {
  public:
@@ -40,7 +53,7 @@ class RecordingNode : public ReplySink, public ChangeSink {
   store::Store store{1};
   Machine machine{store, testing::Node::parameters()};
   std::vector<value::Reply> replies;
-  std::vector<std::tuple<uint64_t, uint32_t, std::string, std::string, bool, uint64_t>> changes;
+  std::vector<std::tuple<uint64_t, uint32_t, std::string, std::string, std::string>> changes;
 
  private:
   // The session's reply, because the one for the origin may have the addresses of trees.
@@ -51,14 +64,14 @@ class RecordingNode : public ReplySink, public ChangeSink {
   bool hears_deeds() const override { return wants_events_; }
   void on_portion(uint32_t number) override { portion_ = number; }
   void on_published(const value::Operation& message) override {
-    changes.emplace_back(machine.revision().value, portion_, "message", message.key, true, 0);
+    changes.emplace_back(machine.revision().value, portion_, "message", message.key, message.value);
   }
   void on_changed(Revision revision, std::string_view table, std::string_view key,
                   const value::Cell& cell) override {
-    changes.emplace_back(revision.value, portion_, table, key, cell.exists(), cell.owner());
+    changes.emplace_back(revision.value, portion_, table, key, describe(cell));
   }
   void on_cleared(Revision revision, std::string_view table) override {
-    changes.emplace_back(revision.value, portion_, table, "cleared", false, 0);
+    changes.emplace_back(revision.value, portion_, table, "cleared", "");
   }
 
   const bool wants_events_;
@@ -81,9 +94,12 @@ void add_operation(Generator& generator, Transaction& transaction, bool on_strin
     return generator.append(transaction, released, {.flags = flags, .table = table, .key = key},
                             repeats);
   }
-  const std::string word = generator.word();
+  std::string word = generator.word();
+  // A large value. One or two of them make a string paged.
+  if (generator.below(8) == 0) word.resize(value::kContiguousBytesMax >> generator.below(2), 'y');
   value::Operation operation{.key = key, .value = word, .delta = 1};
   operation.kind = static_cast<OperationKind>(1 + generator.below(value::kBasicOperations - 1));
+  if (generator.below(4) == 0) operation.kind = OperationKind::kAppend;
   const bool clears =
       operation.kind == OperationKind::kClear || operation.kind == OperationKind::kClearAll;
   if (clears && generator.below(10) > 0) operation.kind = OperationKind::kErase;

@@ -501,10 +501,11 @@ uint32_t Staging::use_of(std::string_view table) {
   }
 }
 
-// A second run would give the cell the revision of the earlier portion, and this run does not. And
-// only a plain string can be copied for that portion: all else is edited in place.
+// Keeps a copy of what the earlier portion left. Only a second run is right if the operation may
+// read the revision of that portion, which is not assigned yet, or if the copy may not last: trees
+// and collections are edited in place, and a text is reused for another key once its cell has left.
 [[gnu::noinline]] void Staging::revisit(Item& item, const value::Operation& operation) {
-  needs_second_run_ |= item.cell.is_tree() || item.cell.is_collection() ||
+  needs_second_run_ |= item.cell.is_tree() || item.cell.is_collection() || item.cell.has_text() ||
                        value::is_of_family(operation.kind) ||
                        value::row_of(operation.kind).operands[1] == value::Operand::kRevision;
   if (needs_second_run_ || item.portion == portion_) return;

@@ -61,9 +61,9 @@ class Staging {
   const std::vector<value::KeyEffect>& deeds() const { return deeds_; }
   // Then it has only been found out that it takes effect: each portion is to be run and applied.
   bool has_portions() const { return portion_at_ > 1; }
-  // Unless this is false: run() has kept what each portion leaves, which a second run would repeat.
+  // False: run() has kept the result of each portion, so they need not run one by one.
   bool needs_second_run() const { return needs_second_run_; }
-  // Writes that. Each portion that changes something advances `revision`.
+  // Writes those results. Each portion that changes something advances `revision`.
   void apply_portions(Revision& revision, ChangeSink* sink);
   // True if apply() has anything to do.
   bool changes() const { return changes_; }
