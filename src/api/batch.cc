@@ -111,7 +111,7 @@ bool BatchAccess::add(Batch& batch, const Operation& part) {
   const bool is_valid = value::is_of_family(part.kind) ? count_arguments(batch, part)
                                                        : part.value.size() <= kValueBytesMax;
   if (!within_limits(part) || !is_valid || !has_room(batch.edit_bytes_)) {
-    require(batch, value::row_of(part.kind).since);  // for the message of take()
+    require(batch, value::row_of(part.kind).since);  // for the message of why_invalid()
     batch.too_large_ = true;
     return false;
   }
@@ -328,15 +328,8 @@ void BatchAccess::expect(const Batch& batch, const channels::Subscriptions& audi
 }
 
 Result<HeadroomBuffer> BatchAccess::take(Batch batch) {
-  HeadroomBuffer transaction;
-  if (Status taken = take(batch, transaction); !taken.ok()) return taken;
-  return transaction;
-}
-
-Status BatchAccess::take(Batch& batch, HeadroomBuffer& transaction) {
   if (!is_valid(batch)) return why_invalid(batch);
-  transaction = take_valid(batch);
-  return {};
+  return take_valid(batch);
 }
 
 HeadroomBuffer BatchAccess::take_valid(Batch& batch) {

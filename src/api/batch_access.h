@@ -72,7 +72,6 @@ class BatchAccess {
   // The transaction that `batch` describes, as bytes (value/transaction_codec.h); the batch is
   // spent. Not applied: kInvalid, something in it is beyond its limit.
   static Result<HeadroomBuffer> take(Batch batch);
-  static Status take(Batch& batch, HeadroomBuffer& transaction);
 
   // The parts of take(), for a caller that copies short transactions.
   static value::TransactionSections sections_of(const Batch& batch) {

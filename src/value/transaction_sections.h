@@ -19,15 +19,13 @@ struct TransactionSections {
   std::string_view operation_bytes;
   Level level = kLevelZero;
 
-  // Of what comes before the operations.
-  size_t front_size() const {
+  size_t size() const {
     return (level == kLevelZero ? 0 : kLevelBytes) + varint_bytes(conditions) +
-           varint_bytes(operations) + condition_bytes.size();
+           varint_bytes(operations) + condition_bytes.size() + operation_bytes.size();
   }
-  size_t size() const { return front_size() + operation_bytes.size(); }
 
-  // Writes front_size() bytes.
-  void write_front(RawWriter& out) const {
+  // Writes size() bytes.
+  void write(RawWriter& out) const {
     if (level != kLevelZero) {
       out.u8(0x80);
       out.u8(0);
@@ -36,10 +34,6 @@ struct TransactionSections {
     out.varint(conditions);
     out.varint(operations);
     out.raw(condition_bytes);
-  }
-  // Writes size() bytes.
-  void write(RawWriter& out) const {
-    write_front(out);
     out.raw(operation_bytes);
   }
 
