@@ -38,7 +38,8 @@ std::string describe(const RunCounters& c) {
        << share(c.leased, c.reads) << " % under a lease, " << share(c.waited, c.reads)
        << " % waited for an entry), writes " << c.writes << " (" << share(c.writes_done, c.writes)
        << " % done, " << c.writes_unknown << " unknown, " << c.writes_refused << " refused, "
-       << c.conditions_failed << " conditions failed), entries " << c.entries << "\n"
+       << c.conditions_failed << " conditions failed), groups of writes " << c.groups << " ("
+       << c.groups_split << " split), entries " << c.entries << "\n"
        << "elections " << c.elections << ", crashes " << c.crashes << " (" << c.leader_crashes
        << " of leaders), while founding " << c.founding_crashes << " (" << c.reliefs
        << " relieved), partitions " << c.partitions << ", one-way cuts " << c.one_way_cuts
@@ -112,6 +113,8 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"reserved-holder-writes", &mistakes.holder_ignores_reservation, true},
       {"reserved-for-ever", &mistakes.reservations_last, true},
       {"reserved-reordered", &mistakes.reorders_held_records, true},
+      {"writes-withdrawn-whole", &mistakes.withdraws_whole_groups, true},
+      {"writes-replies-swapped", &mistakes.swaps_group_replies, true},
       {"recover-worse", &mistakes.recovers_worse, true},
       {"recover-less", &mistakes.recovers_less, true},
       {"recover-twice", &mistakes.recovers_twice, true},

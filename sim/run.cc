@@ -261,6 +261,8 @@ class Run {
     counters.writes_done = calls.writes_done;
     counters.writes_unknown = calls.writes_unknown;
     counters.writes_refused = calls.writes_refused;
+    counters.groups = calls.groups;
+    counters.groups_split = calls.groups_split;
     counters.conditions_failed = calls.conditions_failed;
     const Agreement::Counters& agreed = agreement_.counters();
     counters.elections = agreed.elections;

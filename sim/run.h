@@ -31,7 +31,7 @@ struct RunCounters {
   uint64_t frames = 0, bytes = 0, lost = 0, repeated = 0, replayed = 0, cut_off = 0, broken = 0;
   uint64_t reads = 0, reads_done = 0, leased = 0, waited = 0;
   uint64_t writes = 0, writes_done = 0, writes_unknown = 0, writes_refused = 0;
-  uint64_t conditions_failed = 0;
+  uint64_t conditions_failed = 0, groups = 0, groups_split = 0;
   uint64_t elections = 0, entries = 0, compactions = 0;
   uint64_t states_joined = 0, states_installed = 0, bulk_frames = 0;
   uint64_t crashes = 0, leader_crashes = 0, founding_crashes = 0, reliefs = 0;

@@ -69,6 +69,10 @@ catch_injected_bugs() {
     reserved-for-ever reserved-reordered; do
     expect_caught "$bug" 200 --seconds 10
   done
+  # Groups of writes (src/node/writes/write_group.h).
+  for bug in writes-withdrawn-whole writes-replies-swapped; do
+    expect_caught "$bug" 200 --seconds 10
+  done
   # Collections and blocking calls (sim/collection_faults.h).
   for bug in collection-ungated collection-pop-twice collection-undo-partly group-entry-lost \
     blocking-doubled blocking-no-repair blocking-stale-nil blocking-overtakes; do

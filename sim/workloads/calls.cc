@@ -4,6 +4,7 @@
 #include <limits>
 #include <utility>
 
+#include "node/writes/write_group.h"
 #include "sim/workloads/collection_calls.h"
 #include "value/answer.h"
 #include "value/operation.h"
@@ -118,6 +119,68 @@ void Calls::write(Place& place, Write write, std::optional<Duration> timeout, Do
           on_written(number, status, reply);
         },
         /*allow_oom=*/false, {}, in);
+  });
+}
+
+// Like the Redis server's, it holds replies back until flush().
+class Calls::Group final : public node::WriteGroup {
+ public:
+  explicit Group(Calls& calls) : calls_(calls) {}
+
+  void add(uint64_t number, std::string_view transaction) {
+    transactions.end().bytes(transaction);
+    ++count;
+    numbers_.push_back(number);
+    has_ended_.push_back(false);
+  }
+  const std::vector<uint64_t>& numbers() const { return numbers_; }
+
+  void on_reply(uint32_t index, const value::Reply& reply) override {
+    held_.emplace_back(end(index), reply);
+  }
+  void on_failure(uint32_t index, const Status& why) override {
+    calls_.on_written(end(index), why, nullptr);
+  }
+  void flush() override {
+    if (held_.empty()) return;
+    if (held_.size() < count && !std::exchange(is_split_, true)) {
+      ++calls_.history_.counters.groups_split;
+    }
+    for (const auto& [number, reply] : std::exchange(held_, {})) {
+      calls_.on_written(number, Status(), &reply);
+    }
+  }
+
+ private:
+  uint64_t end(uint32_t index) {
+    if (has_ended_.at(index)) calls_.world_.fail("a write of a group ended twice");
+    has_ended_[index] = true;
+    return numbers_[index];
+  }
+
+  Calls& calls_;
+  std::vector<uint64_t> numbers_;
+  std::vector<bool> has_ended_;
+  std::vector<std::pair<uint64_t, value::Reply>> held_;
+  bool is_split_ = false;
+};
+
+void Calls::write_group(Place& place, std::vector<Write> writes, const Done& done) {
+  const auto group = std::make_shared<Group>(*this);
+  for (Write& write : writes) {
+    StoreOperation operation = prepare(std::move(write));
+    group->add(numbers_, encode(operation.transaction));
+    open_call(numbers_, place, std::move(operation), done);
+    ++history_.counters.writes;
+  }
+  ++history_.counters.groups;
+  // Often so short that it ends between two records of the group.
+  const Duration span =
+      random_.one_in(3) ? random_up_to(random_, 8 * swarm_.calm.delay_max) : draw_timeout();
+  place.deliver([this, group, span](node::NodeCore& core, Instant now) {
+    group->deadline = now + span;
+    for (const uint64_t number : group->numbers()) calls_.at(number).deadline = group->deadline;
+    core.submit(now, group);
   });
 }
 

@@ -40,6 +40,9 @@ class Calls {
   };
   // Adds a token to a tracked transaction. `timeout` nothing: as the seed says.
   void write(Place& place, Write write, std::optional<Duration> timeout, Done done);
+  // The same for writes that are submitted as one group, as those of a pipeline are. `done` is
+  // called for each.
+  void write_group(Place& place, std::vector<Write> writes, const Done& done);
   // For a write that the caller sends, and adds to the history.
   StoreOperation prepare(Write write);
   // All of `keys`, as of one revision. An operation that is not kDone saw nothing.
@@ -63,6 +66,7 @@ class Calls {
   const std::vector<std::string>& tokens() const { return tokens_; }
 
  private:
+  class Group;
   struct Call {
     Place* place;
     StoreOperation operation;

@@ -35,7 +35,8 @@ struct History {
     uint64_t leased = 0, waited = 0;  // of the reads: under a lease, and of these for an entry
     uint64_t writes = 0, writes_done = 0, writes_unknown = 0, writes_refused = 0;
     uint64_t conditions_failed = 0;
-    uint64_t writes_lost = 0;  // perhaps, of those done
+    uint64_t groups = 0, groups_split = 0;  // of writes; split: only a part was answered at once
+    uint64_t writes_lost = 0;               // perhaps, of those done
   };
   Counters counters;
 

@@ -254,7 +254,8 @@ class Boards final : public Workload {
   static KeyName key(int i) { return {kTable, std::to_string(i)}; }
 };
 
-// Many at once from one client: full records, full mailboxes, and calls made within callbacks.
+// Many at once from one client, singly or as a group: full records, full mailboxes, and calls made
+// within callbacks.
 class Bursts final : public Workload {
  public:
   explicit Bursts(const Scene& scene) : Workload(scene) {}
@@ -265,14 +266,24 @@ class Bursts final : public Workload {
     auto left = std::make_shared<uint64_t>(random.between(2, 40));
     const uint64_t count = *left;
     const bool chained = random.one_in(3);
-    for (uint64_t i = 0; i < count; ++i) {
-      scene_.calls.write(place, burst(), {},
-                         [this, &place, left, chained, next](const StoreOperation& operation) {
-                           // From within the callback, as long as its process lives.
-                           if (chained && operation.ending == Ending::kDone) again(place);
-                           if (--*left == 0) next();
-                         });
+    const auto done = [this, &place, left, chained, next](const StoreOperation& operation) {
+      // From within the callback, as long as its process lives.
+      if (chained && operation.ending == Ending::kDone) again(place);
+      if (--*left == 0) next();
+    };
+    if (grouping_.one_in(3)) {
+      for (uint64_t i = 0; i < count; ++i) scene_.calls.write(place, burst(), {}, done);
+      return;
     }
+    std::vector<Calls::Write> writes(count, burst());
+    for (Calls::Write& write : writes) {
+      // These need level 1, so an older cluster refuses a part of the group.
+      if (!grouping_.one_in(4)) continue;
+      write.transaction.edits.push_back(
+          {.kind = OperationKind::kPut, .key = {"bursts", "x"}, .value = "y"});
+      write.transaction.edits.back().step = value::Step::kAll;
+    }
+    scene_.calls.write_group(place, std::move(writes), done);
   }
 
  private:
@@ -289,6 +300,8 @@ class Bursts final : public Workload {
   void again(Place& place) {
     scene_.calls.write(place, burst(), {}, [](const StoreOperation&) {});
   }
+
+  Random grouping_ = scene_.world.stream("grouping");
 };
 
 }  // namespace

@@ -30,7 +30,7 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
       memory_(node_.id(), node_.options().memory_bytes_max, node_.options().when_full,
               node_.options().mistakes.memory),
       touched_(gate, node_.options().mistakes.lease),
-      own_(node_.id(), node_.options().limits),
+      own_(node_.id(), node_.options().limits, node_.options().mistakes),
       grants_(node_.options().limits.held_bytes),
       reads_(node_.options().mistakes.lease),
       expiry_(node_.options().limits.expired_per_round),

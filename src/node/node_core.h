@@ -107,6 +107,9 @@ struct Mistakes {
   bool holder_ignores_reservation = false;  // the holder's node sends its other writes meanwhile
   bool reservations_last = false;           // until they are released, however long that takes
   bool reorders_held_records = false;
+  // Of groups of writes:
+  bool withdraws_whole_groups = false;  // at the deadline, the part that was sent, too
+  bool swaps_group_replies = false;     // of the writes after its first
   MemoryFaults memory;
   machine::Faults machine;
   machine::AttemptFaults attempt;

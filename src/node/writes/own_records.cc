@@ -271,7 +271,7 @@ void OwnRecords::on_applied(const value::Reply* reply) {
   ++applied_;
   Unanswered& run = unanswered_.front();
   WriteGroup& group = *run.group;
-  const uint32_t index = run.begin++;
+  const uint32_t index = mistakes_.swaps_group_replies && run.begin > 0 ? --run.end : run.begin++;
   const bool has_failed = run.has_failed;
   std::shared_ptr<WriteGroup> finished;
   if (run.begin == run.end) {
@@ -308,7 +308,7 @@ void OwnRecords::on_reply_lost() {
 Instant OwnRecords::expire(Instant now) {
   if (now < next_deadline_) return next_deadline_;
   next_deadline_ = kNever;
-  const std::vector<Run> late =
+  std::vector<Run> late =
       take_waiting([now](const Waiting& run) { return run.group->deadline <= now; });
   for (const Waiting& run : waiting_)
     next_deadline_ = std::min(next_deadline_, run.group->deadline);
@@ -317,7 +317,9 @@ Instant OwnRecords::expire(Instant now) {
     if (run.has_failed) continue;
     run.has_failed = run.group->deadline <= now;
     if (run.has_failed) {
-      unknown.push_back({run.group, run.begin, run.end});
+      const bool is_withdrawn = mistakes_.withdraws_whole_groups &&
+                                std::ranges::find(late, run.group, &Run::group) != late.end();
+      (is_withdrawn ? late : unknown).push_back({run.group, run.begin, run.end});
     } else {
       next_deadline_ = std::min(next_deadline_, run.group->deadline);
     }

@@ -44,7 +44,8 @@ class OwnRecords {
   // Carries a record to the leader, which stamps it: who leads, right where it lies.
   using Send = std::function<void(SharedBytes& record)>;
 
-  OwnRecords(NodeId self, const CoreLimits& limits) : self_(self), limits_(limits) {}
+  OwnRecords(NodeId self, const CoreLimits& limits, const Mistakes& mistakes = {})
+      : self_(self), limits_(limits), mistakes_(mistakes) {}
 
   // From now on records are of `level`, which all members understand.
   void raise_to(Level level) { level_ = level; }
@@ -171,6 +172,7 @@ class OwnRecords {
 
   const NodeId self_;
   const CoreLimits limits_;
+  const Mistakes mistakes_;
   Level level_ = kLevelZero;
   std::deque<Waiting> waiting_;
   size_t waiting_count_ = 0;
