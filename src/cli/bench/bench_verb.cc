@@ -194,7 +194,7 @@ Verb add_bench(CLI::App& ram) {
   app->add_option("--command", flags->command,
                   "Send this command instead of a workload. {key} stands for\n"
                   "a key, {value} for a value, and {random} for ten random\n"
-                  "digits: 'ZADD {key} {random} {value}'");
+                  "digits: 'ZADD {key}:z {random} {value}'");
   app->add_option("--duration", flags->duration, "How long to run")
       ->type_name("DURATION")
       ->default_str(kDefaultDuration);

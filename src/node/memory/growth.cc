@@ -201,7 +201,7 @@ void SizeOverlay::clear_all() {
 }
 
 Growth SizeOverlay::total() const {
-  Growth growth;
+  Growth growth{.edits_collections = !edited_.empty()};
   int64_t keys = 0;
   int64_t value_bytes = 0;
   for (const auto& [name, use] : tables_) {

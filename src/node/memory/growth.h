@@ -26,6 +26,8 @@ struct Growth {
   int64_t replies = 0;
   // Whether it stores a value in either place, if its conditions hold.
   bool stores = false;
+  // Whether it edits a collection. Then `data` does not count what that removes or replaces.
+  bool edits_collections = false;
 };
 
 // Cost: a lookup for each key. Requires: `transaction` is well formed.

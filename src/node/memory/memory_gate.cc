@@ -25,6 +25,12 @@ std::string kibibytes(int64_t bytes) {
   return std::to_string(bytes >> 10) + " KiB";
 }
 
+Footprint footprint_of(const Growth& growth, int64_t bound) {
+  // A clean-up is not refused for the reply that RAM.ONCE keeps of it.
+  const int64_t net = growth.data < 0 ? growth.data : growth.data + growth.replies;
+  return {.bound = bound, .grows = std::max<int64_t>(net, 0), .frees = std::max<int64_t>(-net, 0)};
+}
+
 // There are few system tables: one for each member, and some more.
 bool has_keys_of_clients(const store::Store& store) {
   if (store.table_count() > 2 * kMembersMax) return true;
@@ -72,6 +78,11 @@ MemoryGate::Verdict MemoryGate::judge(std::string_view transaction, int64_t boun
   if (in_flight.bound > 0 && all > window_) return {Action::kWait};
   const bool surely_fits = data_ + all <= ceiling_ && all <= replies_room_;
   if (surely_fits && !is_far_over_ && !has_too_many_old_versions_) {
+    // Later writes that do not fit would each wait a round trip for an overestimated one.
+    if (data_ + all + window_ > ceiling_) {
+      const Growth growth = growth_of(store_, transaction);
+      if (!growth.edits_collections) return {Action::kSend, footprint_of(growth, bound)};
+    }
     return {Action::kSend, {.bound = bound, .grows = bound}};
   }
   return judge_by_growth(transaction, bound, allow_oom, in_flight);
@@ -81,11 +92,8 @@ MemoryGate::Verdict MemoryGate::judge_by_growth(std::string_view transaction, in
                                                 bool allow_oom, const Footprint& in_flight) const {
   const Growth growth = growth_of(store_, transaction);
   if (growth.replies > 0 && growth.replies > replies_room_) return {Action::kRepliesAreFull};
-  // A clean-up is not refused for the reply that RAM.ONCE keeps of it.
-  const int64_t net = growth.data < 0 ? growth.data : growth.data + growth.replies;
-  const Verdict send{
-      Action::kSend,
-      {.bound = bound, .grows = std::max<int64_t>(net, 0), .frees = std::max<int64_t>(-net, 0)}};
+  const Verdict send{Action::kSend, footprint_of(growth, bound)};
+  const int64_t net = send.footprint.grows - send.footprint.frees;
   if (allow_oom || !growth.stores) return send;
   if (has_too_many_old_versions_ && net >= 0) return {Action::kOldVersionsAreFull};
   if (net > 0 && data_ + in_flight.grows - in_flight.frees + net > ceiling_) {

@@ -200,6 +200,20 @@ TEST(MemoryAdmission, AWriteMayUseTheRoomThatADeletionBeforeItMakes) {
   EXPECT_EQ(cluster.pipeline(40, write, 1), 40U);
 }
 
+TEST(MemoryAdmission, RefusalsDoNotWaitForTheIncrementsBetweenThem) {
+  LimitedCluster cluster(WhenFull::kRefuse);
+  ASSERT_TRUE(cluster.write(Transaction().put("n", "0").put("spare", std::string(1'000, 's'))));
+  cluster.fill(1);
+  ASSERT_TRUE(cluster.write(Transaction().erase("spare")));  // room for an increment's upper bound
+  const auto write = [&](size_t i) {
+    return i % 2 == 0 ? Transaction().add("n", 1)
+                      : Transaction().put("new", cluster.value + cluster.value);
+  };
+  const uint64_t entries_before = cluster.status(0).applied;
+  EXPECT_EQ(cluster.pipeline(400, write, 1), 200U);
+  EXPECT_LT(cluster.status(0).applied - entries_before, 20U);
+}
+
 TEST(MemoryAdmission, WritesThatCountOnDeletingTheSameKeyDoNotAddUp) {
   LimitedCluster cluster(WhenFull::kRefuse);
   cluster.fill(1);
