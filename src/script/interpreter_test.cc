@@ -56,7 +56,9 @@ TEST_F(Interpreting, WhatAScriptDoesToKeysAndArgumentsIsGoneForTheNext) {
     for (const std::string edit :
          {"t[1] = nil", "t[2] = {}", "t[3] = 'c'", "t.x = 1", "t[0] = 1", "table.remove(t, 1)",
           "t[1] = nil t[2] = nil t.x = 1 t.x = nil", "setmetatable(t, {__index = {x = 1}})"}) {
-      EXPECT_EQ(run("local t = " + name + " " + edit), "$-1");
+      std::string script = "local t = " + name + " ";
+      script += edit;
+      EXPECT_EQ(run(script), "$-1");
       EXPECT_EQ(run("local t, all = " + name +
                     ", '' for k, v in pairs(t) do all = all .. k .. v end "
                     "return {all, #t, tostring(t.x)}"),
