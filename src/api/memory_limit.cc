@@ -48,9 +48,16 @@ void Node::set_memory_limit(size_t bytes, WriteOptions options, Callback<Status>
                              const Status& seen, const node::NodeCore* core, Instant now) {
     if (!seen.ok()) return callback(seen);
     Batch batch = limit_change(moment(), core->members(now), core->status(now).id, bytes);
-    inside_->commit(std::move(batch), deadline, [callback](const Result<BatchResult>& done) {
-      callback(done.ok() ? Status() : done.status());
-    });
+    const auto on_commit = [this, deadline, callback](const Result<BatchResult>& done) {
+      if (!done.ok()) return callback(done.status());
+      // The other nodes have the change in their logs, but admit writes by what they have applied.
+      // They apply it as they acknowledge a later write. The limit is set even if that one fails.
+      Batch later;
+      later.put(value::kLimitsTable, value::kLimitsChangedKey, "");
+      inside_->commit(std::move(later), deadline,
+                      [callback](const Result<BatchResult>& /*result*/) { callback(Status()); });
+    };
+    inside_->commit(std::move(batch), deadline, on_commit);
   });
 }
 

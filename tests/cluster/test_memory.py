@@ -263,6 +263,18 @@ class Refusing(FullCluster):
                 other.ask("CONFIG", "SET", "maxmemory", wrong)
         self.assertEqual(other.status()["memory_bytes_max"], 2 * MIB)
 
+    def test_a_lower_limit_holds_at_all_nodes_when_the_command_returns(self):
+        self.fill()
+        for setter in self.cluster:
+            self.addCleanup(setter.ask, "CONFIG", "SET", "maxmemory", "4mb")
+            for _ in range(50):
+                for other in self.cluster:
+                    setter.ask("CONFIG", "SET", "maxmemory", "4mb")
+                    setter.ask("CONFIG", "SET", "maxmemory", "2mb")
+                    with self.assertRaisesRegex(resp.NotApplied, "^OOM"):
+                        other.ask("SET", "new", "v")
+            setter.ask("CONFIG", "SET", "maxmemory", "4mb")
+
 
 class ChangedLimit(FullCluster):
     def cache_script(self, size):
