@@ -1,6 +1,7 @@
 """A node in a machine that has less memory than it would take, and what it gives back."""
 
 import hashlib
+import itertools
 import os
 import resource
 import subprocess
@@ -263,17 +264,18 @@ class Refusing(FullCluster):
                 other.ask("CONFIG", "SET", "maxmemory", wrong)
         self.assertEqual(other.status()["memory_bytes_max"], 2 * MIB)
 
-    def test_a_lower_limit_holds_at_all_nodes_when_the_command_returns(self):
-        self.fill()
-        for setter in self.cluster:
-            self.addCleanup(setter.ask, "CONFIG", "SET", "maxmemory", "4mb")
-            for _ in range(50):
-                for other in self.cluster:
-                    setter.ask("CONFIG", "SET", "maxmemory", "4mb")
-                    setter.ask("CONFIG", "SET", "maxmemory", "2mb")
-                    with self.assertRaisesRegex(resp.NotApplied, "^OOM"):
-                        other.ask("SET", "new", "v")
-            setter.ask("CONFIG", "SET", "maxmemory", "4mb")
+
+class LoweredLimit(FullCluster):
+    def test_it_holds_at_all_nodes_when_the_command_returns(self):
+        self.node.ask("SET", "large", "v" * 3 * MIB)
+        clients = [self.enterContext(node.connect()) for node in self.cluster]
+        for setter, writer in 50 * list(itertools.permutations(clients, 2)):
+            # After a write, followers may learn later that the next one is visible.
+            setter.call("DEL", "absent")
+            setter.call("CONFIG", "SET", "maxmemory", "2mb")
+            with self.assertRaisesRegex(resp.NotApplied, "^OOM"):
+                writer.call("SET", "new", "v")
+            setter.call("CONFIG", "SET", "maxmemory", "4mb")
 
 
 class ChangedLimit(FullCluster):
