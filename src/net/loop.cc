@@ -18,6 +18,14 @@
 #include "net/clock_boot.h"
 #include "net/loop_wakeup.h"
 
+#ifdef __SANITIZE_THREAD__
+extern "C" {
+void AnnotateIgnoreWritesBegin(const char* file, int line);
+void AnnotateIgnoreWritesEnd(const char* file, int line);
+void __sanitizer_syscall_pre_impl_close(long fd);
+}
+#endif
+
 namespace ram::net {
 namespace {
 
@@ -33,6 +41,18 @@ void ignore_sigpipe() {
   if ((action.sa_flags & SA_SIGINFO) != 0 || action.sa_handler != SIG_DFL) return;
   action.sa_handler = SIG_IGN;
   RAM_CHECK(sigaction(SIGPIPE, &action, nullptr) == 0);
+}
+
+int create_timer() {
+  const int fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+#ifdef __SANITIZE_THREAD__
+  // The sanitizer sees neither that call nor libuv's close(). So it may take this descriptor for a
+  // socket that another thread had under the same number. This tells it that the socket is gone.
+  AnnotateIgnoreWritesBegin(__FILE__, __LINE__);
+  __sanitizer_syscall_pre_impl_close(fd);
+  AnnotateIgnoreWritesEnd(__FILE__, __LINE__);
+#endif
+  return fd;
 }
 
 // Makes the timerfd readable after `delay`, and not before. Zero: never.
@@ -53,7 +73,7 @@ struct Loop::Inside {
   uv_idle_t idle;
   // Not uv_timer_t: that counts whole milliseconds, and makes the kernel start and cancel a timer
   // for every wait.
-  const int timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+  const int timer_fd = create_timer();
   uv_poll_t timer_poll;
   // Runs after all that one look at the kernel found was dispatched.
   uv_check_t check;

@@ -1,7 +1,11 @@
 #include "net/loop.h"
 
 #include <gtest/gtest.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <deque>
@@ -235,6 +239,20 @@ TEST(Loop, StopIsNoticedWheneverItComes) {
   });
   loop.run();
   EXPECT_GE(passes, 3);
+}
+
+// For the thread sanitizer. The other thread closes its sockets as libuv does.
+TEST(Loop, MayGetDescriptorsThatAnotherThreadHasClosed) {
+  std::atomic<bool> has_closed = false;
+  std::thread other([&] {
+    std::array<int, 16> sockets{};
+    for (int& fd : sockets) fd = socket(AF_INET, SOCK_STREAM, 0);
+    for (const int fd : sockets) EXPECT_EQ(syscall(SYS_close, fd), 0);
+    has_closed.store(true, std::memory_order_relaxed);  // orders nothing, for the sanitizer
+  });
+  while (!has_closed.load(std::memory_order_relaxed)) std::this_thread::yield();
+  { const Loop loop; }
+  other.join();
 }
 
 TEST(Loop, DestroysWhatItDidNotCall) {
