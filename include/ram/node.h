@@ -401,7 +401,7 @@ class RAM_EXPORT Node {
   // Replaces NodeOptions::memory_bytes_max of this node until it stops; SIZE_MAX means no limit.
   // The lowest limit of all members applies to the cluster.
   //
-  // Blocks; not to be called from a callback. Cost: as a write.
+  // Blocks; not to be called from a callback. Cost: two writes.
   // Errors: kInvalid, less than 1 MiB; the others as commit().
   Status set_memory_limit(size_t bytes, WriteOptions options = {});
   void set_memory_limit(size_t bytes, WriteOptions options, Callback<Status> callback);
