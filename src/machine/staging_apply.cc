@@ -1,0 +1,123 @@
+// The half of Staging that writes to the store what run() has computed.
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/table_name.h"
+#include "machine/staging.h"
+#include "tree/draft.h"
+#include "value/owned_rows.h"
+
+namespace ram::machine {
+
+[[gnu::noinline]] void Staging::clear(Tables::Table& table, Revision revision, ChangeSink* sink) {
+  if (tables_.size(table) == 0) return;
+  tables_.clear(table, revision);
+  if (sink != nullptr) sink->on_cleared(revision, table.name);
+}
+
+[[gnu::noinline]] void Staging::clear_all(Revision revision, ChangeSink* sink) {
+  std::vector<Tables::Table*> all;
+  for (const auto& table : tables_.all()) {
+    if (!is_system_table(table->name)) all.push_back(table.get());
+  }
+  // Each node has them in an order of its own.
+  if (sink != nullptr) std::ranges::sort(all, {}, &Tables::Table::name);
+  for (Tables::Table* const table : all) clear(*table, revision, sink);
+}
+
+void Staging::put(Tables::Table& table, const Item& item, Revision revision) {
+  const value::Cell& cell = item.cell;
+  if (!cell.is_tree()) {
+    return tables_.put(table, item.key, item.base, cell.value(), revision, cell.type(), cell.end());
+  }
+  tree::Draft& draft = cell.draft() != nullptr ? *cell.draft() : work_.drafts().open(cell.tree());
+  tables_.put(table, item.key, item.base, draft, revision, cell.type(), cell.end());
+}
+
+// Requires: is_changed(item).
+void Staging::write(Tables::Table& table, std::string_view name, const Item& item,
+                    Revision revision, ChangeSink* sink) {
+  if (item.cell.exists()) {
+    put(table, item, revision);
+    if (item.cell.owner() != 0) note_owner(name, item, revision);
+  } else {
+    if (item.cell.why_gone() == value::Gone::kExpired) ++expired_;
+    tables_.erase(table, item.key, *item.base, revision);
+  }
+  if (sink != nullptr) sink->on_changed(revision, name, item.key.bytes, item.cell);
+}
+
+[[gnu::noinline, gnu::flatten]] void Staging::apply_single(Revision revision, ChangeSink* sink) {
+  Tables::Table& table = *single_.table;
+  write(table, single_.table_name, single_.item, revision, sink);
+  tables_.commit_orders(revision);
+  if (!single_.item.cell.exists() && !tables_.empty_stay() && tables_.size(table) == 0) {
+    tables_.drop(table);
+  }
+}
+
+[[gnu::noinline]] void Staging::apply_portions(Revision& revision, ChangeSink* sink) {
+  changes_ = false;
+  std::optional<uint32_t> portion;
+  for (const Visit& visit : visits_) {
+    Item& item = (visit.is_superseded ? superseded_ : items_)[visit.number];
+    if (item.is_stale || item.cell.touches() == item.touches_before) continue;
+    if (item.is_revisited) item.base = tables_.find(*uses_[item.use].table, item.key);
+    if (!is_changed(item)) continue;
+    if (portion != item.portion) {
+      tables_.commit_orders(revision);
+      portion = item.portion;
+      ++revision;
+      if (sink != nullptr) sink->on_portion(item.portion);
+    }
+    write(*uses_[item.use].table, uses_[item.use].name, item, revision, sink);
+  }
+  tables_.commit_orders(revision);
+  drop_emptied();
+}
+
+[[gnu::noinline, gnu::flatten]] void Staging::apply_items(Revision revision, ChangeSink* sink) {
+  bool removes_keys = all_cleared_at_ != 0;
+  if (all_cleared_at_ != 0) clear_all(revision, sink);
+  for (TableUse& use : uses_) {
+    if (use.wanted) use.table = &tables_.make(use.name);
+    if (use.cleared_at != 0 && use.table != nullptr) {
+      clear(*use.table, revision, sink);
+      removes_keys = true;
+    }
+    if (use.declared != Declared::kNothing) {
+      tables_.set_ordered(use.name, use.declared == Declared::kOrdered, revision);
+    }
+  }
+  for (const Item& item : items_) {
+    if (!is_changed(item) || is_void(item)) continue;
+    write(*uses_[item.use].table, uses_[item.use].name, item, revision, sink);
+    removes_keys |= !item.cell.exists();
+  }
+  tables_.commit_orders(revision);
+  if (removes_keys && !tables_.empty_stay()) drop_emptied();
+}
+
+[[gnu::noinline]] void Staging::note_owner(std::string_view table, const Item& item,
+                                           Revision revision) {
+  const std::string name = value::owned_table(origin_);
+  Tables::Table* const known = tables_.find(name);
+  Tables::Table& rows = known == nullptr ? tables_.make(name) : *known;
+  const std::string row = value::owned_row(table, item.key.bytes);
+  const store::Key key = tables_.key(row);
+  tables_.put(rows, key, tables_.find(rows, key), value::owned_value(item.cell.owner()), revision);
+}
+
+[[gnu::noinline]] void Staging::drop_emptied() {
+  if (all_cleared_at_ != 0) {
+    tables_.drop_empty();
+    return;
+  }
+  for (const TableUse& use : uses_) {
+    if (use.table != nullptr && tables_.size(*use.table) == 0) tables_.drop(*use.table);
+  }
+}
+
+}  // namespace ram::machine
