@@ -56,7 +56,8 @@ accept(Listener, Target, OsPid, Table) ->
 connect(Client, Target, OsPid, Table) ->
     case {inet:peername(Client), gen_tcp:connect({127, 0, 0, 1}, Target, ?SOCKET_OPTIONS)} of
         {{ok, {_, SourcePort}}, {ok, Server}} ->
-            Ends = [OsPid | dialers(SourcePort, Table)],
+            {ok, {_, ProxyPort}} = inet:sockname(Client),
+            Ends = [OsPid | dialers(SourcePort, ProxyPort, Table)],
             _ = [inet:setopts(Socket, [{active, true}]) || Socket <- [Client, Server]],
             pump(#{Client => Server, Server => Client}, fun() -> is_cut(Ends, Table) end, intact);
         _ ->
@@ -64,9 +65,11 @@ connect(Client, Target, OsPid, Table) ->
     end.
 
 %% All connections come from 127.0.0.1, so the dialer is the VM that has the socket open.
-dialers(SourcePort, Table) ->
+%% Sockets with different destinations can share a source port.
+dialers(SourcePort, ProxyPort, Table) ->
     {ok, Sockets} = file:read_file("/proc/net/tcp"),
-    Line = io_lib:format(": 0100007F:~4.16.0B(?: +\\S+){7} +(\\d+)", [SourcePort]),
+    Line = io_lib:format(": 0100007F:~4.16.0B 0100007F:~4.16.0B(?: +\\S+){6} +(\\d+)",
+                         [SourcePort, ProxyPort]),
     Inodes = case re:run(Sockets, Line, [global, {capture, [1], list}]) of
                  {match, Found} -> Found;
                  nomatch -> []
