@@ -30,7 +30,8 @@ ram_test(NAME node
           core_hostile_test.cc core_joiners_test.cc core_leases_test.cc core_levels_test.cc
           core_long_values_test.cc core_members_test.cc core_memory_test.cc core_receivers_test.cc
           core_records_test.cc core_recovery_test.cc core_survivors_test.cc core_upkeep_test.cc
-          core_reservations_test.cc core_watches_test.cc node_core_test.cc outbox_test.cc
+          core_relay_test.cc core_reservations_test.cc core_watches_test.cc node_core_test.cc
+          outbox_test.cc
           blocking/waiters_test.cc
           ephemeral/ephemeral_keys_test.cc
           expiry/cluster_clock_test.cc

@@ -29,7 +29,8 @@ void NodeCore::Inside::heartbeat(Instant now) {
   replication_waits_.ask(node_.context(now));
   recovery_.beat(now);
   admin_.ask_leader(now);
-  node_.peers().beat(now, node_.leads() && node_.leader_watch().led());
+  const bool leads = node_.leads() && node_.leader_watch().led();
+  for (const NodeId rerouted : node_.peers().beat(now, leads)) resend_to(now, rerouted);
   level_.report_key_order(now);
   subscriber_counts_.beat(node_.context(now), node_.machine().level() != kLevelZero);
   if (!node_.leader_watch().leads(node_.replica())) return level_.watch_level(now);

@@ -89,19 +89,24 @@ void NodeCore::Inside::take(Instant now, const Peer& from, Frame&& frame) {
 }
 
 void NodeCore::Inside::link_up(Instant now, const std::string& address) {
+  const auto resend_if_affected = [&](NodeId member) {
+    if (node_.peers().is_routed_via(member, address)) resend_to(now, member);
+  };
   if (node_.leads()) {
     const consensus::Configuration members = node_.replica().latest();
-    for (const consensus::Server& server : members.servers) {
-      if (node_.peers().address_of(server.id) == address) node_.replica().lost(now, server.id);
-    }
-    node_.wake();
+    for (const consensus::Server& server : members.servers) resend_if_affected(server.id);
   }
   recovery_.on_link_up(now, address);
-  if (!node_.has_replica() || node_.leads() || !node_.leader() ||
-      node_.peers().address_of(node_.leader()) != address)
-    return;
-  reads_.asker().ask_again(kNever);
-  own_.doubt();
+  if (node_.has_replica() && !node_.leads() && node_.leader()) resend_if_affected(node_.leader());
+}
+
+void NodeCore::Inside::resend_to(Instant now, NodeId member) {
+  if (node_.leads()) {
+    node_.replica().lost(now, member);
+  } else if (member == node_.leader()) {
+    reads_.asker().ask_again(kNever);
+    own_.doubt();
+  }
   node_.wake();
 }
 
@@ -116,12 +121,8 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
     return;
   }
   if (!node_.accepts(heading)) return;
-  const bool had_way = node_.peers().has_way_round(inner.source);
   const std::optional<Peer> source = node_.peers().on_carried(now, from, *frame, std::move(relay));
   if (!source) return;
-  // As when a link comes up: what was sent before never arrives.
-  if (node_.leads() && !had_way && node_.peers().has_way_round(source->id))
-    node_.replica().lost(now, source->id);
   take(now, *source, std::move(*frame));
 }
 

@@ -31,6 +31,7 @@ void Peers::enter(ClusterId cluster, const consensus::Replica& replica, Duration
   straight_.clear();
   carried_.clear();
   ways_.clear();
+  carriers_.clear();
 }
 
 // ---- what arrives ----
@@ -91,7 +92,7 @@ std::optional<Peer> Peers::on_carried(Instant now, const Peer& by, const Frame& 
   return Peer{source, address_of(source)};
 }
 
-void Peers::beat(Instant now, bool leads) {
+std::vector<NodeId> Peers::beat(Instant now, bool leads) {
   ways_.clear();
   const auto is_stranger = [&](const auto& entry) { return !is_member(entry.first); };
   std::erase_if(heard_, is_stranger);
@@ -110,6 +111,18 @@ void Peers::beat(Instant now, bool leads) {
     for (const NodeId member : far) ways_.try_emplace(member, Way{.by = by, .trial = true});
   }
   ++turn_;
+  return update_carriers();
+}
+
+std::vector<NodeId> Peers::update_carriers() {
+  std::map<NodeId, NodeId> before = std::exchange(carriers_, {});
+  std::vector<NodeId> rerouted;
+  for (const auto& [member, way] : ways_) {
+    if (way.trial || !is_member(member)) continue;
+    carriers_[member] = way.by;
+    if (way.by != before[member]) rerouted.push_back(member);
+  }
+  return rerouted;
 }
 
 // Something of `source` came through `by`. A leader knows by itself whether it needs that way.
@@ -195,9 +208,10 @@ std::optional<Instant> Peers::last_heard(NodeId member) const {
   return heard == heard_.end() ? std::nullopt : std::optional(heard->second);
 }
 
-bool Peers::has_way_round(NodeId member) const {
-  const auto way = ways_.find(member);
-  return way != ways_.end() && !way->second.trial;
+bool Peers::is_routed_via(NodeId member, const std::string& address) const {
+  const auto carrier = carriers_.find(member);
+  return address_of(member) == address ||
+         (carrier != carriers_.end() && address_of(carrier->second) == address);
 }
 
 bool Peers::heard_directly(Instant now, NodeId member) const {

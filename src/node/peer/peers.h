@@ -43,8 +43,9 @@ class Peers {
   // is carried on.
   std::optional<Peer> on_carried(Instant now, const Peer& by, const Frame& frame, Relay&& relay);
   // With each heartbeat; decides for each member through whom it is sent to as well, until the
-  // next. `leads`: and took note of it.
-  void beat(Instant now, bool leads);
+  // next. `leads`: and took note of it. Returns the members that have a new carrier since the last
+  // heartbeat: what was sent to them before may be lost.
+  std::vector<NodeId> beat(Instant now, bool leads);
 
   // ---- what is said ----
 
@@ -67,8 +68,8 @@ class Peers {
   std::vector<std::string> addresses_of_strangers() const;
   // Nothing: not since we are a member.
   std::optional<Instant> last_heard(NodeId member) const;
-  // Whether all that is said to it is carried by another.
-  bool has_way_round(NodeId member) const;
+  // Whether `address` is that of `member`, or of the carrier that relays to it.
+  bool is_routed_via(NodeId member, const std::string& address) const;
   bool heard_directly(Instant now, NodeId member) const;
 
  private:
@@ -97,6 +98,8 @@ class Peers {
   void note_stranger(Instant now, const Peer& from);
   bool shows_an_open_way(const PeerMessage& message) const;
   void answer_through(Instant now, NodeId source, NodeId by);
+  // Updates carriers_ from ways_, and returns the members that have a new carrier.
+  std::vector<NodeId> update_carriers();
   // False: it does not go that way.
   bool relay(NodeId node, const PeerMessage& message, Pieces frame);
 
@@ -110,6 +113,7 @@ class Peers {
   std::map<NodeId, Instant> straight_;    // the same, by what shows that the way is open
   std::map<NodeId, Carried> carried_;     // by source: what came through another
   std::map<NodeId, Way> ways_;            // by destination
+  std::map<NodeId, NodeId> carriers_;     // of members with a relay, at the last heartbeat
   uint64_t turn_ = 0;
   mutable std::map<NodeId, Decoded> decoded_;
 };
