@@ -167,6 +167,9 @@ class Splits(clients.Checks, unittest.TestCase):
             leader = nodes.leader_of(self.cluster)
             followers = [node for node in self.cluster if node is not leader]
             victim = followers[round_number % 2]
+            # After an earlier fault, the leader may still reach the other only through the victim.
+            for follower in followers:
+                self.wait_for_links(leader, follower)
             NETWORK.pair(leader.place, victim.place, lost=1)
             since = time.monotonic()
             # Lost on its way to the victim, and more than the slowest link carries in time.
@@ -176,11 +179,14 @@ class Splits(clients.Checks, unittest.TestCase):
                 node.wait_ok()
             self.assertEqual(nodes.leader_of(self.cluster), leader)
             self.heal(victim)
-            for one, other in ((leader, victim), (victim, leader)):
-                nodes.wait_until(lambda one=one, other=other: self.is_linked(one, other),
-                                 f"{one.name} reaches {other.name} again")
+            self.wait_for_links(leader, victim)
             self.load.wait_for_more(100)
         self.finish()
+
+    def wait_for_links(self, leader, follower):
+        for one, other in ((leader, follower), (follower, leader)):
+            nodes.wait_until(lambda one=one, other=other: self.is_linked(one, other),
+                             f"{one.name} reaches {other.name} directly")
 
     @staticmethod
     def is_linked(one, other):
