@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "base/table_name.h"
 #include "consensus/entry_log.h"
 #include "node/core_inside.h"
@@ -14,11 +15,6 @@ namespace ram::node {
 namespace {
 
 constexpr size_t kPrefetchedBytesMax = size_t{16} << 10U;
-
-void prefetch_for_read(std::string_view bytes) {
-  constexpr size_t kLineBytes = 64;
-  for (size_t at = 0; at < bytes.size(); at += kLineBytes) __builtin_prefetch(bytes.data() + at);
-}
 
 }  // namespace
 
