@@ -9,6 +9,7 @@
 
 #include "base/level.h"
 #include "base/raw_writer.h"
+#include "value/transaction_reader.h"
 
 namespace ram::value {
 
@@ -27,8 +28,7 @@ struct TransactionSections {
   // Writes size() bytes.
   void write(RawWriter& out) const {
     if (level != kLevelZero) {
-      out.u8(0x80);
-      out.u8(0);
+      out.raw(encoding::kLevelMark);
       out.u8(static_cast<uint8_t>(level));
     }
     out.varint(conditions);
@@ -37,7 +37,7 @@ struct TransactionSections {
     out.raw(operation_bytes);
   }
 
-  static constexpr size_t kLevelBytes = 3;
+  static constexpr size_t kLevelBytes = encoding::kLevelMark.size() + 1;
 };
 
 }  // namespace ram::value
