@@ -129,8 +129,8 @@ class NodeCore::Inside final : public consensus::Transport,
   void close_sessions(Instant now);
 
   // ---- messages (core_receive.cc) ----
-  // The route to `member` is new: sends it again what is in flight. A long write would otherwise
-  // wait for its timeout, which allows for the slowest link.
+  // Resends what is in flight to `member`, whose route is new. A long write would otherwise wait
+  // for its timeout, which assumes the slowest link.
   void resend_to(Instant now, NodeId member);
   // What came from `from`, straight or not.
   void take(Instant now, const Peer& from, Frame&& frame);

@@ -22,6 +22,7 @@ class RelayTest : public ::testing::Test {
     follower = after_leader(1);
   }
 
+  static std::string address_of(size_t node) { return "n" + std::to_string(node) + ":1"; }
   size_t after_leader(size_t steps) const { return (leader + steps) % kNodes; }
 
   // Leaves the follower with no link but that to `carrier`.
@@ -50,6 +51,15 @@ class RelayTest : public ::testing::Test {
     return ::testing::AssertionFailure() << "it took " << took / 1ms << " ms of simulated time";
   }
 
+  // Hands the leader a message that the follower once sent through `carrier`.
+  void deliver_late_message(size_t carrier) {
+    const ClusterId id = cluster.core(leader).cluster();
+    const Relay relay{
+        encode_frame({id, cluster.id(follower), cluster.id(leader)}, CopiesRequest{})};
+    cluster.core(leader).receive(cluster.now(), {cluster.id(carrier), address_of(carrier)},
+                                 frame_of({id, cluster.id(carrier), cluster.id(leader)}, relay));
+  }
+
   // Starts a long write at `sender`, and loses it on its connection to the carrier.
   void lose_on_first_hop(size_t sender, size_t carrier) {
     relay_through(carrier);
@@ -58,7 +68,7 @@ class RelayTest : public ::testing::Test {
     start_long_write(sender);
     cluster.run(5ms);
     relay_through(carrier);
-    cluster.core(sender).link_up(cluster.now(), "n" + std::to_string(carrier) + ":1");
+    cluster.core(sender).link_up(cluster.now(), address_of(carrier));
   }
 
   // At level 0 a node writes no records of its own accord, which could reveal a loss as a gap.
@@ -126,6 +136,20 @@ TEST_F(RelayingAmongFive, TheFollowerResendsWhenTheCarrierChanges) {
   relay_through(after_leader(3));
   start_long_write(follower);
   EXPECT_TRUE(follower_catches_up());
+}
+
+TEST_F(RelayingAmongFive, TheBacklogOfAFormerCarrierCausesNoResends) {
+  relay_through(after_leader(2));
+  cluster.run(1s);
+  cluster.limit_logs(8 * kLinkBytesPerSecondMin);
+  start_long_write(leader);
+  for (int late = 0; late < 100; ++late) {
+    deliver_late_message(after_leader(3));
+    cluster.run(3ms);
+  }
+  ASSERT_TRUE(cluster.until([&] { return follower_has_long_write(); }));
+  // One copy to each of the four, and two hops through the carrier.
+  EXPECT_LT(cluster.log_bytes(), 13 * kLongBytes / 2);
 }
 
 TEST_F(Relaying, NothingIsResentWhileTheRouteStays) {

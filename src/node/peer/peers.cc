@@ -87,8 +87,15 @@ std::optional<Peer> Peers::on_carried(Instant now, const Peer& by, const Frame& 
     // It asks again.
     if (carried_.size() >= kPeerLinksMax && !carried_.contains(source)) return std::nullopt;
   }
-  carried_[source] = {by.id, now};
-  answer_through(now, source, by.id);
+  // Each new carrier costs a resend. So the leader keeps a member's carrier until beat() finds it
+  // silent, and the member follows the leader's choice.
+  const auto current = carried_.find(source);
+  const bool keeps_other = replica_->is_leader() && is_member(source) &&
+                           current != carried_.end() && current->second.by != by.id;
+  if (!keeps_other) {
+    carried_[source] = {by.id, now};
+    answer_through(now, source, by.id);
+  }
   return Peer{source, address_of(source)};
 }
 
