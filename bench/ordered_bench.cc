@@ -18,7 +18,7 @@
 #include "base/random.h"
 #include "machine/testing/testing.h"
 #include "ram/ram.h"
-#include "value/ordered_tables.h"
+#include "value/tables/ordered_tables.h"
 
 namespace {
 

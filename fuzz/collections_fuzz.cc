@@ -8,11 +8,11 @@
 #include "machine/machine.h"
 #include "machine/record.h"
 #include "store/store.h"
-#include "value/generic.h"
-#include "value/inline_collection.h"
+#include "value/collections/inline_collection.h"
+#include "value/collections/views.h"
+#include "value/keys/generic.h"
 #include "value/kind.h"
 #include "value/transaction_codec.h"
-#include "value/views.h"
 
 namespace ram {
 namespace {

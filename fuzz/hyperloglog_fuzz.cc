@@ -6,7 +6,7 @@
 #include <string>
 
 #include "base/check.h"
-#include "value/hyperloglog.h"
+#include "value/strings/hyperloglog.h"
 
 namespace {
 

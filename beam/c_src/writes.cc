@@ -12,7 +12,7 @@
 #include "beam/c_src/nifs.h"
 #include "beam/c_src/reservations.h"
 #include "ram/detail.h"
-#include "value/ordered_tables.h"
+#include "value/tables/ordered_tables.h"
 
 namespace ram::beam::nif {
 namespace {

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "value/answer.h"
 #include "value/operation.h"
-#include "value/ordered_tables.h"
+#include "value/tables/ordered_tables.h"
 #include "value/transaction_codec.h"
 
 namespace ram::sim {

@@ -9,15 +9,15 @@
 #include <utility>
 
 #include "value/arguments.h"
-#include "value/generic.h"
-#include "value/hash.h"
+#include "value/collections/hash.h"
+#include "value/collections/list.h"
+#include "value/collections/set.h"
+#include "value/collections/sorted_set.h"
+#include "value/collections/views.h"
+#include "value/keys/generic.h"
 #include "value/kind.h"
-#include "value/list.h"
-#include "value/set.h"
-#include "value/sorted_set.h"
-#include "value/stream.h"
-#include "value/stream_view.h"
-#include "value/views.h"
+#include "value/streams/stream.h"
+#include "value/streams/stream_view.h"
 
 namespace ram::sim {
 namespace {

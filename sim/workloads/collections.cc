@@ -17,7 +17,7 @@
 #include "sim/run.h"
 #include "sim/workloads/collection_calls.h"
 #include "sim/workloads/workload.h"
-#include "value/views.h"
+#include "value/collections/views.h"
 
 namespace ram::sim {
 namespace {

@@ -12,9 +12,9 @@
 
 #include "changes/watches.h"
 #include "sim/workloads/workload.h"
-#include "value/paged_string.h"
-#include "value/patch.h"
-#include "value/views.h"
+#include "value/collections/views.h"
+#include "value/strings/paged_string.h"
+#include "value/strings/patch.h"
 
 namespace ram::sim {
 namespace {

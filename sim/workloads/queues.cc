@@ -19,7 +19,7 @@
 #include "sim/run.h"
 #include "sim/workloads/collection_calls.h"
 #include "sim/workloads/workload.h"
-#include "value/stream_view.h"
+#include "value/streams/stream_view.h"
 #include "value/transaction_codec.h"
 
 namespace ram::sim {

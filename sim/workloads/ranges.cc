@@ -11,7 +11,7 @@
 #include "machine/attempt.h"
 #include "machine/key_order.h"
 #include "sim/workloads/workload.h"
-#include "value/ordered_tables.h"
+#include "value/tables/ordered_tables.h"
 
 namespace ram::sim {
 namespace {

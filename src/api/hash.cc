@@ -5,7 +5,7 @@
 #include "api/collection_access.h"
 #include "ram/detail.h"
 #include "value/arguments.h"
-#include "value/hash.h"
+#include "value/collections/hash.h"
 
 namespace ram {
 

@@ -6,7 +6,7 @@
 
 #include "api/collection_access.h"
 #include "ram/blocking.h"
-#include "value/list.h"
+#include "value/collections/list.h"
 
 namespace ram {
 namespace {

@@ -4,7 +4,7 @@
 #include "ram/detail.h"
 #include "ram/list.h"
 #include "value/arguments.h"
-#include "value/list.h"
+#include "value/collections/list.h"
 
 namespace ram {
 namespace {

@@ -1,4 +1,4 @@
-// Node::set_memory_limit: a row for this node in a system table (value/memory_tables.h).
+// Node::set_memory_limit: a row for this node in a system table (value/tables/memory_tables.h).
 
 #include <algorithm>
 #include <cstdint>
@@ -11,7 +11,7 @@
 #include "base/hex.h"
 #include "base/limits.h"
 #include "ram/node.h"
-#include "value/memory_tables.h"
+#include "value/tables/memory_tables.h"
 
 namespace ram {
 namespace {

@@ -15,7 +15,7 @@
 #include "store/reading.h"
 #include "store/store_slot.h"
 #include "value/cell.h"
-#include "value/views.h"
+#include "value/collections/views.h"
 
 namespace ram {
 namespace {

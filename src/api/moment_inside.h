@@ -13,7 +13,7 @@
 #include "ram/moment.h"
 #include "store/reading.h"
 #include "store/store_slot.h"
-#include "value/string_copies.h"
+#include "value/strings/string_copies.h"
 
 namespace ram {
 

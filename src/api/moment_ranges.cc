@@ -9,7 +9,7 @@
 #include "ram/attempt.h"
 #include "ram/moment.h"
 #include "ram/range_cursor.h"
-#include "value/views.h"
+#include "value/collections/views.h"
 
 namespace ram {
 namespace {

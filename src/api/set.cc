@@ -7,7 +7,7 @@
 #include "base/random.h"
 #include "ram/detail.h"
 #include "value/arguments.h"
-#include "value/set.h"
+#include "value/collections/set.h"
 
 namespace ram {
 namespace {

@@ -7,8 +7,8 @@
 #include "ram/detail.h"
 #include "value/answer.h"
 #include "value/arguments.h"
-#include "value/sorted_set.h"
-#include "value/sorted_set_ranges.h"
+#include "value/collections/sorted_set.h"
+#include "value/collections/sorted_set_ranges.h"
 
 namespace ram {
 namespace {

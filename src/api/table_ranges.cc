@@ -7,7 +7,7 @@
 #include "ram/attempt.h"
 #include "ram/detail.h"
 #include "ram/node.h"
-#include "value/ordered_tables.h"
+#include "value/tables/ordered_tables.h"
 
 namespace ram {
 namespace {

@@ -14,7 +14,7 @@
 #include "ram/moment.h"
 #include "ram/view.h"
 #include "resp/data/key_type.h"
-#include "value/ordered_tables.h"
+#include "value/tables/ordered_tables.h"
 
 namespace ram::http {
 namespace {

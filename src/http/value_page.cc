@@ -7,8 +7,8 @@
 
 #include "http/query.h"
 #include "resp/protocol/scores.h"
-#include "value/stream_view.h"
-#include "value/views.h"
+#include "value/collections/views.h"
+#include "value/streams/stream_view.h"
 
 namespace ram::http {
 namespace {

@@ -10,7 +10,7 @@
 #include "base/table_name.h"
 #include "machine/digest.h"
 #include "machine/steps.h"
-#include "value/generic.h"
+#include "value/keys/generic.h"
 
 namespace ram::machine {
 namespace {

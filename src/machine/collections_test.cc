@@ -12,9 +12,9 @@
 #include "machine/testing/testing.h"
 #include "store/store_slot.h"
 #include "value/arguments.h"
-#include "value/generic.h"
-#include "value/hash.h"
-#include "value/views.h"
+#include "value/collections/hash.h"
+#include "value/collections/views.h"
+#include "value/keys/generic.h"
 
 namespace ram::machine {
 namespace {

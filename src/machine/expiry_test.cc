@@ -9,7 +9,7 @@
 #include <gtest/gtest.h>
 
 #include "machine/testing/testing.h"
-#include "value/owned_rows.h"
+#include "value/tables/owned_rows.h"
 
 namespace ram::machine {
 namespace {

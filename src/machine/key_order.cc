@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
-#include "value/ordered_tables.h"
+#include "value/tables/ordered_tables.h"
 
 namespace ram::machine {
 

@@ -30,7 +30,7 @@
 #include "machine/tables.h"
 #include "store/store.h"
 #include "value/answer.h"
-#include "value/key_events.h"
+#include "value/keys/key_events.h"
 
 namespace ram::machine {
 

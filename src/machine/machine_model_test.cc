@@ -13,7 +13,7 @@
 #include "base/random.h"
 #include "machine/testing/test_model.h"
 #include "machine/testing/testing.h"
-#include "value/owned_rows.h"
+#include "value/tables/owned_rows.h"
 
 namespace ram::machine {
 namespace {

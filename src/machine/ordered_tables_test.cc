@@ -1,5 +1,5 @@
 // Ordered tables against a model: key orders, declarations, snapshots, and ranges in attempts.
-#include "value/ordered_tables.h"
+#include "value/tables/ordered_tables.h"
 
 #include <algorithm>
 #include <map>

@@ -13,9 +13,9 @@
 #include "machine/testing/testing.h"
 #include "store/store_slot.h"
 #include "tree/draft.h"
-#include "value/generic.h"
-#include "value/paged_string.h"
-#include "value/patch.h"
+#include "value/keys/generic.h"
+#include "value/strings/paged_string.h"
+#include "value/strings/patch.h"
 
 namespace ram::machine {
 namespace {

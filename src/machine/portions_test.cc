@@ -9,8 +9,8 @@
 #include "base/limits.h"
 #include "base/random.h"
 #include "machine/testing/testing.h"
-#include "value/ordered_tables.h"
-#include "value/paged_string.h"
+#include "value/strings/paged_string.h"
+#include "value/tables/ordered_tables.h"
 
 namespace ram::machine {
 namespace {

@@ -5,10 +5,10 @@
 #include <new>
 
 #include "base/check.h"
-#include "value/collection_prefetch.h"
+#include "value/collections/collection_prefetch.h"
+#include "value/collections/views.h"
 #include "value/kind.h"
 #include "value/operation_table.h"
-#include "value/views.h"
 
 namespace ram::machine {
 namespace {

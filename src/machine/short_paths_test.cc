@@ -13,8 +13,8 @@
 #include "machine/digest.h"
 #include "machine/testing/level_two_operations.h"
 #include "machine/testing/testing.h"
-#include "value/ordered_tables.h"
-#include "value/paged_string.h"
+#include "value/strings/paged_string.h"
+#include "value/tables/ordered_tables.h"
 
 namespace ram::machine {
 namespace {

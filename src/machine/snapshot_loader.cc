@@ -8,9 +8,9 @@
 #include "machine/snapshot_trees.h"
 #include "machine/state_items.h"
 #include "value/answer.h"
-#include "value/inline_collection.h"
+#include "value/collections/inline_collection.h"
 #include "value/kind.h"
-#include "value/paged_string.h"
+#include "value/strings/paged_string.h"
 
 namespace ram::machine {
 namespace {

@@ -4,7 +4,7 @@
 #include <string_view>
 
 #include "base/limits.h"
-#include "value/inline_collection.h"
+#include "value/collections/inline_collection.h"
 #include "value/kind.h"
 
 namespace ram::machine {

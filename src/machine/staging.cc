@@ -11,10 +11,10 @@
 #include "machine/key_order.h"
 #include "machine/steps.h"
 #include "tree/version.h"
-#include "value/key_events.h"
+#include "value/keys/key_events.h"
 #include "value/operation_table.h"
-#include "value/ordered_tables.h"
-#include "value/owned_rows.h"
+#include "value/tables/ordered_tables.h"
+#include "value/tables/owned_rows.h"
 
 namespace ram::machine {
 namespace {

@@ -7,7 +7,7 @@
 #include "base/table_name.h"
 #include "machine/staging.h"
 #include "tree/draft.h"
-#include "value/owned_rows.h"
+#include "value/tables/owned_rows.h"
 
 namespace ram::machine {
 

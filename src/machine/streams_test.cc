@@ -13,9 +13,9 @@
 #include "machine/testing/testing.h"
 #include "store/store_slot.h"
 #include "value/arguments.h"
-#include "value/stream.h"
-#include "value/stream_walk.h"
-#include "value/views.h"
+#include "value/collections/views.h"
+#include "value/streams/stream.h"
+#include "value/streams/stream_walk.h"
 
 namespace ram::machine {
 namespace {

@@ -9,7 +9,7 @@
 #include "base/table_name.h"
 #include "machine/digest.h"
 #include "tree/draft.h"
-#include "value/ordered_tables.h"
+#include "value/tables/ordered_tables.h"
 
 namespace ram::machine {
 namespace {

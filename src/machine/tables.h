@@ -6,7 +6,7 @@
 // that have one.
 //
 // It keeps the store's marks, too (store/change_stamps.h): of each table, and of the keys that go.
-// And it keeps the key order of each ordered table (value/ordered_tables.h).
+// And it keeps the key order of each ordered table (value/tables/ordered_tables.h).
 //
 // Nothing else may write to the store. Loop thread only.
 #pragma once

@@ -5,7 +5,7 @@
 #include "machine/digest.h"
 #include "machine/tables.h"
 #include "value/kind.h"
-#include "value/ordered_tables.h"
+#include "value/tables/ordered_tables.h"
 
 namespace ram::machine {
 namespace {

@@ -1,6 +1,6 @@
 // Messages: to who subscribes at any node, after the data that they speak of, once, in one order.
 #include "node/testing/test_village.h"
-#include "value/key_events.h"
+#include "value/keys/key_events.h"
 #include "value/testing/testing.h"
 
 namespace ram::node {

@@ -2,7 +2,7 @@
 #include <optional>
 
 #include "node/testing/test_village.h"
-#include "value/owned_rows.h"
+#include "value/tables/owned_rows.h"
 #include "value/testing/testing.h"
 
 namespace ram::node {

@@ -1,16 +1,21 @@
 ram_layer(NAME value
-  SOURCES answer.cc cell.cc key.cc key_events.cc now.cc owned_rows.cc string.cc transaction_codec.cc
-          list.cc set.cc sorted_set.cc
-          stream.cc stream_editor.cc stream_groups.cc stream_rows.cc stream_view.cc stream_walk.cc
-          editor.cc generic.cc inline_collection.cc operation_families.cc views.cc work.cc
-          collection_prefetch.cc hash.cc
-          hyperloglog.cc ordered_tables.cc value_condition.cc
-          bits.cc paged_string.cc patch.cc transaction_reader.cc
+  SOURCES answer.cc cell.cc now.cc operation_families.cc transaction_codec.cc transaction_reader.cc
+          work.cc
+          collections/collection_prefetch.cc collections/editor.cc collections/hash.cc
+          collections/inline_collection.cc collections/list.cc collections/set.cc
+          collections/sorted_set.cc collections/views.cc
+          keys/generic.cc keys/key.cc keys/key_events.cc
+          streams/stream.cc streams/stream_editor.cc streams/stream_groups.cc streams/stream_rows.cc
+          streams/stream_view.cc streams/stream_walk.cc
+          strings/bits.cc strings/hyperloglog.cc strings/paged_string.cc strings/patch.cc
+          strings/string.cc strings/value_condition.cc
+          tables/ordered_tables.cc tables/owned_rows.cc
   DEPENDS tree base
   PRIVATE_THIRD_PARTY xxhash)
 
 ram_test(NAME value
-  SOURCES answer_test.cc decimal_test.cc key_events_test.cc key_test.cc operation_table_test.cc
-          list_test.cc sets_test.cc string_test.cc transaction_codec_test.cc
-          editor_test.cc
+  SOURCES answer_test.cc decimal_test.cc operation_table_test.cc transaction_codec_test.cc
+          collections/editor_test.cc collections/list_test.cc collections/sets_test.cc
+          keys/key_events_test.cc keys/key_test.cc
+          strings/string_test.cc
   DEPENDS value)

@@ -125,7 +125,7 @@ enum class Gone : uint8_t {
 inline constexpr uint8_t kGoneKinds = 4;
 
 // A key that has an owner, and its table, have at most so many bytes together: both are the name of
-// a row (value/owned_rows.h).
+// a row (value/tables/owned_rows.h).
 inline constexpr size_t kOwnedNamesBytesMax = kKeyBytesMax - 2;
 
 // What is not among the operands of its kind is empty, or 0.

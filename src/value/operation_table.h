@@ -16,9 +16,9 @@
 #include "base/level.h"
 #include "value/answer.h"
 #include "value/cell.h"
-#include "value/key.h"
+#include "value/keys/key.h"
 #include "value/operation.h"
-#include "value/string.h"
+#include "value/strings/string.h"
 
 namespace ram::value {
 

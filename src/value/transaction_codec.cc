@@ -7,8 +7,8 @@
 #include "base/limits.h"
 #include "base/raw_writer.h"
 #include "base/table_name.h"
-#include "value/once_table.h"
 #include "value/operation_table.h"
+#include "value/tables/once_table.h"
 #include "value/transaction_sections.h"
 #include "value/zigzag.h"
 

@@ -6,8 +6,8 @@
 
 #include "base/limits.h"
 #include "base/table_name.h"
-#include "value/key_events.h"
-#include "value/once_table.h"
+#include "value/keys/key_events.h"
+#include "value/tables/once_table.h"
 #include "value/testing/testing.h"
 #include "value/zigzag.h"
 

@@ -18,10 +18,10 @@
 #include "store/store.h"
 #include "tests/cost/counting.h"
 #include "value/arguments.h"
-#include "value/hash.h"
-#include "value/list.h"
-#include "value/set.h"
-#include "value/sorted_set.h"
+#include "value/collections/hash.h"
+#include "value/collections/list.h"
+#include "value/collections/set.h"
+#include "value/collections/sorted_set.h"
 #include "value/transaction_codec.h"
 
 namespace ram {

@@ -13,7 +13,7 @@
 #include "resp/testing/test_support.h"
 #include "script/program.h"
 #include "tests/cost/counting.h"
-#include "value/memory_tables.h"
+#include "value/tables/memory_tables.h"
 
 namespace ram::resp {
 namespace {

@@ -14,8 +14,8 @@
 #include "base/codec.h"
 #include "base/random.h"
 #include "value/arguments.h"
-#include "value/stream.h"
-#include "value/stream_id.h"
+#include "value/streams/stream.h"
+#include "value/streams/stream_id.h"
 #include "value/testing/testing.h"
 
 namespace ram::machine::testing {

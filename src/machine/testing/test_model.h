@@ -15,7 +15,7 @@
 #include "base/table_name.h"
 #include "machine/testing/testing.h"
 #include "value/decimal.h"
-#include "value/owned_rows.h"
+#include "value/tables/owned_rows.h"
 
 namespace ram::machine::testing {
 

@@ -19,7 +19,7 @@
 #include "machine/snapshot_codec.h"
 #include "store/store.h"
 #include "value/answer.h"
-#include "value/paged_string.h"
+#include "value/strings/paged_string.h"
 #include "value/testing/testing.h"
 
 namespace ram::machine::testing {

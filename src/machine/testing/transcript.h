@@ -15,7 +15,7 @@
 
 #include "base/table_name.h"
 #include "machine/testing/testing.h"
-#include "value/generic.h"
+#include "value/keys/generic.h"
 
 namespace ram::machine::testing {
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "store/reading.h"
-#include "value/owned_rows.h"
+#include "value/tables/owned_rows.h"
 
 namespace ram::node {
 

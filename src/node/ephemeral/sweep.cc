@@ -5,7 +5,7 @@
 
 #include "base/level.h"
 #include "base/limits.h"
-#include "value/owned_rows.h"
+#include "value/tables/owned_rows.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {

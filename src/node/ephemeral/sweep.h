@@ -1,4 +1,4 @@
-// A look through what one node's owners have (value/owned_rows.h), some rows at a time, for what
+// A look through what one node's owners have (value/tables/owned_rows.h), some rows at a time, for what
 // is to go: keys whose owner has gone, with their rows; and rows of keys that were written since,
 // which are nobody's.
 //

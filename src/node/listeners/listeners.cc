@@ -4,7 +4,7 @@
 #include <string>
 
 #include "base/table_name.h"
-#include "value/key_events.h"
+#include "value/keys/key_events.h"
 #include "value/operation_table.h"
 
 namespace ram::node {

@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "tree/draft.h"
-#include "value/paged_string.h"
-#include "value/views.h"
+#include "value/collections/views.h"
+#include "value/strings/paged_string.h"
 
 namespace ram::node {
 namespace paged_history {

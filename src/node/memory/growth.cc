@@ -8,13 +8,13 @@
 #include <utility>
 
 #include "base/table_name.h"
-#include "value/editor.h"
-#include "value/function_tables.h"
-#include "value/generic.h"
-#include "value/once_table.h"
-#include "value/ordered_tables.h"
-#include "value/patch.h"
-#include "value/stream.h"
+#include "value/collections/editor.h"
+#include "value/keys/generic.h"
+#include "value/streams/stream.h"
+#include "value/strings/patch.h"
+#include "value/tables/function_tables.h"
+#include "value/tables/once_table.h"
+#include "value/tables/ordered_tables.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {

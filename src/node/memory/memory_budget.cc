@@ -6,8 +6,8 @@
 #include "base/level.h"
 #include "base/limits.h"
 #include "node/memory/growth.h"
-#include "value/memory_tables.h"
-#include "value/once_table.h"
+#include "value/tables/memory_tables.h"
+#include "value/tables/once_table.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {

@@ -6,9 +6,9 @@
 #include "base/limits.h"
 #include "base/table_name.h"
 #include "node/memory/growth.h"
-#include "value/function_tables.h"
-#include "value/memory_tables.h"
-#include "value/once_table.h"
+#include "value/tables/function_tables.h"
+#include "value/tables/memory_tables.h"
+#include "value/tables/once_table.h"
 
 namespace ram::node {
 namespace {

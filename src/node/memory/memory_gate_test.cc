@@ -11,8 +11,8 @@
 
 #include "base/hex.h"
 #include "node/testing/test_village.h"
-#include "value/memory_tables.h"
-#include "value/once_table.h"
+#include "value/tables/memory_tables.h"
+#include "value/tables/once_table.h"
 #include "value/testing/testing.h"
 
 namespace ram::node {

@@ -5,7 +5,7 @@
 
 #include "base/hex.h"
 #include "node/peer/member_description.h"
-#include "value/memory_tables.h"
+#include "value/tables/memory_tables.h"
 
 namespace ram::node {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "base/limits.h"
 #include "base/table_name.h"
-#include "value/owned_rows.h"
+#include "value/tables/owned_rows.h"
 
 namespace ram::node {
 namespace {
@@ -16,7 +16,7 @@ constexpr size_t kSampleMax = kSamplesPerEviction * kExpiredPerRecordMax;
 
 struct Population {
   std::vector<const store::Table*> tables;  // of clients, with keys
-  std::vector<const store::Table*> owned;   // value/owned_rows.h
+  std::vector<const store::Table*> owned;   // value/tables/owned_rows.h
   size_t keys = 0;
   size_t bytes = 0;
 };

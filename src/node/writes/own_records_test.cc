@@ -7,7 +7,7 @@
 #include "node/writes/work_estimate.h"
 #include "value/answer.h"
 #include "value/arguments.h"
-#include "value/sorted_set.h"
+#include "value/collections/sorted_set.h"
 
 namespace ram::node {
 namespace {

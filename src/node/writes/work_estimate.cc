@@ -6,15 +6,15 @@
 #include "node/memory/growth.h"
 #include "tree/draft.h"
 #include "value/cell.h"
+#include "value/collections/list.h"
+#include "value/collections/set.h"
+#include "value/collections/sorted_set.h"
+#include "value/collections/views.h"
 #include "value/kind.h"
-#include "value/list.h"
-#include "value/paged_string.h"
-#include "value/patch.h"
-#include "value/set.h"
-#include "value/sorted_set.h"
-#include "value/stream.h"
+#include "value/streams/stream.h"
+#include "value/strings/paged_string.h"
+#include "value/strings/patch.h"
 #include "value/transaction_codec.h"
-#include "value/views.h"
 
 namespace ram::node {
 namespace {

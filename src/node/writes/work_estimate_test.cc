@@ -11,8 +11,8 @@
 #include "store/store.h"
 #include "value/arguments.h"
 #include "value/cell.h"
-#include "value/patch.h"
-#include "value/sorted_set.h"
+#include "value/collections/sorted_set.h"
+#include "value/strings/patch.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {

@@ -16,7 +16,7 @@
 #include "resp/session/block_on_keys.h"
 #include "value/answer.h"
 #include "value/arguments.h"
-#include "value/sorted_set.h"
+#include "value/collections/sorted_set.h"
 
 namespace ram::resp {
 namespace {

@@ -22,7 +22,7 @@
 #include "resp/session/every_front.h"
 #include "resp/session/front.h"
 #include "resp/session/program_options.h"
-#include "value/key_events.h"
+#include "value/keys/key_events.h"
 
 namespace ram::resp {
 namespace {

@@ -12,7 +12,7 @@
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/front.h"
-#include "value/key_events.h"
+#include "value/keys/key_events.h"
 
 namespace ram::resp {
 namespace {

@@ -19,7 +19,7 @@
 #include "resp/session/connection.h"
 #include "resp/session/every_front.h"
 #include "resp/session/front.h"
-#include "value/ordered_tables.h"
+#include "value/tables/ordered_tables.h"
 
 namespace ram::resp {
 namespace {

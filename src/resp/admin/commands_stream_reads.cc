@@ -15,8 +15,8 @@
 #include "resp/data/streams.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/block_on_keys.h"
-#include "value/stream.h"
-#include "value/stream_view.h"
+#include "value/streams/stream.h"
+#include "value/streams/stream_view.h"
 
 namespace ram::resp {
 namespace {

@@ -7,8 +7,8 @@
 #include "ram/detail.h"
 #include "resp/data/edits.h"
 #include "resp/protocol/numbers.h"
-#include "value/patch.h"
-#include "value/views.h"
+#include "value/collections/views.h"
+#include "value/strings/patch.h"
 
 namespace ram::resp {
 namespace {

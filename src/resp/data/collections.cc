@@ -12,9 +12,9 @@
 #include "resp/data/edits.h"
 #include "resp/data/scan_args.h"
 #include "resp/registry/stream.h"
-#include "value/editor.h"
-#include "value/generic.h"
-#include "value/key_events.h"
+#include "value/collections/editor.h"
+#include "value/keys/generic.h"
+#include "value/keys/key_events.h"
 #include "value/operation_table.h"
 
 namespace ram::resp {

@@ -14,7 +14,7 @@
 #include "resp/registry/stream.h"
 #include "value/answer.h"
 #include "value/arguments.h"
-#include "value/hash.h"
+#include "value/collections/hash.h"
 
 namespace ram::resp {
 namespace {

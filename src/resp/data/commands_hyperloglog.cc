@@ -1,4 +1,4 @@
-// PFADD PFCOUNT PFMERGE. The format is in value/hyperloglog.h.
+// PFADD PFCOUNT PFMERGE. The format is in value/strings/hyperloglog.h.
 #include <algorithm>
 #include <memory>
 #include <optional>
@@ -9,7 +9,7 @@
 #include "resp/data/edits.h"
 #include "resp/registry/command_table.h"
 #include "value/arguments.h"
-#include "value/hyperloglog.h"
+#include "value/strings/hyperloglog.h"
 
 namespace ram::resp {
 namespace {

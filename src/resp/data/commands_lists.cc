@@ -11,7 +11,7 @@
 #include "value/answer.h"
 #include "value/arguments.h"
 #include "value/cell.h"
-#include "value/list.h"
+#include "value/collections/list.h"
 
 namespace ram::resp {
 namespace {

@@ -5,7 +5,7 @@
 #include "resp/data/element_replies.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
-#include "value/list.h"
+#include "value/collections/list.h"
 
 namespace ram::resp {
 namespace {

@@ -13,7 +13,7 @@
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
-#include "value/ordered_tables.h"
+#include "value/tables/ordered_tables.h"
 
 namespace ram::resp {
 namespace {

@@ -7,7 +7,7 @@
 #include "resp/data/edits.h"
 #include "resp/data/ranges.h"
 #include "resp/registry/command_table.h"
-#include "value/patch.h"
+#include "value/strings/patch.h"
 
 namespace ram::resp {
 namespace {

@@ -9,8 +9,8 @@
 #include "resp/data/edits.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
-#include "value/generic.h"
-#include "value/key_events.h"
+#include "value/keys/generic.h"
+#include "value/keys/key_events.h"
 
 namespace ram::resp {
 namespace {

@@ -12,7 +12,7 @@
 #include "resp/registry/stream.h"
 #include "value/answer.h"
 #include "value/arguments.h"
-#include "value/set.h"
+#include "value/collections/set.h"
 
 namespace ram::resp {
 namespace {

@@ -12,8 +12,8 @@
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
 #include "value/arguments.h"
-#include "value/sorted_set.h"
-#include "value/sorted_set_ranges.h"
+#include "value/collections/sorted_set.h"
+#include "value/collections/sorted_set_ranges.h"
 
 namespace ram::resp {
 namespace {

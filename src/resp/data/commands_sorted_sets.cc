@@ -14,7 +14,7 @@
 #include "resp/registry/stream.h"
 #include "value/answer.h"
 #include "value/arguments.h"
-#include "value/sorted_set.h"
+#include "value/collections/sorted_set.h"
 
 namespace ram::resp {
 namespace {

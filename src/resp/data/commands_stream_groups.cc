@@ -9,7 +9,7 @@
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
 #include "value/arguments.h"
-#include "value/stream.h"
+#include "value/streams/stream.h"
 
 namespace ram::resp {
 namespace {

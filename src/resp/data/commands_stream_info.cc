@@ -9,8 +9,8 @@
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
-#include "value/stream.h"
-#include "value/stream_walk.h"
+#include "value/streams/stream.h"
+#include "value/streams/stream_walk.h"
 
 namespace ram::resp {
 namespace {

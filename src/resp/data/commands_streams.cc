@@ -9,8 +9,8 @@
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
 #include "value/arguments.h"
-#include "value/stream.h"
-#include "value/stream_view.h"
+#include "value/streams/stream.h"
+#include "value/streams/stream_view.h"
 
 namespace ram::resp {
 namespace {

@@ -11,7 +11,7 @@
 #include "resp/protocol/reply.h"
 #include "resp/protocol/words.h"
 #include "resp/registry/command.h"
-#include "value/views.h"
+#include "value/collections/views.h"
 
 namespace ram::resp {
 

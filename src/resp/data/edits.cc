@@ -5,7 +5,7 @@
 
 #include "base/limits.h"
 #include "resp/protocol/words.h"
-#include "value/key_events.h"
+#include "value/keys/key_events.h"
 
 namespace ram::resp {
 

@@ -15,7 +15,7 @@ namespace ram::resp {
 std::string_view value_of(const UpdateCall& call, std::string_view key);
 
 // Names the keyspace event for the next edit, such as "$ setrange". Needed where the edit alone
-// would be reported as a different event (value/key_events.h).
+// would be reported as a different event (value/keys/key_events.h).
 void call_it(UpdateCall& call, std::string_view event);
 void call_it(WriteCall& call, std::string_view event);
 

@@ -7,7 +7,7 @@
 #include "base/copy_bytes.h"
 #include "resp/protocol/scores.h"
 #include "resp/registry/stream.h"
-#include "value/view_walk.h"
+#include "value/collections/view_walk.h"
 
 namespace ram::resp {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "ram/detail.h"
 #include "value/answer.h"
-#include "value/list.h"
+#include "value/collections/list.h"
 
 namespace ram::resp {
 

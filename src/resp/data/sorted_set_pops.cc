@@ -4,7 +4,7 @@
 #include "resp/protocol/scores.h"
 #include "value/answer.h"
 #include "value/arguments.h"
-#include "value/sorted_set.h"
+#include "value/collections/sorted_set.h"
 
 namespace ram::resp {
 

@@ -6,7 +6,7 @@
 #include "base/limits.h"
 #include "ram/detail.h"
 #include "value/arguments.h"
-#include "value/stream.h"
+#include "value/streams/stream.h"
 
 namespace ram::resp {
 namespace {

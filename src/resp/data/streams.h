@@ -11,7 +11,7 @@
 #include "resp/protocol/args.h"
 #include "resp/registry/calls.h"
 #include "value/answer.h"
-#include "value/stream_rows.h"
+#include "value/streams/stream_rows.h"
 
 namespace ram::resp {
 
@@ -51,7 +51,7 @@ std::string subcommand_syntax_error(std::string_view container, Words words);
 std::string no_such_key_or_group(std::string_view key, std::string_view group);
 std::string no_such_group(std::string_view key, std::string_view group);
 
-// Why an operation could not run (value/stream.h).
+// Why an operation could not run (value/streams/stream.h).
 struct StreamLack {
   bool lacks_key = false;
   std::string_view key;

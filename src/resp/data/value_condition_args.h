@@ -12,7 +12,7 @@
 #include "ram/detail.h"
 #include "resp/registry/calls.h"
 #include "value/arguments.h"
-#include "value/value_condition.h"
+#include "value/strings/value_condition.h"
 
 namespace ram::resp {
 

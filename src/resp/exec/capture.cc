@@ -8,8 +8,8 @@
 #include "base/level.h"
 #include "ram/detail.h"
 #include "resp/registry/key_words.h"
-#include "value/generic.h"
-#include "value/views.h"
+#include "value/collections/views.h"
+#include "value/keys/generic.h"
 
 namespace ram::resp {
 namespace {

@@ -23,7 +23,7 @@
 #include "resp/protocol/words.h"
 #include "resp/registry/command_table.h"
 #include "script/program.h"
-#include "value/once_table.h"
+#include "value/tables/once_table.h"
 
 namespace ram::resp {
 namespace {

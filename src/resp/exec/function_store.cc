@@ -8,7 +8,7 @@
 #include "base/ascii.h"
 #include "base/codec.h"
 #include "base/limits.h"
-#include "value/function_tables.h"
+#include "value/tables/function_tables.h"
 
 namespace ram::resp {
 namespace {

@@ -1,4 +1,4 @@
-// The function libraries of the cluster, in system tables (value/function_tables.h).
+// The function libraries of the cluster, in system tables (value/tables/function_tables.h).
 //
 // A function's row has the SHA-1 of its library's source. So replacing or deleting a library
 // changes the rows of all its functions, and a call that has read one of them conflicts.

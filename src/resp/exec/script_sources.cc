@@ -6,7 +6,7 @@
 #include "base/ascii.h"
 #include "resp/exec/function_store.h"
 #include "resp/exec/script_store.h"
-#include "value/memory_tables.h"
+#include "value/tables/memory_tables.h"
 
 namespace ram::resp {
 namespace {

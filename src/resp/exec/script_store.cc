@@ -6,7 +6,7 @@
 
 #include "base/codec.h"
 #include "base/table_name.h"
-#include "value/memory_tables.h"
+#include "value/tables/memory_tables.h"
 
 namespace ram::resp {
 namespace {

@@ -1,4 +1,4 @@
-// The scripts that all nodes know, in system tables (value/memory_tables.h).
+// The scripts that all nodes know, in system tables (value/tables/memory_tables.h).
 //
 // Loaded scripts stay until SCRIPT FLUSH. Cached scripts came with EVAL; they have a budget of
 // their own, and the oldest are evicted. The cost of adding a script does not depend on how many

@@ -12,7 +12,7 @@
 #include "resp/testing/fake_cluster.h"
 #include "resp/testing/fake_node.h"
 #include "script/program.h"
-#include "value/memory_tables.h"
+#include "value/tables/memory_tables.h"
 
 namespace ram::resp {
 namespace {

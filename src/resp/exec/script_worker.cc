@@ -14,8 +14,8 @@
 #include "ram/detail.h"
 #include "resp/exec/await.h"
 #include "resp/protocol/numbers.h"
-#include "value/function_tables.h"
-#include "value/memory_tables.h"
+#include "value/tables/function_tables.h"
+#include "value/tables/memory_tables.h"
 
 namespace ram::resp {
 namespace {

@@ -8,7 +8,7 @@
 #include <span>
 #include <string_view>
 
-#include "value/stream_id.h"
+#include "value/streams/stream_id.h"
 
 namespace ram::resp::rdb {
 

@@ -9,7 +9,7 @@
 #include "base/function_ref.h"
 #include "ram/view.h"
 #include "resp/rdb/element_sink.h"
-#include "value/stream_walk.h"
+#include "value/streams/stream_walk.h"
 
 namespace ram::resp::rdb {
 

@@ -6,7 +6,7 @@
 #include "ram/attempt.h"
 #include "ram/detail.h"
 #include "resp/registry/command.h"
-#include "value/views.h"
+#include "value/collections/views.h"
 
 namespace ram::resp {
 namespace {

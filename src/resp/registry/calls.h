@@ -31,7 +31,7 @@
 #include "resp/protocol/args.h"
 #include "resp/protocol/reply.h"
 #include "resp/registry/finish.h"
-#include "value/string_copies.h"
+#include "value/strings/string_copies.h"
 
 namespace ram {
 class Attempt;

@@ -13,7 +13,7 @@
 #include "resp/testing/fake_cluster.h"
 #include "resp/testing/test_support.h"
 #include "script/program.h"
-#include "value/once_table.h"
+#include "value/tables/once_table.h"
 
 namespace ram::resp {
 namespace {

@@ -11,9 +11,9 @@
 #include "base/table_name.h"
 #include "ram/detail.h"
 #include "resp/protocol/dump_format.h"
-#include "value/function_tables.h"
-#include "value/ordered_tables.h"
-#include "value/owned_rows.h"
+#include "value/tables/function_tables.h"
+#include "value/tables/ordered_tables.h"
+#include "value/tables/owned_rows.h"
 
 namespace ram::resp {
 namespace {

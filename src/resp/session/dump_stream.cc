@@ -11,10 +11,10 @@
 #include "resp/rdb/dump_text.h"
 #include "resp/rdb/view_export.h"
 #include "resp/session/dump_keys.h"
-#include "value/function_tables.h"
-#include "value/ordered_tables.h"
-#include "value/owned_rows.h"
-#include "value/views.h"
+#include "value/collections/views.h"
+#include "value/tables/function_tables.h"
+#include "value/tables/ordered_tables.h"
+#include "value/tables/owned_rows.h"
 
 namespace ram::resp {
 namespace {

@@ -13,7 +13,7 @@
 #include "ram/node.h"
 #include "resp/registry/calls.h"
 #include "resp/session/acl_cache.h"
-#include "value/key_events.h"
+#include "value/keys/key_events.h"
 
 namespace ram::resp {
 

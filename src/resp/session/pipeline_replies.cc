@@ -13,7 +13,7 @@
 #include "resp/session/failed_watch.h"
 #include "resp/session/front.h"
 #include "resp/session/pipeline.h"
-#include "value/collection_prefetch.h"
+#include "value/collections/collection_prefetch.h"
 
 namespace ram::resp {
 namespace {

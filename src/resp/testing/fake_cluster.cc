@@ -14,9 +14,9 @@
 #include "resp/testing/fake_node.h"
 #include "store/store.h"
 #include "value/answer.h"
-#include "value/key_events.h"
+#include "value/keys/key_events.h"
 #include "value/operation_table.h"
-#include "value/paged_string.h"
+#include "value/strings/paged_string.h"
 #include "value/transaction_codec.h"
 
 namespace ram {

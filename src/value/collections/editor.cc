@@ -1,0 +1,202 @@
+#include "value/collections/editor.h"
+
+#include <algorithm>
+#include <cstring>
+#include <optional>
+#include <vector>
+
+#include "base/check.h"
+#include "tree/draft.h"
+#include "tree/lookup.h"
+#include "value/collections/inline_collection.h"
+#include "value/collections/tree_element.h"
+#include "value/collections/views.h"
+#include "value/kind.h"
+
+namespace ram::value {
+namespace {
+
+// Where `element` is added.
+size_t offset_for(Kind kind, std::string_view stored, const Element& element) {
+  if (order_of(kind) == tree::Order::kHashed) return stored.size();
+  InlineReader reader(kind, stored);
+  size_t offset = reader.offset();
+  while (reader.more() && !is_before(element, reader.next())) offset = reader.offset();
+  return offset;
+}
+
+// The offsets of `count` elements from the rank `first` on.
+InlineRange inline_range(Kind kind, std::string_view stored, uint64_t first, uint64_t count) {
+  if (first == inline_count(stored)) return {stored.size(), stored.size()};
+  InlineReader reader(kind, stored);
+  reader.skip(first);
+  const size_t begin = reader.offset();
+  reader.skip(count);
+  return {begin, reader.offset()};
+}
+
+bool stays_inline(Kind kind, std::string_view stored, InlineRange erased, const Element& added) {
+  return stored.size() - erased.bytes() + inline_size(kind, added) <= kInlineCollectionBytesMax;
+}
+
+[[gnu::noinline]] void lengthen(std::string& text, size_t size) {
+  text.resize(size);
+}
+
+std::vector<tree::Element> in_tree_order(Kind kind, std::string_view stored) {
+  InlineReader reader(kind, stored);
+  std::vector<tree::Element> elements;
+  elements.reserve(inline_count(stored));
+  const bool is_hashed = order_of(kind) == tree::Order::kHashed;
+  while (reader.more()) {
+    const Element element = reader.next();
+    uint64_t prefix = is_hashed ? tree::hash_prefix(element.key) : 0;
+    if (kind == Kind::kSortedSet) prefix = tree::score_prefix(element.score);
+    elements.push_back({.prefix = prefix, .key = element.key, .value = element.value});
+  }
+  if (is_hashed) std::ranges::sort(elements, {}, &tree::Element::bound);
+  return elements;
+}
+
+void put_in_draft(tree::Draft& draft, Kind kind, const tree::Lookup& key, const Element& element) {
+  if (kind == Kind::kSortedSet) {
+    draft.set_score(key, element.score);
+  } else {
+    draft.put(key, has_key_and_value(kind) ? element.value : std::string_view());
+  }
+}
+
+bool has_same_content(Kind kind, const Element& a, const Element& b) {
+  if (kind == Kind::kSortedSet) return a.score == b.score;
+  return !has_key_and_value(kind) || a.value == b.value;
+}
+
+}  // namespace
+
+View Editor::view() const {
+  return Views::of(cell_);
+}
+
+uint64_t Editor::tree_size() const {
+  return cell_.tree().count();
+}
+
+// The common edits are flattened for tests/cost, and what only trees need is marked noinline.
+[[gnu::flatten]] Editor::Put Editor::put(const Element& element) {
+  RAM_CHECK(kind_ != Kind::kList);
+  if (cell_.is_tree()) return put_in_tree(element);
+  if (kind_ == Kind::kHash) return put_inline(Kind::kHash, element);
+  if (kind_ == Kind::kSortedSet) return put_inline(Kind::kSortedSet, element);
+  return put_inline(kind_, element);
+}
+
+Editor::Put Editor::put_inline(Kind kind, const Element& element) {
+  std::string_view bytes = stored();
+  InlineRange range = find_inline(kind, bytes, element.key);
+  const bool is_new = range.bytes() == 0;
+  if (!is_new && has_same_content(kind, inline_element(kind, bytes, range.begin), element)) {
+    return Put::kUnchanged;
+  }
+  if (!stays_inline(kind, bytes, range, element)) {
+    draft();
+    return put_in_tree(element);
+  }
+  const bool moves = is_new || kind == Kind::kSortedSet;
+  if (moves) {
+    if (!is_new) bytes = splice(kind, bytes, range, 1, nullptr);
+    range.begin = range.end = offset_for(kind, bytes, element);
+  }
+  splice(kind, bytes, range, moves ? 0 : 1, &element);
+  return is_new ? Put::kAdded : Put::kChanged;
+}
+
+[[gnu::noinline]] Editor::Put Editor::put_in_tree(const Element& element) {
+  const tree::Lookup key(cell_.tree(), element.key);
+  const std::optional<tree::Element>& old = key.found();
+  if (old && has_same_content(kind_, element_of(kind_, *old), element)) return Put::kUnchanged;
+  put_in_draft(draft(), kind_, key, element);
+  return old ? Put::kChanged : Put::kAdded;
+}
+
+bool Editor::erase(std::string_view key) {
+  RAM_CHECK(kind_ != Kind::kList);
+  if (cell_.is_tree()) {
+    const tree::Lookup lookup(cell_.tree(), key);
+    return lookup.found() && draft().erase(lookup);
+  }
+  const InlineRange old = find_inline(kind_, stored(), key);
+  if (old.bytes() == 0) return false;
+  splice(kind_, stored(), old, 1, nullptr);
+  return true;
+}
+
+[[gnu::flatten]] void Editor::insert_at(uint64_t rank, std::string_view value) {
+  RAM_CHECK(kind_ == Kind::kList);
+  RAM_CHECK(rank <= size());
+  const Element element{.value = value};
+  if (!cell_.is_tree() && stays_inline(Kind::kList, stored(), {}, element)) {
+    splice(Kind::kList, stored(), inline_range(Kind::kList, stored(), rank, 0), 0, &element);
+  } else {
+    draft().insert(rank, value);
+  }
+}
+
+void Editor::replace_at(uint64_t rank, std::string_view value) {
+  RAM_CHECK(kind_ == Kind::kList);
+  RAM_CHECK(rank < size());
+  if (!cell_.is_tree()) {
+    const Element element{.value = value};
+    const InlineRange old = inline_range(kind_, stored(), rank, 1);
+    if (stays_inline(kind_, stored(), old, element)) {
+      splice(kind_, stored(), old, 1, &element);
+      return;
+    }
+  }
+  draft().replace(rank, value);
+}
+
+[[gnu::flatten]] void Editor::erase_range(uint64_t first, uint64_t count) {
+  RAM_CHECK(first <= size() && count <= size() - first);
+  if (count == 0) return;
+  if (cell_.is_tree()) return draft().cut(first, first + count);
+  splice(kind_, stored(), inline_range(kind_, stored(), first, count), count, nullptr);
+}
+
+std::string_view Editor::splice(Kind kind, std::string_view old, InlineRange range, uint64_t erased,
+                                const Element* added) {
+  RAM_CHECK(range.end <= old.size());
+  const auto count = static_cast<uint16_t>(inline_count(old) - erased + (added != nullptr ? 1 : 0));
+  const size_t added_end = range.begin + (added != nullptr ? inline_size(kind, *added) : 0);
+  const size_t after = old.size() - range.end;
+  const bool is_copied = text_ != nullptr;
+  if (!is_copied) {
+    // Saved copies of the cell keep the old bytes. Those of an earlier edit are recycled, so only
+    // the first copy takes memory.
+    if (!cell_.has_text()) work_.spend(cell_.value_bytes());
+    text_ = &work_.used_text();
+  }
+  if (text_->size() < added_end + after) lengthen(*text_, added_end + after);
+  char* const to = text_->data();
+  const char* const from = is_copied ? to : old.data();
+  if (!is_copied && range.begin > kInlineHeadBytes) std::memcpy(to, from, range.begin);
+  if (after > 0) std::memmove(to + added_end, from + range.end, after);
+  if (added != nullptr) write_inline(to + range.begin, kind, *added);
+  std::memcpy(to, &count, sizeof count);
+  cell_.change(kind, *text_, added_end + after, work_);
+  return {to, added_end + after};
+}
+
+[[gnu::noinline]] tree::Draft& Editor::draft() {
+  tree::Draft* draft = cell_.is_tree() ? cell_.draft() : nullptr;
+  if (draft == nullptr && cell_.is_tree()) draft = &work_.drafts().open(cell_.tree());
+  if (draft == nullptr) {
+    draft = &work_.drafts().create(order_of(kind_));
+    const bool is_appended = draft->append(in_tree_order(kind_, stored()));
+    RAM_CHECK(is_appended);
+    if (!cell_.has_text()) work_.spend(cell_.value_bytes());
+  }
+  cell_.change(kind_, *draft, work_);
+  return *draft;
+}
+
+}  // namespace ram::value

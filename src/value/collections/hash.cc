@@ -1,0 +1,84 @@
+#include "value/collections/hash.h"
+
+#include <optional>
+#include <span>
+
+#include "value/arguments.h"
+#include "value/collections/editor.h"
+#include "value/decimal.h"
+#include "value/operation_table.h"
+
+namespace ram::value {
+namespace {
+namespace hash_family {
+
+Outcome set(Editor& hash, const Operation& operation, AnswerWriter& answers) {
+  const bool if_absent = (operation.flags & kHashSetIfAbsent) != 0;
+  int64_t added = 0;
+  for (ArgumentReader in(operation); in.more();) {
+    const Element field{.key = in.next(), .value = in.next()};
+    if (if_absent && hash.view().find(field.key)) continue;
+    if (hash.put(field) == Editor::Put::kAdded) ++added;
+    // Like SET, it is a write even if the value stays the same.
+    hash.touch();
+  }
+  answers.number(added);
+  return Outcome::kApplied;
+}
+
+Outcome erase(Editor& hash, const Operation& operation, AnswerWriter& answers) {
+  int64_t erased = 0;
+  for (ArgumentReader in(operation); in.more();) erased += hash.erase(in.next()) ? 1 : 0;
+  answers.number(erased);
+  return Outcome::kApplied;
+}
+
+Outcome take(Editor& hash, const Operation& operation, AnswerWriter& answers) {
+  if (!hash.work().examine(operation.count)) return Outcome::kTooLarge;
+  AnswerList values;
+  for (ArgumentReader in(operation); in.more();) {
+    const std::string_view key = in.next();
+    const std::optional<Element> field = hash.view().find(key);
+    field ? values.value(field->value) : values.nothing();
+    if (values.is_too_large()) return Outcome::kTooLarge;
+    if (field) hash.erase(key);
+  }
+  answers.list(values);
+  return Outcome::kApplied;
+}
+
+Outcome add(Editor& hash, const Operation& operation, AnswerWriter& answers) {
+  const std::string_view key = ArgumentReader(operation).next();
+  const std::optional<Element> field = hash.view().find(key);
+  const std::optional<int64_t> before = field ? parse_decimal(field->value) : 0;
+  if (!before) return Outcome::kNotANumber;
+  int64_t sum = 0;
+  if (__builtin_add_overflow(*before, operation.delta, &sum)) return Outcome::kOverflow;
+  hash.put({.key = key, .value = Decimal(sum).text()});
+  hash.touch();
+  answers.number(sum);
+  return Outcome::kApplied;
+}
+
+constexpr uint8_t kParts = parts_of_element(Kind::kHash);
+
+constexpr OperationRow kRows[] = {
+    family_operation(kHashSet, "hash set", Effect::kGrows, edit<Kind::kHash, set>, "h hset",
+                     "number: new fields",
+                     {.words = 2, .parts = kParts, .flags = kHashSetIfAbsent}),
+    family_operation(kHashErase, "hash erase", Effect::kChanges, edit<Kind::kHash, erase>, "h hdel",
+                     "number: fields that existed", {.words = 1, .parts = kParts}),
+    family_operation(kHashTake, "hash take", Effect::kChanges, edit<Kind::kHash, take>, "h hdel",
+                     "list: each value, or nothing", {.words = 1, .parts = kParts}),
+    family_operation(kHashAdd, "hash add", Effect::kGrows, edit<Kind::kHash, add>, "h hincrby",
+                     "number: the sum", {.words = 1, .parts = kParts, .is_repeated = false}),
+};
+
+}  // namespace hash_family
+}  // namespace
+
+std::span<const OperationRow> hash_operations() {
+  return hash_family::kRows;
+}
+
+}  // namespace ram::value

@@ -1,0 +1,271 @@
+#include "value/collections/list.h"
+
+#include <span>
+#include <string>
+#include <vector>
+
+#include "base/codec.h"
+#include "value/arguments.h"
+#include "value/collections/editor.h"
+#include "value/operation_table.h"
+
+namespace ram::value {
+namespace {
+namespace list_family {
+
+bool has(const Operation& operation, uint32_t flag) {
+  return (operation.flags & flag) != 0;
+}
+
+// ---- at the ends ----
+
+void push_one(Editor& list, const Operation& operation, std::string_view element) {
+  list.insert_at(has(operation, kListAtTail) ? list.size() : 0, element);
+}
+
+Outcome push(Editor& list, const Operation& operation, AnswerWriter& answers) {
+  if (list.size() > 0 || !has(operation, kListPushIfPresent)) {
+    if (has(operation, kListAtTail)) list.work().name_event("l rpush");
+    for (ArgumentReader in(operation); in.more();) push_one(list, operation, in.next());
+  }
+  answers.number(static_cast<int64_t>(list.size()));
+  return Outcome::kApplied;
+}
+
+Outcome pop(Editor& list, const Operation& operation, AnswerWriter& answers) {
+  const uint64_t size = list.size();
+  if (size == 0) {
+    answers.nothing();
+    return Outcome::kApplied;
+  }
+  const bool at_tail = has(operation, kListAtTail);
+  const uint64_t count = std::min(static_cast<uint64_t>(operation.delta), size);
+  const uint64_t end = at_tail ? size - 1 : 0;
+  if (!list.work().examine(count)) return Outcome::kTooLarge;
+  if (has(operation, kListPopAnswersOne)) {
+    answers.value(list.view().at(end).value);
+  } else {
+    AnswerList popped;
+    if (has(operation, kListPopOfMany)) popped.value(operation.key);
+    uint64_t left = count;
+    list.view().for_each(end, at_tail ? Direction::kBackward : Direction::kForward,
+                         [&](const Element& element) {
+                           if (left-- == 0) return false;
+                           popped.value(element.value);
+                           return !popped.is_too_large();
+                         });
+    if (popped.is_too_large()) return Outcome::kTooLarge;
+    answers.list(popped);
+  }
+  if (has(operation, kListPopOfMany)) list.work().hand().put(std::string_view());
+  if (count == 0) return Outcome::kApplied;
+  if (at_tail) list.work().name_event("l rpop");
+  list.erase_range(at_tail ? size - count : 0, count);
+  return Outcome::kApplied;
+}
+
+Outcome peek(Editor& list, const Operation& operation, AnswerWriter& answers) {
+  if (list.size() > 0) {
+    const uint64_t position = has(operation, kListAtTail) ? list.size() - 1 : 0;
+    list.work().hand().put(list.view().at(position).value);
+  }
+  answers.nothing();
+  return Outcome::kApplied;
+}
+
+Outcome push_hand(Editor& list, const Operation& operation, AnswerWriter& answers) {
+  if (has(operation, kListAtTail)) list.work().name_event("l rpush");
+  push_one(list, operation, list.work().hand().element());
+  answers.nothing();
+  return Outcome::kApplied;
+}
+
+// These two decide by the hand before they look at their key, which may be of another kind.
+
+Outcome pop_unless_done(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
+  if (!has(operation, kListPopOfMany) || work.hand().is_empty()) {
+    return edit<Kind::kList, pop>(cell, operation, answers, work);
+  }
+  answers.nothing();
+  return Outcome::kApplied;
+}
+
+Outcome push_if_in_hand(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
+  if (!work.hand().is_empty()) return edit<Kind::kList, push_hand>(cell, operation, answers, work);
+  answers.nothing();
+  return Outcome::kApplied;
+}
+
+// ---- by index ----
+
+Outcome set(Editor& list, const Operation& operation, AnswerWriter& answers) {
+  if (list.size() == 0) return Outcome::kNoKey;
+  const std::optional<uint64_t> position = list_position(operation.delta, list.size());
+  if (!position) return Outcome::kOutOfRange;
+  list.replace_at(*position, ArgumentReader(operation).next());
+  list.touch();
+  answers.nothing();
+  return Outcome::kApplied;
+}
+
+Outcome trim(Editor& list, const Operation& operation, AnswerWriter& answers) {
+  const uint64_t size = list.size();
+  const ListRange kept = list_range(operation.delta, operation.second, size);
+  list.touch();  // as in Redis, it is a write even if it keeps everything
+  const uint64_t kept_end = kept.first + kept.count;
+  if (kept_end < size) list.erase_range(kept_end, size - kept_end);
+  if (kept.first > 0) list.erase_range(0, kept.first);
+  answers.nothing();
+  return Outcome::kApplied;
+}
+
+Outcome remove_runs(Editor& list, std::string_view runs, AnswerWriter& answers) {
+  uint64_t removed = 0;
+  for (Reader in(runs); !in.rest().empty();) {
+    const uint64_t first = in.varint();
+    const uint64_t count = in.varint();
+    const uint64_t size = list.size();
+    if (count == 0 || first >= size || count > size - first) return Outcome::kOutOfRange;
+    if (!list.work().spend_parts(1)) return Outcome::kTooLarge;
+    list.erase_range(first, count);
+    removed += count;
+  }
+  answers.number(static_cast<int64_t>(removed));
+  return Outcome::kApplied;
+}
+
+Outcome remove_at(Editor& list, const Operation& operation, AnswerWriter& answers) {
+  return remove_runs(list, ArgumentReader(operation).next(), answers);
+}
+
+Outcome insert_at(Editor& list, const Operation& operation, AnswerWriter& answers) {
+  const auto position = static_cast<uint64_t>(operation.delta);
+  if (position > list.size()) return Outcome::kOutOfRange;
+  list.insert_at(position, ArgumentReader(operation).next());
+  answers.number(static_cast<int64_t>(list.size()));
+  return Outcome::kApplied;
+}
+
+// ---- by value ----
+
+// Calls found(position) for each element that equals `wanted`, until that returns false. Returns
+// false if the search is too long for the log.
+template <class OnFound>
+bool search(Editor& list, std::string_view wanted, Direction direction, OnFound found) {
+  const View view = list.view();
+  const bool is_forward = direction == Direction::kForward;
+  Work& work = list.work();
+  bool fits = true;
+  uint64_t position = is_forward ? 0 : view.size() - 1;
+  view.for_each(position, direction, [&](const Element& element) {
+    const size_t compared = element.value.size() == wanted.size() ? wanted.size() : 0;
+    fits = work.on_attempt() || work.examine(1, compared);
+    const uint64_t current = is_forward ? position++ : position--;
+    return fits && (element.value != wanted || found(current));
+  });
+  return fits;
+}
+
+// In an attempt, has the log get `kind` with one argument instead of the search.
+void send_result(Work& work, const Operation& operation, OperationKind kind, uint64_t position,
+                 std::string_view argument) {
+  if (!work.on_attempt()) return;
+  std::string& arguments = work.new_text();
+  Writer(arguments).bytes(argument);
+  work.send_instead({.kind = kind,
+                     .table = operation.table,
+                     .key = operation.key,
+                     .value = arguments,
+                     .delta = static_cast<int64_t>(position),
+                     .count = 1});
+}
+
+Outcome remove(Editor& list, const Operation& operation, AnswerWriter& answers) {
+  const bool is_forward = operation.delta >= 0;
+  const auto delta = static_cast<uint64_t>(operation.delta);
+  uint64_t left = delta == 0 ? UINT64_MAX : (is_forward ? delta : 0 - delta);
+  std::vector<ListRange> runs;
+  const auto note = [&](uint64_t position) {
+    const bool extends = !runs.empty() && (is_forward ? runs.back().first + runs.back().count
+                                                      : runs.back().first - 1) == position;
+    if (!extends) runs.push_back({position, 0});
+    runs.back().first = std::min(runs.back().first, position);
+    ++runs.back().count;
+    return --left > 0;
+  };
+  if (!search(list, ArgumentReader(operation).next(),
+              is_forward ? Direction::kForward : Direction::kBackward, note)) {
+    return Outcome::kTooLarge;
+  }
+  // From the tail, so that the positions of the other runs stay valid.
+  if (is_forward) std::ranges::reverse(runs);
+  std::string encoded;
+  for (const ListRange& run : runs) {
+    Writer(encoded).varint(run.first);
+    Writer(encoded).varint(run.count);
+  }
+  if (!runs.empty()) send_result(list.work(), operation, kListRemoveAt, 0, encoded);
+  return remove_runs(list, encoded, answers);
+}
+
+Outcome insert(Editor& list, const Operation& operation, AnswerWriter& answers) {
+  ArgumentReader in(operation);
+  const std::string_view pivot = in.next();
+  const std::string_view element = in.next();
+  std::optional<uint64_t> position;
+  const auto note = [&](uint64_t of_pivot) {
+    position = of_pivot + (has(operation, kListInsertAfter) ? 1 : 0);
+    return false;
+  };
+  if (!search(list, pivot, Direction::kForward, note)) return Outcome::kTooLarge;
+  if (position) {
+    send_result(list.work(), operation, kListInsertAt, *position, element);
+    list.insert_at(*position, element);
+  }
+  answers.number(position || list.size() == 0 ? static_cast<int64_t>(list.size()) : -1);
+  return Outcome::kApplied;
+}
+
+bool is_valid_pop(const Operation& operation) {
+  return has(operation, kListPopAnswersOne) ? operation.delta == 1 : operation.delta >= 0;
+}
+
+constexpr uint8_t kParts = parts_of_element(Kind::kList);
+constexpr ArgumentRules kOneWord{.words = 1, .parts = kParts, .is_repeated = false};
+
+constexpr OperationRow kRows[] = {
+    family_operation(kListPush, "list push", Effect::kGrows, edit<Kind::kList, push>, "l lpush",
+                     "number: new length",
+                     {.words = 1, .parts = kParts, .flags = kListAtTail | kListPushIfPresent}),
+    family_operation(
+        kListPop, "list pop", Effect::kChanges, pop_unless_done, "l lpop",
+        "list of the elements, one value, or nothing",
+        {.flags = kListAtTail | kListPopAnswersOne | kListPopOfMany, .is_valid = is_valid_pop}),
+    family_operation(kListPeek, "list peek", Effect::kReads, edit<Kind::kList, peek>, "", "nothing",
+                     {.flags = kListAtTail}),
+    family_operation(kListPushHand, "list push hand", Effect::kChanges, push_if_in_hand, "l lpush",
+                     "nothing", {.flags = kListAtTail}),
+    family_operation(kListSet, "list set", Effect::kGrows, edit<Kind::kList, set>, "l lset",
+                     "nothing", kOneWord),
+    family_operation(kListTrim, "list trim", Effect::kChanges, edit<Kind::kList, trim>, "l ltrim",
+                     "nothing"),
+    family_operation(kListRemove, "list remove", Effect::kChanges, edit<Kind::kList, remove>,
+                     "l lrem", "number: elements removed", kOneWord),
+    family_operation(
+        kListInsert, "list insert", Effect::kGrows, edit<Kind::kList, insert>, "l linsert",
+        "number: new length; 0: no key, -1: no pivot",
+        {.words = 2, .parts = kParts, .is_repeated = false, .flags = kListInsertAfter}),
+    family_operation(kListRemoveAt, "list remove at", Effect::kChanges,
+                     edit<Kind::kList, remove_at>, "l lrem", "number: elements removed", kOneWord),
+    family_operation(kListInsertAt, "list insert at", Effect::kGrows, edit<Kind::kList, insert_at>,
+                     "l linsert", "number: new length", kOneWord),
+};
+
+}  // namespace list_family
+}  // namespace
+
+std::span<const OperationRow> list_operations() {
+  return list_family::kRows;
+}
+
+}  // namespace ram::value

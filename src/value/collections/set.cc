@@ -1,0 +1,100 @@
+#include "value/collections/set.h"
+
+#include <algorithm>
+#include <span>
+
+#include "base/random.h"
+#include "value/arguments.h"
+#include "value/collections/editor.h"
+#include "value/operation_table.h"
+
+namespace ram::value {
+namespace {
+namespace set_family {
+
+constexpr Kind kKind = Kind::kSet;
+constexpr uint8_t kParts = parts_of_element(kKind);
+
+Outcome add(Editor& set, const Operation& operation, AnswerWriter& answers) {
+  int64_t added = 0;
+  for (ArgumentReader in(operation); in.more();) {
+    if (set.put({.key = in.next()}) == Editor::Put::kAdded) ++added;
+  }
+  answers.number(added);
+  return Outcome::kApplied;
+}
+
+Outcome erase(Editor& set, const Operation& operation, AnswerWriter& answers) {
+  int64_t erased = 0;
+  for (ArgumentReader in(operation); in.more();) erased += set.erase(in.next()) ? 1 : 0;
+  answers.number(erased);
+  return Outcome::kApplied;
+}
+
+// Ranks are the same on all nodes, so the seed picks the same members everywhere. How it does so is
+// part of the record format.
+Outcome pop(Editor& set, const Operation& operation, AnswerWriter& answers) {
+  const uint64_t size = set.size();
+  const uint64_t count = std::min(static_cast<uint64_t>(operation.delta), size);
+  if (!set.work().examine(count) || !set.work().spend_parts(count * kParts)) {
+    return Outcome::kTooLarge;
+  }
+  AnswerList popped;
+  for (uint64_t done = 0; done < count; ++done) {
+    const uint64_t rank = mix64(static_cast<uint64_t>(operation.second) + done) % (size - done);
+    popped.value(set.view().at(rank).key);
+    if (popped.is_too_large()) return Outcome::kTooLarge;
+    set.erase_range(rank, 1);
+  }
+  answers.list(popped);
+  return Outcome::kApplied;
+}
+
+Outcome move_out(Editor& set, const Operation& operation, AnswerWriter& answers) {
+  if (set.size() == 0) return Outcome::kNoKey;
+  const std::string_view member = ArgumentReader(operation).next();
+  if ((operation.flags & kSetMovesToItself) != 0) {
+    answers.number(set.view().find(member) ? 1 : 0);
+  } else if (set.erase(member)) {
+    set.work().hand().put(member);
+    answers.number(1);
+  } else {
+    answers.number(0);
+  }
+  return Outcome::kApplied;
+}
+
+Outcome move_in(Editor& set, const Operation&, AnswerWriter& answers) {
+  const Hand& hand = set.work().hand();
+  if (!hand.is_empty()) set.put({.key = hand.element()});
+  answers.nothing();
+  return Outcome::kApplied;
+}
+
+bool has_count(const Operation& operation) {
+  return operation.delta >= 0;
+}
+
+constexpr OperationRow kRows[] = {
+    family_operation(kSetAdd, "set add", Effect::kGrows, edit<kKind, add>, "s sadd",
+                     "number: new members", {.words = 1, .parts = kParts}),
+    family_operation(kSetErase, "set erase", Effect::kChanges, edit<kKind, erase>, "s srem",
+                     "number: members that existed", {.words = 1, .parts = kParts}),
+    family_operation(kSetPop, "set pop", Effect::kChanges, edit<kKind, pop>, "s spop",
+                     "list: members", {.is_valid = has_count}),
+    family_operation(
+        kSetMoveOut, "set move out", Effect::kChanges, edit<kKind, move_out>, "s srem",
+        "number: 1 if it existed, else 0",
+        {.words = 1, .parts = 2 * kParts, .is_repeated = false, .flags = kSetMovesToItself}),
+    family_operation(kSetMoveIn, "set move in", Effect::kChanges, edit<kKind, move_in>, "s sadd",
+                     "nothing"),
+};
+
+}  // namespace set_family
+}  // namespace
+
+std::span<const OperationRow> set_operations() {
+  return set_family::kRows;
+}
+
+}  // namespace ram::value

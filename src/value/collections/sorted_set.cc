@@ -1,0 +1,192 @@
+#include "value/collections/sorted_set.h"
+
+#include <algorithm>
+#include <cmath>
+#include <optional>
+#include <span>
+
+#include "tree/draft.h"
+#include "value/arguments.h"
+#include "value/collections/editor.h"
+#include "value/operation_table.h"
+
+namespace ram::value {
+namespace {
+namespace sorted_set_family {
+
+constexpr uint32_t kConditions = kScoreIfAbsent | kScoreIfPresent | kScoreIfGreater | kScoreIfLess;
+
+bool has(const Operation& operation, uint32_t flags) {
+  return (operation.flags & flags) != 0;
+}
+
+bool allows(const Operation& operation, const std::optional<Element>& before, double score) {
+  if (!before) return !has(operation, kScoreIfPresent);
+  if (has(operation, kScoreIfGreater) && score <= before->score) return false;
+  if (has(operation, kScoreIfLess) && score >= before->score) return false;
+  return !has(operation, kScoreIfAbsent);
+}
+
+Outcome add(Editor& set, const Operation& operation, AnswerWriter& answers) {
+  int64_t count = 0;
+  for (ArgumentReader in(operation); in.more();) {
+    const double score = in.next_score();
+    const std::string_view member = in.next();
+    if (has(operation, kConditions) && !allows(operation, set.view().find(member), score)) continue;
+    const Editor::Put put = set.put({.key = member, .score = score});
+    const bool counts_change = put == Editor::Put::kChanged && has(operation, kScoreCountsChanges);
+    if (put == Editor::Put::kAdded || counts_change) ++count;
+  }
+  answers.number(count);
+  return Outcome::kApplied;
+}
+
+Outcome increment(Editor& set, const Operation& operation, AnswerWriter& answers) {
+  ArgumentReader in(operation);
+  double score = in.next_score();
+  const std::string_view member = in.next();
+  const std::optional<Element> before = set.view().find(member);
+  if (before) score += before->score;
+  if (std::isnan(score) && !has(operation, kScoreIfAbsent)) return Outcome::kNotANumber;
+  if (allows(operation, before, score)) {
+    set.put({.key = member, .score = score});
+    answers.value(score_bytes(score));
+  } else {
+    answers.nothing();
+  }
+  return Outcome::kApplied;
+}
+
+Outcome erase(Editor& set, const Operation& operation, AnswerWriter& answers) {
+  int64_t erased = 0;
+  for (ArgumentReader in(operation); in.more();) erased += set.erase(in.next()) ? 1 : 0;
+  answers.number(erased);
+  return Outcome::kApplied;
+}
+
+Outcome erase_range(Editor& set, const Operation& operation, AnswerWriter& answers) {
+  const RankRange ranks = erased_range(set.view(), operation);
+  // A short cut looks up each of its members in the index. A longer one leaves that for later.
+  const uint64_t lookups = ranks.count <= tree::Draft::kEagerCutMax ? ranks.count : 0;
+  if (!set.work().examine(lookups)) return Outcome::kTooLarge;
+  if (ranks.count > 0) set.erase_range(ranks.first, ranks.count);
+  answers.number(static_cast<int64_t>(ranks.count));
+  return Outcome::kApplied;
+}
+
+Outcome pop_members(Editor& set, const Operation& operation, AnswerWriter& answers) {
+  const uint64_t size = set.size();
+  const uint64_t count = std::min(static_cast<uint64_t>(operation.delta), size);
+  if (count == 0) {
+    answers.nothing();
+    return Outcome::kApplied;
+  }
+  if (!set.work().examine(count)) return Outcome::kTooLarge;
+  AnswerList popped;
+  if (has(operation, kScorePopsFirstKey)) {
+    popped.value(operation.key);
+    set.work().hand().put(std::string_view());
+  }
+  const bool highest = has(operation, kScorePopsHighest);
+  uint64_t left = count;
+  set.view().for_each(highest ? size - 1 : 0, highest ? Direction::kBackward : Direction::kForward,
+                      [&](const Element& member) {
+                        popped.value(member.key);
+                        popped.value(score_bytes(member.score));
+                        return --left > 0 && !popped.is_too_large();
+                      });
+  if (popped.is_too_large()) return Outcome::kTooLarge;
+  set.erase_range(highest ? size - count : 0, count);
+  if (highest) set.work().name_event("z zpopmax");
+  answers.list(popped);
+  return Outcome::kApplied;
+}
+
+// The keys after the first one with a member may hold any kind.
+Outcome pop(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
+  if (has(operation, kScorePopsFirstKey) && !work.hand().is_empty()) {
+    answers.nothing();
+    return Outcome::kApplied;
+  }
+  return edit<Kind::kSortedSet, pop_members>(cell, operation, answers, work);
+}
+
+bool is_score(std::string_view bytes) {
+  return bytes.size() == sizeof(double) && !std::isnan(score_in(bytes));
+}
+
+bool has_scored_members(const Operation& operation) {
+  for (ArgumentReader in(operation); in.more(); (void)in.next()) {
+    if (!is_score(in.next())) return false;
+  }
+  return true;
+}
+
+template <bool (*kIsBound)(std::string_view)>
+bool has_bounds(const Operation& operation) {
+  ArgumentReader in(operation);
+  const bool has_min = kIsBound(in.next());
+  return has_min && kIsBound(in.next());
+}
+
+bool has_count(const Operation& operation) {
+  return operation.delta >= 0;
+}
+
+constexpr Kind kKind = Kind::kSortedSet;
+constexpr uint8_t kParts = parts_of_element(kKind);
+
+constexpr OperationRow kRows[] = {
+    family_operation(kSortedSetAdd, "sorted set add", Effect::kGrows, edit<kKind, add>, "z zadd",
+                     "number: new members",
+                     {.words = 2,
+                      .parts = kParts,
+                      .flags = kConditions | kScoreCountsChanges,
+                      .is_valid = has_scored_members}),
+    family_operation(kSortedSetIncrement, "sorted set increment", Effect::kGrows,
+                     edit<kKind, increment>, "z zincr", "value: the score, or nothing",
+                     {.words = 2,
+                      .parts = kParts,
+                      .is_repeated = false,
+                      .flags = kConditions,
+                      .is_valid = has_scored_members}),
+    family_operation(kSortedSetErase, "sorted set erase", Effect::kChanges, edit<kKind, erase>,
+                     "z zrem", "number: members erased", {.words = 1, .parts = kParts}),
+    family_operation(kSortedSetEraseByRank, "sorted set erase by rank", Effect::kChanges,
+                     edit<kKind, erase_range>, "z zremrangebyrank", "number: members erased"),
+    family_operation(kSortedSetEraseByScore, "sorted set erase by score", Effect::kChanges,
+                     edit<kKind, erase_range>, "z zremrangebyscore", "number: members erased",
+                     {.words = 2,
+                      .is_repeated = false,
+                      .flags = kScoreExcludesMin | kScoreExcludesMax,
+                      .is_valid = has_bounds<is_score>}),
+    family_operation(kSortedSetEraseByMember, "sorted set erase by member", Effect::kChanges,
+                     edit<kKind, erase_range>, "z zremrangebylex", "number: members erased",
+                     {.words = 2, .is_repeated = false, .is_valid = has_bounds<is_member_bound>}),
+    family_operation(kSortedSetPop, "sorted set pop", Effect::kChanges, pop, "z zpopmin",
+                     "list: members and scores, or nothing",
+                     {.flags = kScorePopsHighest | kScorePopsFirstKey, .is_valid = has_count}),
+};
+
+}  // namespace sorted_set_family
+}  // namespace
+
+RankRange erased_range(const View& set, const Operation& operation) {
+  if (operation.kind == kSortedSetEraseByRank) {
+    return ranks_between(set, operation.delta, operation.second);
+  }
+  ArgumentReader in(operation);
+  const std::string_view min = in.next();
+  const std::string_view max = in.next();
+  if (operation.kind == kSortedSetEraseByMember) return ranks_by_member(set, min, max);
+  return ranks_by_score(set, {.min = score_in(min),
+                              .max = score_in(max),
+                              .excludes_min = (operation.flags & kScoreExcludesMin) != 0,
+                              .excludes_max = (operation.flags & kScoreExcludesMax) != 0});
+}
+
+std::span<const OperationRow> sorted_set_operations() {
+  return sorted_set_family::kRows;
+}
+
+}  // namespace ram::value

@@ -1,0 +1,238 @@
+#include "value/collections/views.h"
+
+#include <algorithm>
+#include <cstring>
+#include <type_traits>
+#include <vector>
+
+#include "base/check.h"
+#include "tree/lookup.h"
+#include "tree/version.h"
+#include "value/cell.h"
+#include "value/collections/inline_collection.h"
+#include "value/collections/tree_element.h"
+#include "value/collections/view_walk.h"
+#include "value/kind.h"
+#include "value/strings/paged_string.h"
+#include "value/strings/string_copies.h"
+
+namespace ram::value {
+
+static_assert(std::is_trivially_copyable_v<tree::Version>);
+
+View Views::of(Kind kind, const tree::Version& tree, Revision revision, bool has_ttl) {
+  View view = of(kind, std::string_view(), revision, has_ttl);
+  static_assert(sizeof tree <= sizeof view.tree_);
+  std::memcpy(view.tree_.data(), &tree, sizeof tree);
+  view.is_tree_ = true;
+  return view;
+}
+
+View Views::of(const Cell& cell) {
+  if (!cell.exists()) return {};
+  const bool has_ttl = cell.end().has_value();
+  return cell.is_tree() ? of(cell.kind(), cell.tree(), cell.revision(), has_ttl)
+                        : of(cell.kind(), cell.value(), cell.revision(), has_ttl);
+}
+
+std::optional<View> Views::of_capture(int64_t type, std::string_view value) {
+  const Kind kind = kind_of(static_cast<uint8_t>(type));
+  if ((type & kApart) == 0) return of(kind, value);
+  tree::Version tree;
+  if (value.size() != sizeof tree) return std::nullopt;
+  std::memcpy(static_cast<void*>(&tree), value.data(), sizeof tree);
+  return of(kind, tree);
+}
+
+tree::Version Views::tree_of(const View& view) {
+  tree::Version tree;
+  std::memcpy(static_cast<void*>(&tree), view.tree_.data(), sizeof tree);
+  return tree;
+}
+
+namespace {
+
+// Only the latest copies are searched, so that a scan of many strings stays linear.
+[[gnu::noinline]] std::string_view copy_of(const View& view, const tree::Version& pages,
+                                           StringCopies& copies) {
+  size_t tries_left = 16;
+  for (const StringCopies::Copy& copy : copies.newest_first) {
+    if (copy.root == pages.root && copy.digest == pages.digest()) return copy.bytes;
+    if (--tries_left == 0) break;
+  }
+  copies.newest_first.push_front({.root = pages.root, .digest = pages.digest(), .bytes = {}});
+  view.append_to(copies.newest_first.front().bytes);
+  return copies.newest_first.front().bytes;
+}
+
+template <class IsBelow>
+uint64_t count_inline(InlineReader reader, IsBelow is_below) {
+  uint64_t count = 0;
+  while (reader.more() && is_below(reader.next())) ++count;
+  return count;
+}
+
+}  // namespace
+}  // namespace ram::value
+
+namespace ram {
+
+using value::InlineReader;
+using value::Views;
+
+std::string_view kind_name(Kind kind) {
+  switch (kind) {
+    case Kind::kString:
+      return "string";
+    case Kind::kHash:
+      return "hash";
+    case Kind::kSet:
+      return "set";
+    case Kind::kSortedSet:
+      return "sorted set";
+    case Kind::kList:
+      return "list";
+    case Kind::kKeyOrder:
+      return "key order";
+    case Kind::kStream:
+      return "stream";
+  }
+  return "unknown";
+}
+
+uint64_t View::bytes() const {
+  return is_tree_ ? Views::tree_of(*this).bytes() : stored_.size();
+}
+
+uint64_t View::memory_bytes() const {
+  return is_tree_ ? Views::tree_of(*this).memory_bytes() : stored_.size();
+}
+
+std::string_view View::string() const {
+  RAM_CHECK(kind_ == Kind::kString);
+  if (!is_tree_) [[likely]]
+    return stored_;
+  RAM_CHECK(copies_ != nullptr);
+  return value::copy_of(*this, Views::tree_of(*this), *copies_);
+}
+
+std::string_view View::piece(uint64_t offset) const {
+  RAM_CHECK(kind_ == Kind::kString);
+  if (offset >= bytes()) return {};
+  if (!is_tree_) return stored_.substr(offset);
+  const tree::Element page = Views::tree_of(*this).at(offset / value::kPageBytes);
+  return page.value.substr(offset % value::kPageBytes);
+}
+
+void View::append_to(std::string& out, uint64_t offset, uint64_t count) const {
+  if (offset >= bytes()) return;
+  const uint64_t end = offset + std::min(count, bytes() - offset);
+  out.reserve(out.size() + (end - offset));
+  while (offset < end) {
+    const std::string_view part = piece(offset).substr(0, end - offset);
+    out += part;
+    offset += part.size();
+  }
+}
+
+uint64_t View::size() const {
+  RAM_CHECK(!exists_ || kind_ != Kind::kString);
+  return is_tree_ ? Views::tree_of(*this).count() : value::inline_count(stored_);
+}
+
+[[gnu::flatten]] Element View::at(uint64_t rank) const {
+  RAM_CHECK(rank < size());
+  if (is_tree_) return value::element_of(kind_, Views::tree_of(*this).at(rank));
+  InlineReader reader(kind_, stored_);
+  reader.skip(rank);
+  return reader.next();
+}
+
+std::optional<Element> View::find(std::string_view key) const {
+  RAM_CHECK(!exists_ || (kind_ != Kind::kString && kind_ != Kind::kList));
+  if (is_tree_) {
+    const tree::Lookup lookup(Views::tree_of(*this), key);
+    if (!lookup.found()) return std::nullopt;
+    return value::element_of(kind_, *lookup.found());
+  }
+  const value::InlineRange found = value::find_inline(kind_, stored_, key);
+  if (found.bytes() == 0) return std::nullopt;
+  return value::inline_element(kind_, stored_, found.begin);
+}
+
+std::optional<uint64_t> View::rank_of(std::string_view key) const {
+  RAM_CHECK(!exists_ || (kind_ != Kind::kString && kind_ != Kind::kList));
+  if (is_tree_) {
+    const tree::Version tree = Views::tree_of(*this);
+    const std::optional<tree::Element> found = tree.find(key);
+    return found ? std::optional(tree.rank(found->bound())) : std::nullopt;
+  }
+  const uint64_t rank =
+      value::count_inline({kind_, stored_}, [key](const Element& one) { return one.key != key; });
+  return rank < size() ? std::optional(rank) : std::nullopt;
+}
+
+uint64_t View::count_below(double score, bool or_equal) const {
+  RAM_CHECK(!exists_ || kind_ == Kind::kSortedSet);
+  if (is_tree_) {
+    return Views::tree_of(*this).rank({.prefix = tree::score_prefix(score) + (or_equal ? 1 : 0)});
+  }
+  return value::count_inline({kind_, stored_}, [=](const Element& one) {
+    return or_equal ? one.score <= score : one.score < score;
+  });
+}
+
+uint64_t View::count_below(std::string_view key, bool or_equal) const {
+  const auto is_below = [=](const Element& one) {
+    return or_equal ? one.key <= key : one.key < key;
+  };
+  const uint64_t count = size();
+  if (!is_tree_ || count == 0) return value::count_inline({kind_, stored_}, is_below);
+  const tree::Version tree = Views::tree_of(*this);
+  // If the scores differ, the members need not ascend. Those of the lowest score are searched
+  // then, so that the result never depends on the tree's shape.
+  const uint64_t rank = tree.rank({.prefix = tree.at(0).prefix, .key = key});
+  return rank + (or_equal && rank < count && at(rank).key == key ? 1 : 0);
+}
+
+void View::visit(uint64_t first, Direction direction, void* each, Call with) const {
+  if (first >= size()) return;
+  if (direction == Direction::kForward) {
+    return value::walk_forward(*this, first, [=](const Element& one) { return with(each, one); });
+  }
+  if (is_tree_) {
+    tree::Cursor cursor = Views::tree_of(*this).cursor_at(first);
+    while (cursor.valid() && with(each, value::element_of(kind_, cursor.element()))) {
+      cursor.previous();
+    }
+    return;
+  }
+  InlineReader reader(kind_, stored_);
+  std::vector<Element> elements(first + 1);
+  for (Element& element : elements) element = reader.next();
+  while (!elements.empty() && with(each, elements.back())) elements.pop_back();
+}
+
+// A cursor is the hash of the next element. All elements with one hash belong to one call.
+uint64_t View::scan(uint64_t cursor, uint64_t count, void* each, Call with) const {
+  if (!is_tree_) {
+    visit(0, Direction::kForward, each, with);
+    return 0;
+  }
+  const tree::Version tree = Views::tree_of(*this);
+  const bool is_indexed = kind_ == Kind::kSortedSet;
+  RAM_CHECK(is_indexed || tree.order == tree::Order::kHashed);
+  uint64_t seen = 0;
+  uint64_t last = 0;
+  for (tree::Cursor at = (is_indexed ? tree.member_index() : tree).cursor_from({.prefix = cursor});
+       at.valid(); at.next(), ++seen) {
+    const tree::Element element = at.element();
+    if (seen >= std::max<uint64_t>(count, 1) && element.prefix != last) return element.prefix;
+    last = element.prefix;
+    const std::optional<tree::Element> found = is_indexed ? tree.member_of(element) : element;
+    if (found) with(each, value::element_of(kind_, *found));
+  }
+  return 0;
+}
+
+}  // namespace ram

@@ -1,0 +1,124 @@
+#include "value/keys/key.h"
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+
+namespace ram::value::key {
+namespace {
+
+// What Redis answers for a time that there is not.
+constexpr int64_t kNoEnd = -1;
+constexpr int64_t kNoKey = -2;
+
+Outcome answer(AnswerWriter& answers, int64_t number) {
+  answers.number(number);
+  return Outcome::kApplied;
+}
+
+Outcome hold(AnswerWriter& answers, bool holds) {
+  if (!holds) return Outcome::kConditionFailed;
+  answers.nothing();
+  return Outcome::kApplied;
+}
+
+bool is_as_seen(const Cell& cell, const Operation& operation) {
+  return cell.revision() && cell.revision() == operation.revision;
+}
+
+bool allows(EndRule rule, const std::optional<End>& old, const End& next) {
+  // Asked for the same wall time twice, it is the same end, though the clocks may have run apart.
+  const bool is_other = !old || old->wall != next.wall;
+  switch (rule) {
+    case EndRule::kAlways:
+      return true;
+    case EndRule::kIfNone:
+      return !old;
+    case EndRule::kIfSome:
+      return old.has_value();
+    case EndRule::kIfLater:
+      return old && is_other && next.at > old->at;
+    case EndRule::kIfEarlier:
+      return !old || (is_other && next.at < old->at);
+    case EndRule::kIfSomeEarlier:
+      return old && is_other && next.at < old->at;
+  }
+  return false;
+}
+
+}  // namespace
+
+Outcome erase(Cell& cell, const Operation&, AnswerWriter& answers, Work&) {
+  answers.number(cell.exists() ? 1 : 0);
+  if (cell.exists()) cell.erase();
+  return Outcome::kApplied;
+}
+
+Outcome remove(Cell& cell, const Operation& operation, AnswerWriter& answers, Work&) {
+  if (!is_as_seen(cell, operation)) return answer(answers, 0);
+  cell.erase(operation.why);
+  return answer(answers, 1);
+}
+
+Outcome own(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
+  if (!cell.exists()) return answer(answers, 0);
+  cell.own(operation.owner);
+  work.spend_on_key(cell.value_bytes());
+  return answer(answers, 1);
+}
+
+Outcome set_end(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
+  const std::optional<End> end = end_of(operation.until, work.now());
+  if (!end) return Outcome::kOverflow;
+  if (!cell.exists() || !allows(operation.rule, cell.end(), *end)) return answer(answers, 0);
+  if (erases_key(operation.until, *end, work.now())) {
+    cell.erase();
+  } else {
+    cell.set_end(end);
+    work.spend_on_key(cell.value_bytes());
+  }
+  return answer(answers, 1);
+}
+
+Outcome drop_end(Cell& cell, const Operation&, AnswerWriter& answers, Work& work) {
+  if (!cell.end()) return answer(answers, 0);
+  cell.set_end(std::nullopt);
+  work.spend(cell.value_bytes());  // which is hashed anew
+  return answer(answers, 1);
+}
+
+Outcome expire(Cell& cell, const Operation&, AnswerWriter& answers, Work& work) {
+  if (!cell.end() || cell.end()->at > work.now().stamp) return answer(answers, 0);
+  // Stamps are rounded down, so a TTL lasts through the millisecond of its deadline. At level 1
+  // only the leader proposes this operation, and waits for that itself.
+  if (work.now().level >= kLevelTwo && cell.end()->at == work.now().stamp)
+    return answer(answers, 0);
+  cell.erase(Gone::kExpired);
+  return answer(answers, 1);
+}
+
+Outcome time_left(Cell& cell, const Operation&, AnswerWriter& answers, Work& work) {
+  if (!cell.exists()) return answer(answers, kNoKey);
+  if (!cell.end()) return answer(answers, kNoEnd);
+  const auto left = static_cast<int64_t>(cell.end()->at) - static_cast<int64_t>(work.now().elapsed);
+  return answer(answers, std::max<int64_t>(left, 1));  // it is there until it is removed
+}
+
+Outcome end_time(Cell& cell, const Operation&, AnswerWriter& answers, Work&) {
+  if (!cell.exists()) return answer(answers, kNoKey);
+  return answer(answers, cell.end() ? static_cast<int64_t>(cell.end()->wall) : kNoEnd);
+}
+
+Outcome if_absent(Cell& cell, const Operation&, AnswerWriter& answers, Work&) {
+  return hold(answers, !cell.exists());
+}
+
+Outcome if_present(Cell& cell, const Operation&, AnswerWriter& answers, Work&) {
+  return hold(answers, cell.exists());
+}
+
+Outcome if_revision(Cell& cell, const Operation& operation, AnswerWriter& answers, Work&) {
+  return hold(answers, is_as_seen(cell, operation));
+}
+
+}  // namespace ram::value::key

@@ -1,0 +1,147 @@
+// The operations on the entries of a stream.
+#include "value/streams/stream.h"
+
+#include <algorithm>
+#include <optional>
+#include <span>
+
+#include "value/arguments.h"
+#include "value/collections/editor.h"
+#include "value/operation_table.h"
+#include "value/streams/stream_editor.h"
+
+namespace ram::value {
+namespace {
+namespace stream_family {
+
+// Requires: `last` is not the highest id.
+StreamId id_to_add(const Operation& operation, StreamId last, WallMs wall) {
+  if (has_flag(operation, kStreamAutoId)) {
+    const auto ms = static_cast<uint64_t>(std::max<int64_t>(static_cast<int64_t>(wall), 0));
+    return std::max(StreamId{ms, 0}, last.next().value_or(last));
+  }
+  const auto ms = static_cast<uint64_t>(operation.delta);
+  if (!has_flag(operation, kStreamAutoSequence)) {
+    return {ms, static_cast<uint64_t>(operation.second)};
+  }
+  // After the highest sequence this wraps around, and the id is refused as too low.
+  return {ms, ms == last.ms ? last.sequence + 1 : 0};
+}
+
+Outcome add(Editor& editor, const Operation& operation, AnswerWriter& answers) {
+  const StreamView stream(editor.view());
+  if (!stream.exists() && has_flag(operation, kStreamIfExists)) {
+    answers.nothing();
+    return Outcome::kApplied;
+  }
+  Work& work = editor.work();
+  const StreamId last = stream.last_id();
+  if (last == kHighestStreamId) return Outcome::kOverflow;
+  const StreamId id = id_to_add(operation, last, work.now().wall);
+  if (id <= last) return Outcome::kOutOfRange;
+  if (!work.spend_parts(parts_of_element(Kind::kStream))) return Outcome::kTooLarge;
+
+  if (!stream.exists()) put_header(editor, {});
+  editor.put({.key = stream_rows::entry_key(id), .value = operation.value});
+  answers.value(id_bytes(id));
+
+  Operation with_id = operation;
+  with_id.flags &= ~(kStreamAutoId | kStreamAutoSequence);
+  with_id.delta = static_cast<int64_t>(id.ms);
+  with_id.second = static_cast<int64_t>(id.sequence);
+  work.send_instead(with_id);
+  return Outcome::kApplied;
+}
+
+bool is_entry(const Operation& operation) {
+  return operation.count > 0 && operation.value.size() <= kValueBytesMax;
+}
+
+// The header with the stream's last id, which must outlast the entry that has it.
+StreamHeader header_for_removal(const StreamView& stream) {
+  StreamHeader header = stream.header();
+  header.last = stream.last_id();
+  return header;
+}
+
+Outcome trim(Editor& editor, const Operation& operation, AnswerWriter& answers) {
+  const StreamView stream(editor.view());
+  const RowRange all = stream.entries();
+  uint64_t count = all.count - std::min(all.count, static_cast<uint64_t>(operation.delta));
+  if (const std::optional<StreamId> below = id_in(ArgumentReader(operation).next()).previous()) {
+    count = std::max(count, stream.entries({}, *below).count);
+  }
+  if (has_flag(operation, kStreamTrimInBatches)) {
+    count = std::min(count, static_cast<uint64_t>(operation.second));
+    if (count < all.count) count -= count % kStreamTrimBatch;
+  }
+  if (count > 0) {
+    StreamHeader header = header_for_removal(stream);
+    header.removed += count;
+    editor.erase_range(all.first, count);
+    put_header(editor, header);
+  }
+  answers.number(static_cast<int64_t>(count));
+  return Outcome::kApplied;
+}
+
+Outcome erase(Editor& editor, const Operation& operation, AnswerWriter& answers) {
+  StreamHeader header = header_for_removal(StreamView(editor.view()));
+  int64_t erased = 0;
+  for (ArgumentReader in(operation); in.more();) {
+    const StreamId id = id_in(in.next());
+    if (!editor.erase(stream_rows::entry_key(id))) continue;
+    header.max_deleted = std::max(header.max_deleted, id);
+    ++header.removed;
+    ++erased;
+  }
+  if (erased > 0) put_header(editor, header);
+  answers.number(erased);
+  return Outcome::kApplied;
+}
+
+Outcome set_last_id(Editor& editor, const Operation& operation, AnswerWriter& answers) {
+  const StreamView stream(editor.view());
+  if (!stream.exists()) return Outcome::kNoKey;
+  ArgumentReader in(operation);
+  StreamHeader header = stream.header();
+  header.last = id_in(in.next());
+  if (stream.entries_after(header.last).count > 0) return Outcome::kOutOfRange;
+  if (const StreamId deleted = id_in(in.next()); !deleted.is_zero()) header.max_deleted = deleted;
+  if (operation.delta >= 0) {
+    const auto added = static_cast<uint64_t>(operation.delta);
+    const uint64_t length = stream.entries().count;
+    if (added < length) return Outcome::kConditionFailed;
+    header.removed = added - length;
+  }
+  put_header(editor, header);
+  editor.touch();
+  answers.nothing();
+  return Outcome::kApplied;
+}
+
+constexpr OperationRow kRows[] = {
+    family_operation(kStreamAdd, "stream add", Effect::kGrows, edit<Kind::kStream, add>, "t xadd",
+                     "value: the id; or nothing",
+                     {.words = 2,
+                      .flags = kStreamAutoId | kStreamAutoSequence | kStreamIfExists,
+                      .is_valid = is_entry}),
+    family_operation(kStreamTrim, "stream trim", Effect::kChanges, edit<Kind::kStream, trim>,
+                     "t xtrim", "number: entries removed",
+                     {.words = 1, .is_repeated = false, .flags = kStreamTrimInBatches}),
+    family_operation(kStreamErase, "stream erase", Effect::kChanges, edit<Kind::kStream, erase>,
+                     "t xdel", "number: entries that existed",
+                     {.words = 1, .parts = parts_of_element(Kind::kStream)}),
+    family_operation(kStreamSetLastId, "stream set last id", Effect::kGrows,
+                     edit<Kind::kStream, set_last_id>, "t xsetid", "nothing",
+                     {.words = 2, .is_repeated = false}),
+};
+
+}  // namespace stream_family
+}  // namespace
+
+std::span<const OperationRow> stream_operations() {
+  return stream_family::kRows;
+}
+
+}  // namespace ram::value

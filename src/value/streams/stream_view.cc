@@ -1,0 +1,176 @@
+#include "value/streams/stream_view.h"
+
+namespace ram::value {
+
+// ---- StreamSummary ----
+
+bool StreamSummary::has_gaps_from(StreamId id) const {
+  return length > 0 && !max_deleted.is_zero() && first <= max_deleted && id <= max_deleted;
+}
+
+std::optional<uint64_t> StreamSummary::added_up_to(StreamId id) const {
+  if (entries_added == 0) return 0;
+  if (id > last) return std::nullopt;
+  if (id == last || length == 0) return entries_added;
+  if (id > first || (!max_deleted.is_zero() && max_deleted >= first)) return std::nullopt;
+  return entries_added - length + (id == first ? 1 : 0);
+}
+
+std::optional<uint64_t> StreamSummary::entries_read_after(const StreamGroup& group,
+                                                          StreamId id) const {
+  if (group.entries_read && !has_gaps_from(id)) return *group.entries_read + 1;
+  return added_up_to(id);
+}
+
+std::optional<int64_t> StreamSummary::lag(const StreamGroup& group) const {
+  if (entries_added == 0) return 0;
+  const bool is_counted = group.entries_read && !has_gaps_from(group.last_delivered);
+  const std::optional<uint64_t> read =
+      is_counted ? group.entries_read : added_up_to(group.last_delivered);
+  if (!read) return std::nullopt;
+  return static_cast<int64_t>(entries_added - *read);
+}
+
+// ---- the stream ----
+
+RowRange StreamView::between(std::string_view from, std::string_view to) const {
+  if (from > to) return {};
+  const uint64_t first = rows_.count_below(from);
+  return {first, rows_.count_below(to, /*or_equal=*/true) - first};
+}
+
+RowRange StreamView::up_to(std::string_view from, std::string_view to) const {
+  const uint64_t first = rows_.count_below(from);
+  return {first, rows_.count_below(to) - first};
+}
+
+StreamHeader StreamView::header() const {
+  const std::optional<Element> row = rows_.find(stream_rows::prefix(stream_rows::Section::kHeader));
+  return row ? stream_rows::header_in(*row) : StreamHeader();
+}
+
+StreamId StreamView::last_id() const {
+  if (rows_.size() == 0) return {};
+  const Element row = rows_.at(rows_.size() - 1);
+  const StreamId top = stream_rows::is_entry(row) ? stream_rows::entry_in(row).id : StreamId();
+  return std::max(top, header().last);
+}
+
+StreamSummary StreamView::summary() const {
+  const StreamHeader stored = header();
+  const RowRange all = entries();
+  return {.length = all.count,
+          .first = all.count == 0 ? StreamId() : stream_rows::entry_in(rows_.at(all.first)).id,
+          .last = last_id(),
+          .max_deleted = stored.max_deleted,
+          .entries_added = stored.removed + all.count};
+}
+
+// ---- entries ----
+
+RowRange StreamView::entries() const {
+  const uint64_t first = rows_.count_below(stream_rows::prefix(stream_rows::Section::kEntries));
+  return {first, rows_.size() - first};
+}
+
+RowRange StreamView::entries(StreamId from, StreamId to) const {
+  return between(stream_rows::entry_key(from), stream_rows::entry_key(to));
+}
+
+RowRange StreamView::entries_after(StreamId id) const {
+  const uint64_t first = rows_.count_below(stream_rows::entry_key(id), /*or_equal=*/true);
+  return {first, rows_.size() - first};
+}
+
+std::optional<StreamEntry> StreamView::entry(StreamId id) const {
+  const std::optional<Element> row = rows_.find(stream_rows::entry_key(id));
+  return row ? std::optional(StreamEntry{id, row->value}) : std::nullopt;
+}
+
+// ---- groups and consumers ----
+
+RowRange StreamView::groups() const {
+  return {0, rows_.count_below(stream_rows::prefix(stream_rows::Section::kOfGroups))};
+}
+
+std::optional<StreamGroup> StreamView::group(std::string_view name) const {
+  const std::optional<Element> row = rows_.find(stream_rows::group_key(name));
+  return row ? std::optional(stream_rows::group_in(*row)) : std::nullopt;
+}
+
+RowRange StreamView::rows_of(const StreamGroup& group) const {
+  using enum stream_rows::OfGroup;
+  return up_to(prefix(group.number, kConsumers), prefix(group.number, kEnd));
+}
+
+RowRange StreamView::consumers(const StreamGroup& group) const {
+  using enum stream_rows::OfGroup;
+  return up_to(prefix(group.number, kConsumers), prefix(group.number, kConsumerNames));
+}
+
+std::optional<StreamConsumer> StreamView::consumer(const StreamGroup& group,
+                                                   std::string_view name) const {
+  const std::optional<Element> row = rows_.find(stream_rows::consumer_key(group.number, name));
+  return row ? std::optional(stream_rows::consumer_in(*row)) : std::nullopt;
+}
+
+std::optional<std::string_view> StreamView::consumer_name(const StreamGroup& group,
+                                                          uint64_t consumer) const {
+  const std::optional<Element> row =
+      rows_.find(prefix(group.number, stream_rows::OfGroup::kConsumerNames, consumer));
+  return row ? std::optional(row->value) : std::nullopt;
+}
+
+RowRange StreamView::deleted_consumers(const StreamGroup& group) const {
+  using enum stream_rows::OfGroup;
+  return up_to(prefix(group.number, kDeletedConsumers), prefix(group.number, kEnd));
+}
+
+// ---- pending entries ----
+
+RowRange StreamView::pending_rows(const StreamGroup& group, StreamId from, StreamId to) const {
+  return between(stream_rows::pending_key(group.number, from),
+                 stream_rows::pending_key(group.number, to));
+}
+
+std::optional<StreamPending> StreamView::pending_row(const StreamGroup& group, StreamId id) const {
+  const std::optional<Element> row = rows_.find(stream_rows::pending_key(group.number, id));
+  return row ? std::optional(stream_rows::pending_in(*row)) : std::nullopt;
+}
+
+uint64_t StreamView::pending_count(const StreamGroup& group) const {
+  const uint64_t rows = pending_rows(group).count;
+  return rows - std::min(rows, group.orphans);
+}
+
+std::pair<StreamId, StreamId> StreamView::pending_bounds(const StreamGroup& group) const {
+  if (group.orphans == 0) {
+    const RowRange all = pending_rows(group);
+    return {stream_rows::pending_in(rows_.at(all.first)).id,
+            stream_rows::pending_in(rows_.at(all.end() - 1)).id};
+  }
+  StreamId lowest = kHighestStreamId;
+  StreamId highest;
+  for_each(consumers(group), [&](const Element& row) {
+    const RowRange own = pending_of(group, stream_rows::consumer_in(row).number);
+    if (own.count == 0) return true;
+    lowest = std::min(lowest, stream_rows::indexed_id_in(rows_.at(own.first)));
+    highest = std::max(highest, stream_rows::indexed_id_in(rows_.at(own.end() - 1)));
+    return true;
+  });
+  return {lowest, highest};
+}
+
+RowRange StreamView::pending_of(const StreamGroup& group, uint64_t consumer, StreamId from,
+                                StreamId to) const {
+  return between(stream_rows::index_key(group.number, consumer, from),
+                 stream_rows::index_key(group.number, consumer, to));
+}
+
+StreamPending StreamView::indexed_pending(const StreamGroup& group,
+                                          const Element& index_row) const {
+  const StreamId id = stream_rows::indexed_id_in(index_row);
+  return pending_row(group, id).value_or(StreamPending{.id = id});
+}
+
+}  // namespace ram::value

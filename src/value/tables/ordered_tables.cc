@@ -1,0 +1,32 @@
+// The rows of the operations on whole tables. The machine runs them itself (machine/staging.h).
+#include "value/tables/ordered_tables.h"
+
+#include <span>
+
+#include "value/operation_table.h"
+
+namespace ram::value {
+namespace {
+
+constexpr OperationRow table_operation(OperationKind kind, std::string_view name) {
+  return {.kind = kind,
+          .name = name,
+          .names = Names::kTable,
+          .effect = Effect::kChanges,
+          .since = kLevelTwo,
+          .answer = "nothing",
+          .tells = Tells::kNothing};
+}
+
+constexpr OperationRow kTableRows[] = {
+    table_operation(kCreateOrdered, "create ordered"),
+    table_operation(kDropTable, "drop table"),
+};
+
+}  // namespace
+
+std::span<const OperationRow> table_operations() {
+  return kTableRows;
+}
+
+}  // namespace ram::value
