@@ -208,8 +208,9 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
   if (levels.one_in(3)) {
     Random releases = world.stream("releases");
     const bool has_oldest = releases.one_in(2);
+    const Level release = world.stream("last release").one_in(2) ? kLevelTwo : kLevelOne;
     for (size_t i = 0; i < swarm.places(); ++i) {
-      const Level old = has_oldest && !releases.one_in(4) ? kLevelZero : kLevelOne;
+      const Level old = has_oldest && !releases.one_in(4) ? kLevelZero : release;
       swarm.levels.push_back(levels.one_in(3) ? kLevelOfThis : old);
     }
   }

@@ -2,7 +2,8 @@
 //
 // A level says what may stand in the log, in a state and between members, and what applying an
 // entry does. It is agreed through the log and only ever rises; what belongs to a level is never
-// changed afterwards. Level 0 is that of release 0.1.0, 1 of 0.2.0, and 2 of 0.3.0.
+// changed afterwards. Level 0 is that of release 0.1.0, 1 of 0.2.0, and 2 of 0.3.0. Level 3 may
+// change until 0.4.0 is released.
 #pragma once
 
 #include <cstdint>
@@ -14,7 +15,8 @@ enum class Level : uint8_t {};
 inline constexpr Level kLevelZero{0};
 inline constexpr Level kLevelOne{1};
 inline constexpr Level kLevelTwo{2};
+inline constexpr Level kLevelThree{3};
 // The highest that this program understands.
-inline constexpr Level kLevelOfThis = kLevelTwo;
+inline constexpr Level kLevelOfThis = kLevelThree;
 
 }  // namespace ram
