@@ -275,7 +275,8 @@ class Work {
   const tree::Version& keep(const tree::Version& tree);
   // No cell has `text` any more, except for saved copies.
   void supersede(std::string& text);
-  // The tree that the answer ending at `answer_end` stands for (value/keys/generic.h), if keeps_trees.
+  // The tree that the answer ending at `answer_end` stands for (value/keys/generic.h), if
+  // keeps_trees.
   void capture(const Cell& cell, size_t answer_end);
 
   // ---- for the machine ----

@@ -1,6 +1,6 @@
-// A look through what one node's owners have (value/tables/owned_rows.h), some rows at a time, for what
-// is to go: keys whose owner has gone, with their rows; and rows of keys that were written since,
-// which are nobody's.
+// A look through what one node's owners have (value/tables/owned_rows.h), some rows at a time, for
+// what is to go: keys whose owner has gone, with their rows; and rows of keys that were written
+// since, which are nobody's.
 //
 // A removal names what was seen, and takes nothing that was written meanwhile. So it does not
 // matter who proposed it, how late it comes, or whether it is lost: what is left is found the next

@@ -1,7 +1,8 @@
 // The memory limit of the cluster: the lowest limit of any member, since all hold the same data.
 //
 // A member announces its limit in its description when it joins. A limit that it sets later is in
-// the replicated state (value/tables/memory_tables.h), so it survives a failover and reaches new members.
+// the replicated state (value/tables/memory_tables.h), so it survives a failover and reaches new
+// members.
 //
 // Loop thread only.
 #pragma once

@@ -32,7 +32,8 @@ uint64_t count_ones(const View& string, uint64_t first, uint64_t last);
 // nullopt if there is none. Requires: the range lies within `string`.
 std::optional<uint64_t> find_bit(const View& string, bool wanted, uint64_t first, uint64_t last);
 
-// Adds the operation that runs `fields` on the call's key. Its answer is a list (value/strings/patch.h).
+// Adds the operation that runs `fields` on the call's key. Its answer is a list
+// (value/strings/patch.h).
 void add_fields(WriteCall& call, std::span<const value::BitField> fields);
 // The same below cluster level 2, where the whole value is written again. Returns the results.
 std::vector<std::optional<int64_t>> run_fields_on_whole_value(
