@@ -88,18 +88,18 @@ struct OperationRow {
 // An operation can replace its `event` with Work::name_event(). This one is never published.
 inline constexpr std::string_view kNoEvent = "-";
 
-// The row of an operation of level 2 with the operands kKey and kArguments. An operation that only
-// removes elements, or moves them between keys, has the effect kChanges: it runs when memory is
-// full.
-constexpr OperationRow family_operation(OperationKind kind, std::string_view name, Effect effect,
-                                        decltype(OperationRow::run) run, std::string_view event,
-                                        std::string_view answer, ArgumentRules arguments = {},
-                                        Tells tells = Tells::kMuch) {
+// The row of an operation with the operands kKey and kArguments. `since` is the first cluster
+// level whose nodes can decode it. An operation that only removes elements, or moves them between
+// keys, has the effect kChanges: it runs when memory is full.
+constexpr OperationRow family_operation(Level since, OperationKind kind, std::string_view name,
+                                        Effect effect, decltype(OperationRow::run) run,
+                                        std::string_view event, std::string_view answer,
+                                        ArgumentRules arguments = {}, Tells tells = Tells::kMuch) {
   return {.kind = kind,
           .name = name,
           .operands = {Operand::kKey, Operand::kArguments},
           .effect = effect,
-          .since = kLevelTwo,
+          .since = since,
           .answer = answer,
           .run = run,
           .tells = tells,

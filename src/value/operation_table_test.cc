@@ -106,10 +106,33 @@ TEST(OperationTable, WhatIsNoRowIsNotKnown) {
       EXPECT_EQ(is_known(kind), number >= 1) << number;
     } else if (is_known(kind)) {
       EXPECT_EQ(row_of(kind).kind, kind);
-      EXPECT_EQ(row_of(kind).since, kLevelTwo) << number;
     }
     EXPECT_EQ(is_known(static_cast<ConditionKind>(number)), number >= 1 && number <= 6) << number;
   }
+}
+
+// The numbers of the operations that `level` added, as ranges: " 1-9 12-12".
+std::string operations_added_by(Level level) {
+  const auto is_added = [level](int number) {
+    const auto kind = static_cast<OperationKind>(number);
+    return number <= UINT8_MAX && is_known(kind) && row_of(kind).since == level;
+  };
+  std::string ranges;
+  for (int number = 1; number <= UINT8_MAX; ++number) {
+    if (!is_added(number)) continue;
+    if (!is_added(number - 1)) ranges += " " + std::to_string(number);
+    if (!is_added(number + 1)) ranges += "-" + std::to_string(number);
+  }
+  return ranges;
+}
+
+// A released node cannot decode any other operation. Give a new one the unreleased level.
+TEST(OperationTable, ReleasedLevelsKeepTheirOperations) {
+  EXPECT_EQ(operations_added_by(kLevelZero), " 1-9");
+  EXPECT_EQ(operations_added_by(kLevelOne), " 10-23");
+  EXPECT_EQ(operations_added_by(kLevelTwo),
+            " 24-26 32-35 48-52 64-70 96-105 128-141 160-161 176-178 184-184 188-188 193-196 "
+            "198-198");
 }
 
 TEST(OperationTable, WhatHasARunNamesAKey) {

@@ -234,31 +234,31 @@ constexpr uint8_t kParts = parts_of_element(Kind::kList);
 constexpr ArgumentRules kOneWord{.words = 1, .parts = kParts, .is_repeated = false};
 
 constexpr OperationRow kRows[] = {
-    family_operation(kListPush, "list push", Effect::kGrows, edit<Kind::kList, push>, "l lpush",
-                     "number: new length",
+    family_operation(kLevelTwo, kListPush, "list push", Effect::kGrows, edit<Kind::kList, push>,
+                     "l lpush", "number: new length",
                      {.words = 1, .parts = kParts, .flags = kListAtTail | kListPushIfPresent}),
     family_operation(
-        kListPop, "list pop", Effect::kChanges, pop_unless_done, "l lpop",
+        kLevelTwo, kListPop, "list pop", Effect::kChanges, pop_unless_done, "l lpop",
         "list of the elements, one value, or nothing",
         {.flags = kListAtTail | kListPopAnswersOne | kListPopOfMany, .is_valid = is_valid_pop}),
-    family_operation(kListPeek, "list peek", Effect::kReads, edit<Kind::kList, peek>, "", "nothing",
-                     {.flags = kListAtTail}),
-    family_operation(kListPushHand, "list push hand", Effect::kChanges, push_if_in_hand, "l lpush",
+    family_operation(kLevelTwo, kListPeek, "list peek", Effect::kReads, edit<Kind::kList, peek>, "",
                      "nothing", {.flags = kListAtTail}),
-    family_operation(kListSet, "list set", Effect::kGrows, edit<Kind::kList, set>, "l lset",
-                     "nothing", kOneWord),
-    family_operation(kListTrim, "list trim", Effect::kChanges, edit<Kind::kList, trim>, "l ltrim",
-                     "nothing"),
-    family_operation(kListRemove, "list remove", Effect::kChanges, edit<Kind::kList, remove>,
-                     "l lrem", "number: elements removed", kOneWord),
+    family_operation(kLevelTwo, kListPushHand, "list push hand", Effect::kChanges, push_if_in_hand,
+                     "l lpush", "nothing", {.flags = kListAtTail}),
+    family_operation(kLevelTwo, kListSet, "list set", Effect::kGrows, edit<Kind::kList, set>,
+                     "l lset", "nothing", kOneWord),
+    family_operation(kLevelTwo, kListTrim, "list trim", Effect::kChanges, edit<Kind::kList, trim>,
+                     "l ltrim", "nothing"),
+    family_operation(kLevelTwo, kListRemove, "list remove", Effect::kChanges,
+                     edit<Kind::kList, remove>, "l lrem", "number: elements removed", kOneWord),
     family_operation(
-        kListInsert, "list insert", Effect::kGrows, edit<Kind::kList, insert>, "l linsert",
-        "number: new length; 0: no key, -1: no pivot",
+        kLevelTwo, kListInsert, "list insert", Effect::kGrows, edit<Kind::kList, insert>,
+        "l linsert", "number: new length; 0: no key, -1: no pivot",
         {.words = 2, .parts = kParts, .is_repeated = false, .flags = kListInsertAfter}),
-    family_operation(kListRemoveAt, "list remove at", Effect::kChanges,
+    family_operation(kLevelTwo, kListRemoveAt, "list remove at", Effect::kChanges,
                      edit<Kind::kList, remove_at>, "l lrem", "number: elements removed", kOneWord),
-    family_operation(kListInsertAt, "list insert at", Effect::kGrows, edit<Kind::kList, insert_at>,
-                     "l linsert", "number: new length", kOneWord),
+    family_operation(kLevelTwo, kListInsertAt, "list insert at", Effect::kGrows,
+                     edit<Kind::kList, insert_at>, "l linsert", "number: new length", kOneWord),
 };
 
 }  // namespace list_family

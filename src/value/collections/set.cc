@@ -76,18 +76,18 @@ bool has_count(const Operation& operation) {
 }
 
 constexpr OperationRow kRows[] = {
-    family_operation(kSetAdd, "set add", Effect::kGrows, edit<kKind, add>, "s sadd",
+    family_operation(kLevelTwo, kSetAdd, "set add", Effect::kGrows, edit<kKind, add>, "s sadd",
                      "number: new members", {.words = 1, .parts = kParts}),
-    family_operation(kSetErase, "set erase", Effect::kChanges, edit<kKind, erase>, "s srem",
-                     "number: members that existed", {.words = 1, .parts = kParts}),
-    family_operation(kSetPop, "set pop", Effect::kChanges, edit<kKind, pop>, "s spop",
+    family_operation(kLevelTwo, kSetErase, "set erase", Effect::kChanges, edit<kKind, erase>,
+                     "s srem", "number: members that existed", {.words = 1, .parts = kParts}),
+    family_operation(kLevelTwo, kSetPop, "set pop", Effect::kChanges, edit<kKind, pop>, "s spop",
                      "list: members", {.is_valid = has_count}),
     family_operation(
-        kSetMoveOut, "set move out", Effect::kChanges, edit<kKind, move_out>, "s srem",
+        kLevelTwo, kSetMoveOut, "set move out", Effect::kChanges, edit<kKind, move_out>, "s srem",
         "number: 1 if it existed, else 0",
         {.words = 1, .parts = 2 * kParts, .is_repeated = false, .flags = kSetMovesToItself}),
-    family_operation(kSetMoveIn, "set move in", Effect::kChanges, edit<kKind, move_in>, "s sadd",
-                     "nothing"),
+    family_operation(kLevelTwo, kSetMoveIn, "set move in", Effect::kChanges, edit<kKind, move_in>,
+                     "s sadd", "nothing"),
 };
 
 }  // namespace set_family

@@ -77,8 +77,8 @@ bool has_scores(const Operation& operation) {
 template <Kind kKind>
 constexpr OperationRow fill_row(std::string_view name) {
   constexpr bool kIsScored = kKind == Kind::kSortedSet;
-  return family_operation(fill_operation(kKind), name, Effect::kGrows, fill<kKind>, kNoEvent,
-                          "nothing",
+  return family_operation(kLevelTwo, fill_operation(kKind), name, Effect::kGrows, fill<kKind>,
+                          kNoEvent, "nothing",
                           {.words = kIsScored || has_key_and_value(kKind) ? 2 : 1,
                            .parts = parts_of_element(kKind),
                            .flags = kFillReplaces,
@@ -86,11 +86,11 @@ constexpr OperationRow fill_row(std::string_view name) {
 }
 
 constexpr OperationRow kRows[] = {
-    family_operation(kCapture, "capture", Effect::kReads, capture, kNoEvent,
+    family_operation(kLevelTwo, kCapture, "capture", Effect::kReads, capture, kNoEvent,
                      "type and stored bytes, or nothing", {.flags = kCaptureOnlyKind}),
-    family_operation(kLift, "lift", Effect::kChanges, lift, "g rename_from", "nothing"),
-    family_operation(kPlace, "place", Effect::kChanges, place, "g rename_to", "nothing", {},
-                     Tells::kNothing),
+    family_operation(kLevelTwo, kLift, "lift", Effect::kChanges, lift, "g rename_from", "nothing"),
+    family_operation(kLevelTwo, kPlace, "place", Effect::kChanges, place, "g rename_to", "nothing",
+                     {}, Tells::kNothing),
     fill_row<Kind::kHash>("fill hash"),
     fill_row<Kind::kSet>("fill set"),
     fill_row<Kind::kSortedSet>("fill sorted set"),

@@ -121,18 +121,18 @@ Outcome set_last_id(Editor& editor, const Operation& operation, AnswerWriter& an
 }
 
 constexpr OperationRow kRows[] = {
-    family_operation(kStreamAdd, "stream add", Effect::kGrows, edit<Kind::kStream, add>, "t xadd",
-                     "value: the id; or nothing",
+    family_operation(kLevelTwo, kStreamAdd, "stream add", Effect::kGrows, edit<Kind::kStream, add>,
+                     "t xadd", "value: the id; or nothing",
                      {.words = 2,
                       .flags = kStreamAutoId | kStreamAutoSequence | kStreamIfExists,
                       .is_valid = is_entry}),
-    family_operation(kStreamTrim, "stream trim", Effect::kChanges, edit<Kind::kStream, trim>,
-                     "t xtrim", "number: entries removed",
+    family_operation(kLevelTwo, kStreamTrim, "stream trim", Effect::kChanges,
+                     edit<Kind::kStream, trim>, "t xtrim", "number: entries removed",
                      {.words = 1, .is_repeated = false, .flags = kStreamTrimInBatches}),
-    family_operation(kStreamErase, "stream erase", Effect::kChanges, edit<Kind::kStream, erase>,
-                     "t xdel", "number: entries that existed",
+    family_operation(kLevelTwo, kStreamErase, "stream erase", Effect::kChanges,
+                     edit<Kind::kStream, erase>, "t xdel", "number: entries that existed",
                      {.words = 1, .parts = parts_of_element(Kind::kStream)}),
-    family_operation(kStreamSetLastId, "stream set last id", Effect::kGrows,
+    family_operation(kLevelTwo, kStreamSetLastId, "stream set last id", Effect::kGrows,
                      edit<Kind::kStream, set_last_id>, "t xsetid", "nothing",
                      {.words = 2, .is_repeated = false}),
 };

@@ -276,8 +276,8 @@ Outcome raise_registers(Cell& cell, const Operation& operation, AnswerWriter& an
 }
 
 constexpr OperationRow kRows[] = {
-    family_operation(kRaiseRegisters, "raise registers", Effect::kGrows, raise_registers, "$ pfadd",
-                     "number: 1 if it changed, else 0",
+    family_operation(kLevelTwo, kRaiseRegisters, "raise registers", Effect::kGrows, raise_registers,
+                     "$ pfadd", "number: 1 if it changed, else 0",
                      {.words = 1, .parts = 1, .is_repeated = false, .is_valid = has_valid_updates}),
 };
 

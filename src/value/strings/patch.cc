@@ -95,12 +95,13 @@ Outcome run_fields(Cell& cell, const Operation& operation, AnswerWriter& answers
 constexpr ArgumentRules kFields{.words = 1, .parts = 1, .is_valid = has_valid_fields};
 
 constexpr OperationRow kRows[] = {
-    family_operation(kPatch, "patch", Effect::kGrows, patch, "$ setrange", "number: new length",
+    family_operation(kLevelTwo, kPatch, "patch", Effect::kGrows, patch, "$ setrange",
+                     "number: new length",
                      {.words = 1, .parts = 1, .is_repeated = false, .is_valid = has_valid_offset}),
-    family_operation(kEditBits, "edit bits", Effect::kGrows, run_fields, "$ setbit",
+    family_operation(kLevelTwo, kEditBits, "edit bits", Effect::kGrows, run_fields, "$ setbit",
                      "list: each number, or a value if it failed", kFields),
-    family_operation(kReadBits, "read bits", Effect::kReads, run_fields, kNoEvent, "list: numbers",
-                     kFields),
+    family_operation(kLevelTwo, kReadBits, "read bits", Effect::kReads, run_fields, kNoEvent,
+                     "list: numbers", kFields),
 };
 
 }  // namespace patch_family

@@ -33,7 +33,7 @@ Outcome if_value(Cell& cell, const Operation& operation, AnswerWriter& answers, 
 }
 
 constexpr OperationRow kRows[] = {
-    family_operation(kIfValue, "if value", Effect::kReads, if_value, {}, "nothing",
+    family_operation(kLevelTwo, kIfValue, "if value", Effect::kReads, if_value, {}, "nothing",
                      {.words = 1,
                       .parts = 1,
                       .is_repeated = false,
