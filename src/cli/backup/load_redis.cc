@@ -22,8 +22,6 @@
 namespace ram::cli {
 namespace {
 
-using Kind = RespValue::Kind;
-
 constexpr std::string_view kScanCount = "512";
 // Values that are asked for at once, and the one that comes on top.
 constexpr size_t kValueBytesAtOnce = size_t{8} << 20;
@@ -291,7 +289,7 @@ Status RedisCopy::copy_keys(const std::vector<RespValue>& names,
     resp::append_command(request, {"PEXPIRETIME", names.front().text});
     const auto known = redis_.call_all(request, 1);
     if (!known.ok()) return known.status();
-    has_end_times_ = known->front().kind == Kind::kInteger;
+    has_end_times_ = known->front().kind == RespValue::Kind::kInteger;
   }
   std::string requests;
   for (const RespValue& name : names) {
@@ -309,8 +307,8 @@ Status RedisCopy::copy_keys(const std::vector<RespValue>& names,
     const RespValue& size = (*replies)[2 * i];
     const RespValue& end = (*replies)[2 * i + 1];
     const bool is_string = !size.text.starts_with("WRONGTYPE");
-    const RespValue& refusal = is_string && size.kind != Kind::kInteger ? size : end;
-    if (refusal.kind != Kind::kInteger) {
+    const RespValue& refusal = is_string && size.kind != RespValue::Kind::kInteger ? size : end;
+    if (refusal.kind != RespValue::Kind::kInteger) {
       left_out(unreadable_because(refusal));
       continue;
     }
@@ -340,9 +338,10 @@ Status RedisCopy::copy_strings(const std::vector<RedisKey>& keys) {
   resp::rdb::KeyCommands commands(*this);
   for (size_t i = 0; i < keys.size(); ++i) {
     const RespValue& value = (*values)[i];
-    if (value.kind == Kind::kError) left_out(unreadable_because(value));
+    if (value.kind == RespValue::Kind::kError) left_out(unreadable_because(value));
     // Null: it was deleted meanwhile.
-    if (value.kind == Kind::kText) commands.string(keys[i].name, value.text, keys[i].deadline);
+    if (value.kind == RespValue::Kind::kText)
+      commands.string(keys[i].name, value.text, keys[i].deadline);
   }
   return written_;
 }
@@ -355,8 +354,8 @@ Status RedisCopy::copy_collections(std::vector<RedisKey> keys,
   if (!types.ok()) return types.status();
   for (size_t i = 0; i < keys.size(); ++i) {
     const RespValue& type = (*types)[i];
-    if (type.kind == Kind::kError) left_out(unreadable_because(type));
-    keys[i].type = type.kind == Kind::kError ? "none" : type.text;
+    if (type.kind == RespValue::Kind::kError) left_out(unreadable_because(type));
+    keys[i].type = type.kind == RespValue::Kind::kError ? "none" : type.text;
   }
   // A failure of the target must not be taken for a refusal of the source.
   const Status copied = values_.copy(

@@ -24,9 +24,9 @@ bool is_swap(resp::Words words) {
 
 std::optional<TableEvent> TableEvent::of(uint64_t number, std::string_view table,
                                          resp::Words words) {
-  const auto event = [number](Kind kind, std::string_view first, std::string_view second) {
+  const auto event = [number](Kind which, std::string_view first, std::string_view second) {
     return TableEvent{
-        .kind = kind, .number = number, .table = std::string(first), .other = std::string(second)};
+        .kind = which, .number = number, .table = std::string(first), .other = std::string(second)};
   };
   if (is_word(words[0], "FLUSHALL")) return event(Kind::kFlushAll, "", "");
   if (!resp::is_clients_table(table)) return std::nullopt;
