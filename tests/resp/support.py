@@ -71,17 +71,19 @@ class Raw:
 
 
 class RedisServer:
-    """Debian's redis-server, without its package: redis-tools has the same program."""
+    """Debian's redis-server, without its package: redis-tools has the same program.
+    `program` names another server, and `options` are further arguments."""
 
-    def __init__(self, directory):
-        server = shutil.which("redis-server")
+    def __init__(self, directory, program=None, options=()):
+        server = program or shutil.which("redis-server")
         if server is None:
             server = str(pathlib.Path(directory) / "redis-server")
             os.symlink(shutil.which("redis-check-rdb"), server)
         (self.port,) = nodes.free_ports(1)
         self.process = subprocess.Popen(
             [server, "--port", str(self.port), "--save", "", "--appendonly", "no", "--dir",
-             str(directory)], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
+             str(directory), "--bind", "127.0.0.1", *options],
+            stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)
 
         def answers():
             try:

@@ -1,0 +1,48 @@
+"""Redis 8 and Valkey 9 from conda-forge, installed once below the user's cache folder.
+
+    for name, program in newer_servers.programs().items():
+        server = support.RedisServer(directory, program)
+"""
+
+import fcntl
+import functools
+import os
+import pathlib
+import shutil
+import subprocess
+import sys
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "bench"))
+
+import conda  # noqa: E402
+
+FOLDER = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache",
+                      "ram-servers")
+
+
+@functools.cache
+def program(name: str) -> str | None:
+    """The path of "redis8" or "valkey9". If it cannot be installed, says so and returns None."""
+    title, _, version = conda.SERVERS[name]
+    folder = FOLDER / f"{name}-{version}"
+    complete = folder / "installed"  # written last, so an interrupted installation starts again
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    with open(FOLDER / "lock", "wb") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not complete.exists():
+            shutil.rmtree(folder, ignore_errors=True)
+        try:
+            if server := conda.server(name, folder):
+                complete.touch()
+                return str(server.path)
+            reason = "needs micromamba"
+        except subprocess.CalledProcessError:
+            reason = "could not be installed from conda-forge; is there a network?"
+    # The test report looks for these words at the start of a line.
+    print(f"\nSKIPPED IN PART: {title} {version} {reason}", flush=True)
+    return None
+
+
+def programs() -> dict[str, str]:
+    """The paths of the servers that are available, by name."""
+    return {name: path for name in conda.SERVERS if (path := program(name))}
