@@ -169,7 +169,7 @@ try_take(#claim{table = Table, key = Key, deadline = Deadline} = Claim) ->
         false ->
             taken;
         conflict ->
-            ram_deadline:passed(Deadline) andalso ram_update:give_up(),
+            ram_deadline:passed(Deadline) andalso ram_reservation:give_up(),
             try_take(Claim);
         Taken ->
             Taken

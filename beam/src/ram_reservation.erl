@@ -1,10 +1,11 @@
 %% @private
-%% @doc Reservations for updates and transactions that keep conflicting: the cluster holds back all
-%% other writes during one run. The node decides when a caller gets one.
+%% @doc The retry policy of updates and transactions. After a conflict they pause and run again.
+%% Those that keep conflicting get a reservation: the cluster holds back all other writes during
+%% one run. The node decides when a caller gets one.
 -module(ram_reservation).
 
--export([no_conflicts/0, count/1, after_conflict/3, with/3, commit/3, give_up/1]).
--export_type([conflicts/0, t/0]).
+-export([retry/2, unwrap/1, commit/3, give_up/0]).
+-export_type([t/0, ending/0]).
 
 -record(conflicts, {
     count = 0 :: non_neg_integer(),
@@ -13,28 +14,50 @@
     refusal = none :: none | binary()
 }).
 
--opaque conflicts() :: #conflicts{}.
 %% The revision is this node's when the reservation began.
 -type t() :: {reference(), ram_nif:revision()} | none.
 
--spec no_conflicts() -> conflicts().
-no_conflicts() ->
-    #conflicts{}.
+-type ending() :: {returned, term()} | {raised, error | exit | throw, term(), erlang:stacktrace()}.
+-type run() :: fun((t()) -> {done, term()} | {conflict, finished | aborted, RunMs :: integer()}).
 
--spec count(conflicts()) -> non_neg_integer().
-count(#conflicts{count = Count}) ->
-    Count.
+%% @doc Makes attempts until one is done, raises, or conflicts at its deadline. `Plan' describes the
+%% next attempt. Its `Prepare' is called before any reservation, so it may wait for the cluster.
+-spec retry(Plan, State) -> {ending(), State}
+    when Plan :: fun((State) -> {State, ram_deadline:t(), Prepare :: fun(() -> run())}).
+retry(Plan, State) ->
+    retry(Plan, State, #conflicts{}).
 
-%% @doc A run that was `aborted' would have taken longer.
--spec after_conflict(finished | aborted, RunMs :: non_neg_integer(), conflicts()) -> conflicts().
+retry(Plan, Before, Conflicts) ->
+    {State, Deadline, Prepare} = Plan(Before),
+    try attempt(Prepare(), Deadline, Conflicts) of
+        {done, Result} -> {{returned, Result}, State};
+        {again, More} -> retry(Plan, State, More)
+    catch
+        Class:Reason:Stack -> {{raised, Class, Reason, Stack}, State}
+    end.
+
+-spec unwrap(ending()) -> term().
+unwrap({returned, Result}) -> Result;
+unwrap({raised, Class, Reason, Stack}) -> erlang:raise(Class, Reason, Stack).
+
+attempt(Run, Deadline, Before) ->
+    case with(Before, Deadline, Run) of
+        {{done, Result}, _} ->
+            {done, Result};
+        {{conflict, How, RunMs}, Conflicts} ->
+            ram_deadline:back_off(Conflicts#conflicts.count, Deadline),
+            ram_deadline:passed(Deadline) andalso give_up(Conflicts),
+            {again, after_conflict(How, RunMs, Conflicts)}
+    end.
+
+%% A run that was `aborted' would have taken longer.
 after_conflict(finished, RunMs, #conflicts{count = Count} = Conflicts) ->
     Conflicts#conflicts{count = Count + 1, run_ms = RunMs};
 after_conflict(aborted, RunMs, #conflicts{run_ms = Before} = Conflicts) ->
     after_conflict(finished, max(RunMs, Before), Conflicts).
 
-%% @doc Calls `Run' with a reservation if the conflicts call for one and it is granted, and
+%% Calls `Run' with a reservation if the conflicts call for one and it is granted, and
 %% otherwise with `none'. Gives up if the deadline passes first.
--spec with(conflicts(), ram_deadline:t(), fun((t()) -> Result)) -> {Result, conflicts()}.
 with(#conflicts{count = 0} = Conflicts, _, Run) ->
     {Run(none), Conflicts};
 with(#conflicts{count = Count, run_ms = RunMs} = Conflicts, Deadline, Run) ->
@@ -61,7 +84,11 @@ commit(none, Operations, Deadline) ->
 commit({Reservation, _}, Operations, Deadline) ->
     ram_node:commit([{in_reservation, Reservation} | Operations], Deadline).
 
--spec give_up(conflicts()) -> no_return().
+-spec give_up() -> no_return().
+give_up() ->
+    give_up(#conflicts{}).
+
+-spec give_up(#conflicts{}) -> no_return().
 give_up(#conflicts{refusal = Refusal}) ->
     Why = [["; ", ram_wording:translate(Refusal)] || Refusal =/= none],
     ram_error:raise({not_applied, conflict},

@@ -31,7 +31,7 @@ is_running() ->
 -spec run(fun(() -> Result), ram_deadline:t()) -> Result.
 run(Fun, Deadline) ->
     case get(?TRANSACTION) of
-        undefined -> retry(Fun, ram_nif:epoch(), Deadline, ram_reservation:no_conflicts());
+        undefined -> outermost(Fun, ram_nif:epoch(), Deadline);
         Outer -> nested(Fun, Outer)
     end.
 
@@ -45,16 +45,10 @@ nested(Fun, #run{edits = Edits, written = Written}) ->
             erlang:raise(Class, Reason, Stack)
     end.
 
-retry(Fun, Epoch, Deadline, Before) ->
-    Attempt = fun(Reservation) -> attempt(Fun, Epoch, Reservation, Deadline) end,
-    case ram_reservation:with(Before, Deadline, Attempt) of
-        {{done, Result}, _} ->
-            Result;
-        {{conflict, How, RunMs}, Conflicts} ->
-            ram_deadline:back_off(ram_reservation:count(Conflicts), Deadline),
-            ram_deadline:passed(Deadline) andalso ram_reservation:give_up(Conflicts),
-            retry(Fun, Epoch, Deadline, ram_reservation:after_conflict(How, RunMs, Conflicts))
-    end.
+outermost(Fun, Epoch, Deadline) ->
+    Run = fun(Reservation) -> attempt(Fun, Epoch, Reservation, Deadline) end,
+    {Ending, _} = ram_reservation:retry(fun(_) -> {none, Deadline, fun() -> Run end} end, none),
+    ram_reservation:unwrap(Ending).
 
 attempt(Fun, Epoch, Reservation, Deadline) ->
     put(?TRANSACTION, new_run(Epoch, Reservation, Deadline)),

@@ -6,7 +6,7 @@
 %% conflicts in a reservation. The combiner exits when it is idle.
 -module(ram_update).
 
--export([create_table/0, modify/5, edit/4, give_up/0]).
+-export([create_table/0, modify/5, edit/4]).
 -export_type([step/0]).
 
 %% Gets the stored value, and returns the caller's result and the new value.
@@ -33,8 +33,8 @@ create_table() ->
 modify(Table, Key, Step, Ttl, Deadline) ->
     Id = {Table, Key},
     Request = #request{step = Step, ttl = Ttl, deadline = Deadline},
-    case combiner(Id) =:= none andalso attempt(Id, [Request], ram_reservation:no_conflicts()) of
-        {done, [Ending]} -> finish(Ending);
+    case combiner(Id) =:= none andalso (prepare(Id, [Request], Deadline))(none) of
+        {done, [Ending]} -> ram_reservation:unwrap(Ending);
         _ -> queue(Id, Request)
     end.
 
@@ -43,24 +43,12 @@ modify(Table, Key, Step, Ttl, Deadline) ->
 edit(Table, Key, Value, none) -> {put_keeping_ttl, Table, Key, Value};
 edit(Table, Key, Value, Ttl) -> {put, Table, Key, Value, Ttl}.
 
--spec give_up() -> no_return().
-give_up() ->
-    ram_reservation:give_up(ram_reservation:no_conflicts()).
-
-finish({returned, Result}) -> Result;
-finish({raised, Class, Reason, Stack}) -> erlang:raise(Class, Reason, Stack).
-
 %% The read is linearizable, so endings that write nothing need no commit.
-attempt({Table, Key} = Id, Requests, Before) ->
-    Deadline = lists:max([Request#request.deadline || Request <- Requests]),
+prepare(_, [], _) ->
+    fun(_) -> {done, []} end;
+prepare({Table, Key} = Id, Requests, Deadline) ->
     Read = ram_node:read_for_update(Table, Key, Deadline),
-    Run = fun(Reservation) -> run(Id, Requests, Read, Reservation, Deadline) end,
-    case ram_reservation:with(Before, Deadline, Run) of
-        {{conflict, RunMs}, Conflicts} ->
-            {conflict, ram_reservation:after_conflict(finished, RunMs, Conflicts)};
-        {Done, _} ->
-            Done
-    end.
+    fun(Reservation) -> run(Id, Requests, Read, Reservation, Deadline) end.
 
 run({Table, Key}, Requests, Read, Reservation, Deadline) ->
     {Stored, Conditions} = newest(Table, Key, Read, Reservation),
@@ -73,7 +61,7 @@ run({Table, Key}, Requests, Read, Reservation, Deadline) ->
             Commit = Conditions ++ [edit(Table, Key, Value, Ttl)],
             case ram_reservation:commit(Reservation, Commit, Deadline) of
                 {ok, _, _} -> {done, Endings};
-                conflict -> {conflict, RunMs}
+                conflict -> {conflict, finished, RunMs}
             end
     end.
 
@@ -109,7 +97,7 @@ combiner(Id) ->
     end.
 
 queue(Id, #request{deadline = Deadline} = Request) ->
-    ram_deadline:passed(Deadline) andalso give_up(),
+    ram_deadline:passed(Deadline) andalso ram_reservation:give_up(),
     Pid =
         case combiner(Id) of
             none -> ram_app:spawn_worker(fun() -> start_combiner(Id) end);
@@ -119,7 +107,7 @@ queue(Id, #request{deadline = Deadline} = Request) ->
     ok = ram_cost:send(Pid, Request#request{reply_to = Ref}),
     receive
         {Ref, Ending} ->
-            finish(Ending);
+            ram_reservation:unwrap(Ending);
         {'DOWN', Ref, _, _, Reason} ->
             true = ets:delete_object(?COMBINERS, {Id, Pid}),
             Reason =:= normal orelse Reason =:= noproc orelse in_doubt(),
@@ -127,7 +115,7 @@ queue(Id, #request{deadline = Deadline} = Request) ->
     after ram_deadline:left(Deadline) ->
         demonitor(Ref, [flush]),
         receive
-            {Ref, Ending} -> finish(Ending)
+            {Ref, Ending} -> ram_reservation:unwrap(Ending)
         after 0 -> in_doubt()
         end
     end.
@@ -144,22 +132,24 @@ start_combiner(Id) ->
 
 await_request(Id) ->
     receive
-        #request{} = Request -> combine(Id, [Request], ram_reservation:no_conflicts());
+        #request{} = Request -> combine(Id, Request);
         _LeftByAStep -> await_request(Id)
     after ?IDLE_MS -> ets:delete(?COMBINERS, Id)
     end.
 
-combine(Id, Waiting, Before) ->
+combine(Id, First) ->
+    {Ending, Requests} = ram_reservation:retry(fun(Waiting) -> plan(Id, Waiting) end, [First]),
+    Endings = case Ending of {returned, Each} -> Each; _ -> [Ending || _ <- Requests] end,
+    Reply = fun({#request{reply_to = Ref}, Its}) -> Ref ! {Ref, Its} end,
+    lists:foreach(Reply, lists:zip(Requests, Endings)),
+    await_request(Id).
+
+%% Each attempt takes in the requests that have arrived, and drops those that have timed out.
+plan(Id, Waiting) ->
     All = Waiting ++ take_requests(?BATCH_MAX - length(Waiting)),
+    Deadline = lists:max([Request#request.deadline || Request <- All]),
     Requests = [Request || Request <- All, not ram_deadline:passed(Request#request.deadline)],
-    case attempt_for_all(Id, Requests, Before) of
-        {conflict, Conflicts} ->
-            combine(Id, Requests, Conflicts);
-        {done, Endings} ->
-            Reply = fun({#request{reply_to = Ref}, Ending}) -> Ref ! {Ref, Ending} end,
-            lists:foreach(Reply, lists:zip(Requests, Endings)),
-            await_request(Id)
-    end.
+    {Requests, Deadline, fun() -> prepare(Id, Requests, Deadline) end}.
 
 take_requests(0) ->
     [];
@@ -167,13 +157,4 @@ take_requests(Room) ->
     receive
         #request{} = Request -> [Request | take_requests(Room - 1)]
     after 0 -> []
-    end.
-
-attempt_for_all(_, [], _) ->
-    {done, []};
-attempt_for_all(Id, Requests, Conflicts) ->
-    try
-        attempt(Id, Requests, Conflicts)
-    catch
-        error:Reason:Stack -> {done, [{raised, error, Reason, Stack} || _ <- Requests]}
     end.
