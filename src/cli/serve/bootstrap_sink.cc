@@ -55,11 +55,10 @@ Status add_user(resp::Words words, Batch& batch) {
 Status add_write(const resp::Command& command, std::string_view table, resp::Words words,
                  Batch& batch, resp::AnswerWriter& answer) {
   const SystemClock clock;
-  resp::WriteCall call{.table = table, .words = words, .batch = batch, .clock = clock};
+  const resp::RequestContext context{.clock = &clock};
   std::string error;
   resp::Reply reply(error, resp::Version::k2);
-  resp::run_write(command, call, reply);
-  answer = call.answer;
+  answer = resp::run_write(command, context, table, words, batch, reply).answer;
   return status_of(command, error);
 }
 
@@ -173,7 +172,9 @@ Status BootstrapSink::update(const resp::Command& command, std::string_view tabl
       if (!guards.ok()) return guards.status();
       guards_hold = guards->outcome == Outcome::kApplied;
       if (guards_hold) {
-        resp::UpdateCall call{.attempt = attempt, .table = table, .words = words, .clock = clock};
+        const resp::RequestContext context{.node = &node_, .clock = &clock};
+        resp::UpdateCall call{
+            .context = context, .attempt = attempt, .table = table, .words = words};
         const std::string reply = bootstrap_sink::run_update(command, call);
         if (Status ran = bootstrap_sink::status_of(command, reply); !ran.ok()) return ran;
         std::optional<Batch> removals = attempt.prepare(time);

@@ -156,13 +156,14 @@ void own(WriteCall& call, Reply& error) {
   const bool if_absent = args.flag("NX");
   const bool if_present = !if_absent && args.flag("XX");
   if (!args.finish()) return;
-  if (call.owner == nullptr) {
+  const std::shared_ptr<const Owner> owner = call.context.owner.lock();
+  if (!call.may_own || owner == nullptr) {
     return error.error(
         "ERR RAM.OWN needs its connection, so it cannot run in a script, RAM.IN or RAM.ONCE");
   }
   if (if_absent) call.batch.if_absent(call.table, key);
   if (if_present) call.batch.if_present(call.table, key);
-  call.batch.put(call.table, key, call.words[2]).own(call.table, key, *call.owner);
+  call.batch.put(call.table, key, call.words[2]).own(call.table, key, *owner);
   call.answer = answer_revision;
 }
 

@@ -90,14 +90,15 @@ void reply_to_scan(ReadCall& call, Reply& reply, Kind kind, WriteDetail detail) 
   // In small steps, because COUNT large elements would exceed the size of a turn.
   constexpr uint64_t kStepMax = 16;
   const uint64_t element_bytes = view.exists() ? view.bytes() / view.size() + 1 : 1;
-  const size_t step_max = std::clamp<uint64_t>(call.turn_bytes_max / element_bytes, 1, kStepMax);
+  const size_t step_max =
+      std::clamp<uint64_t>(call.context.turn_bytes_max / element_bytes, 1, kStepMax);
   uint64_t next = *cursor;
-  size_t left = std::min(options.count, call.keys_per_turn);
+  size_t left = std::min(options.count, call.context.keys_per_turn);
   do {
     const size_t step = std::min(left, step_max);
     next = view.scan(next, step, write);
     left -= step;
-  } while (next != 0 && left > 0 && encoded.size() < call.turn_bytes_max);
+  } while (next != 0 && left > 0 && encoded.size() < call.context.turn_bytes_max);
   reply.array(2);
   reply.bulk(std::to_string(next));
   reply.array(count);
@@ -156,7 +157,7 @@ bool Replacement::store(std::string_view event, Reply& error, const std::optiona
   }
   Batch batch;
   const auto name_event = [&](std::string_view name) {
-    if (call_.names_events) batch.publish(value::kCalledChannel, name);
+    if (call_.names_events()) batch.publish(value::kCalledChannel, name);
   };
   if (size_ == 0) {
     batch.erase(table_, key_);

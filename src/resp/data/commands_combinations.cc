@@ -110,7 +110,7 @@ void reply_in_slices(ReadCall& call, Reply& reply, Output output, Parse parse,
   if (state == nullptr) {
     std::optional<Request> request = parse();
     if (!request || call.has_wrong_kind) return;
-    state = std::make_shared<Running>(std::move(request->plan), call.reply_bytes_max,
+    state = std::make_shared<Running>(std::move(request->plan), call.context.reply_bytes_max,
                                       request->with_scores);
   }
   // stream() drops the progress when the reply is too large.

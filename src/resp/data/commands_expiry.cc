@@ -57,7 +57,7 @@ void expire_as(WriteCall& call, TimeUnit unit, Reply& error) {
   const Rules rules = take_rules(args);
   const int64_t time = args.to_integer(call.words[2]);
   if (!args.finish()) return;
-  const std::optional<Until> end = until(time, unit, call.clock.wall());
+  const std::optional<Until> end = until(time, unit, call.context.clock->wall());
   if (!end) return refuse_time(call.words, error);
   call.batch.expire(call.table, call.words[1], *end, rules.rule());
   call.answer = answer_number;

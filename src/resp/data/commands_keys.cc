@@ -124,7 +124,7 @@ void scan(ReadCall& call, Reply& reply) {
       add(row.key, row.value);
     }
   } else {
-    const size_t most = std::min(options.count, call.keys_per_turn);
+    const size_t most = std::min(options.count, call.context.keys_per_turn);
     next = call.moment->scan_all(call.table, *cursor, most, add);
   }
   reply.array(2);

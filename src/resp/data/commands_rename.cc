@@ -58,9 +58,9 @@ bool move_value(UpdateCall& call, std::string_view from, std::string_view event,
     return true;
   }
   Batch batch;
-  if (call.names_events) batch.publish(value::kCalledChannel, event);
+  if (call.names_events()) batch.publish(value::kCalledChannel, event);
   Detail::add(batch, {.kind = value::kLift, .table = call.table, .key = from});
-  if (call.names_events) batch.publish(value::kCalledChannel, to.event);
+  if (call.names_events()) batch.publish(value::kCalledChannel, to.event);
   Detail::add(batch, {.kind = value::kPlace, .table = to.table, .key = to.key});
   return apply_within_limits(call, std::move(batch), error);
 }

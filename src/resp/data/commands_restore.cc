@@ -29,10 +29,11 @@ class CollectionPayload {
       const size_t before = writer.bytes();
       size_t elements = 0;
       is_exported_ = export_.advance(view, writer, [&] {
-        return ++elements < call.keys_per_turn && writer.bytes() - before < call.turn_bytes_max;
+        return ++elements < call.context.keys_per_turn &&
+               writer.bytes() - before < call.context.turn_bytes_max;
       });
     }
-    return is_exported_ && writer.seal_some(call.turn_bytes_max);
+    return is_exported_ && writer.seal_some(call.context.turn_bytes_max);
   }
 
   rdb::PayloadWriter writer;
@@ -48,11 +49,12 @@ void dump_collection(ReadCall& call, const View& view, Reply& reply) {
   if (progress.position++ == 0) progress.state = std::make_shared<CollectionPayload>();
   auto& payload = *static_cast<CollectionPayload*>(progress.state.get());
   call.is_paused = !payload.advance(call, view);
-  if (payload.writer.bytes() > call.reply_bytes_max) {
+  if (payload.writer.bytes() > call.context.reply_bytes_max) {
     call.is_paused = false;
     progress = {};
     return reply.error("ERR the reply would be larger than " +
-                       std::to_string(call.reply_bytes_max) + " bytes: use ram dump, or a scan");
+                       std::to_string(call.context.reply_bytes_max) +
+                       " bytes: use ram dump, or a scan");
   }
   if (call.is_paused) return;
   progress.pieces = payload.writer.take_pieces();
@@ -135,7 +137,7 @@ bool add_collection(const RestoreCommands& restored, WriteCall& call) {
     const std::vector<std::string_view> words(restored.commands[i].begin(),
                                               restored.commands[i].end());
     call_it(call, i == 1 ? "g restore" : value::kNoEvent);
-    WriteCall inner{.table = call.table, .words = words, .batch = call.batch, .clock = call.clock};
+    WriteCall inner = call.nested(words, call.batch);
     std::string error;
     Reply reply(error, Version::k2);
     run_write(*find_command(words), inner, reply);
@@ -166,15 +168,15 @@ void restore(WriteCall& call, Reply& error) {
   if (!restored.refusal.empty()) return error.error(restored.refusal);
   std::optional<Until> end;
   if (time > 0) {
-    end = until(time, {.in_seconds = false, .is_wall = options.is_wall}, call.clock.wall());
+    end =
+        until(time, {.in_seconds = false, .is_wall = options.is_wall}, call.context.clock->wall());
     if (!end) return refuse_time(call.words, error);
   }
   const bool is_string = restored.commands.front()[0] == "SET";
   if (!is_string) {
     // After an error the batch must be unchanged, so this is a trial.
     Batch scratch;
-    WriteCall trial{
-        .table = call.table, .words = call.words, .batch = scratch, .clock = call.clock};
+    WriteCall trial = call.nested(call.words, scratch);
     if (!add_collection(restored, trial)) return error.error(kBadData);
   }
   if (!options.replaces) call.batch.if_absent(call.table, key);

@@ -149,7 +149,7 @@ void getex(WriteCall& call, Reply& error) {
   if (persist) call.batch.persist(call.table, key);
   if (!words.unit) return;
   std::optional<Until> end;
-  switch (parse_end(words, call.clock.wall(), end)) {
+  switch (parse_end(words, call.context.clock->wall(), end)) {
     case EndFault::kNone:
       call.batch.expire(call.table, key, *end);
       break;

@@ -15,10 +15,10 @@ std::string_view value_of(const UpdateCall& call, std::string_view key) {
 }
 
 void call_it(UpdateCall& call, std::string_view event) {
-  if (call.names_events) (void)call.attempt.apply(Batch().publish(value::kCalledChannel, event));
+  if (call.names_events()) (void)call.attempt.apply(Batch().publish(value::kCalledChannel, event));
 }
 void call_it(WriteCall& call, std::string_view event) {
-  if (call.names_events) call.batch.publish(value::kCalledChannel, event);
+  if (call.names_events()) call.batch.publish(value::kCalledChannel, event);
 }
 
 void set_value(UpdateCall& call, std::string_view key, std::string_view value,

@@ -124,10 +124,10 @@ constexpr std::array kElementWriters = {
     const ElementRange slice{
         .first = range.direction == Direction::kForward ? range.first + done : range.first - done,
         .direction = range.direction,
-        .count = std::min<uint64_t>(call.keys_per_turn, range.count - done)};
+        .count = std::min<uint64_t>(call.context.keys_per_turn, range.count - done)};
     if (slice.count > 0) {
-      progress.count +=
-          kElementWriters[static_cast<size_t>(parts)](out, view, slice, call.turn_bytes_max);
+      progress.count += kElementWriters[static_cast<size_t>(parts)](out, view, slice,
+                                                                    call.context.turn_bytes_max);
     }
     progress.position = progress.count == range.count ? 0 : progress.count;
   };

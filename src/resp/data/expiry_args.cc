@@ -45,7 +45,7 @@ EndFault parse_end(const ExpiryArgs& words, WallMs now, std::optional<Until>& en
 bool read_end(const WriteCall& call, const ExpiryArgs& words, std::optional<Until>& end,
               Reply& error) {
   if (!words.unit) return true;
-  const EndFault fault = parse_end(words, call.clock.wall(), end);
+  const EndFault fault = parse_end(words, call.context.clock->wall(), end);
   if (fault != EndFault::kNone) refuse_end(fault, call.words, error);
   return fault == EndFault::kNone;
 }

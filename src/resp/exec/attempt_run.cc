@@ -24,46 +24,44 @@ void CommandReplies::join_pieces() {
   pieces.clear();
 }
 
-AttemptRun::AttemptRun(const Transaction& transaction, CommandReplies& replies, Version version,
-                       const AttemptLimits& limits, const Owner* owner)
+AttemptRun::AttemptRun(const RequestContext& context, Attempt& attempt,
+                       const Transaction& transaction, CommandReplies& replies,
+                       std::vector<Looked>* looked)
     : transaction_(transaction),
       replies_(replies),
-      version_(version),
-      limits_(limits),
-      owner_(owner) {
+      call_{.context = context, .attempt = attempt, .looked = looked} {
   replies_.reset(transaction.commands.size());
 }
 
-AttemptRun::End AttemptRun::run(UpdateCall& call, MayRun may_run, RunOther run_other) {
+AttemptRun::End AttemptRun::run(MayRun may_run, RunOther run_other) {
   for (; next_ < transaction_.commands.size(); ++next_) {
     const Deferred& one = transaction_.commands[next_];
-    call.table = one.table();
-    call.words = one.words();
-    call.owner = one.command().has(kOwns) ? owner_ : nullptr;
+    call_.table = one.table();
+    call_.words = one.words();
     if (!may_run(one)) return End::kStopped;
     if (!one.command().is_data_command()) {
       run_other(one, replies_.each[next_]);
-    } else if (!run_data_command(one.command(), call)) {
+    } else if (!run_data_command(one.command())) {
       return End::kPaused;
     }
     bytes_ += replies_.each[next_].size();
-    if (!call.over_limit.empty()) {
-      refusal_ = call.over_limit;
+    if (!call_.over_limit.empty()) {
+      refusal_ = call_.over_limit;
       return End::kTooLarge;
     }
-    if (bytes_ > limits_.reply_bytes_max) {
-      refusal_ = "ERR the replies would be larger than " + std::to_string(limits_.reply_bytes_max) +
-                 " bytes; nothing was applied";
+    if (bytes_ > call_.context.reply_bytes_max) {
+      refusal_ = "ERR the replies would be larger than " +
+                 std::to_string(call_.context.reply_bytes_max) + " bytes; nothing was applied";
       return End::kTooLarge;
     }
   }
   return End::kDone;
 }
 
-bool AttemptRun::run_data_command(const Command& command, UpdateCall& call) {
-  Reply reply(replies_.each[next_], version_);
+bool AttemptRun::run_data_command(const Command& command) {
+  Reply reply(replies_.each[next_], call_.context.version);
   Written written;
-  if (!run_on_attempt(command, call, limits_, progress_, written, reply)) return false;
+  if (!run_on_attempt(command, call_, progress_, written, reply)) return false;
   if (written.answer != nullptr) replies_.unwritten.emplace_back(next_, std::move(written));
   bytes_ += progress_.bytes;
   if (!progress_.pieces.empty()) replies_.pieces.emplace_back(next_, std::move(progress_.pieces));

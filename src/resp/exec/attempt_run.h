@@ -44,12 +44,14 @@ class AttemptRun {
   // Runs each command that is not a data command.
   using RunOther = FunctionRef<void(const Deferred& command, std::string& reply)>;
 
-  // Resets `replies`. Both references outlive this. `owner` is for the commands with kOwns.
-  AttemptRun(const Transaction& transaction, CommandReplies& replies, Version version,
-             const AttemptLimits& limits, const Owner* owner);
+  // Resets `replies`. The references outlive this, except that `attempt` is needed only for run().
+  // `looked` is as in UpdateCall.
+  AttemptRun(const RequestContext& context, Attempt& attempt, const Transaction& transaction,
+             CommandReplies& replies, std::vector<Looked>* looked);
 
-  // Sets the table, words and owner of `call` for each command. Its attempt must stay the same.
-  End run(UpdateCall& call, MayRun may_run, RunOther run_other);
+  // What the commands are given. run() sets its table and words for each.
+  UpdateCall& call() { return call_; }
+  End run(MayRun may_run, RunOther run_other);
 
   // The size of the finished replies.
   size_t bytes() const { return bytes_; }
@@ -57,13 +59,11 @@ class AttemptRun {
   const std::string& refusal() const { return refusal_; }
 
  private:
-  bool run_data_command(const Command& command, UpdateCall& call);
+  bool run_data_command(const Command& command);
 
   const Transaction& transaction_;
   CommandReplies& replies_;
-  const Version version_;
-  const AttemptLimits limits_;
-  const Owner* const owner_;
+  UpdateCall call_;
   size_t next_ = 0;
   Progress progress_;  // of that command
   size_t bytes_ = 0;

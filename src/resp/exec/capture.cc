@@ -95,8 +95,9 @@ void capture(const Deferred& read, const Node& node, Batch& batch) {
   });
 }
 
-bool reply_from_capture(const Deferred& read, const BatchResult& step, const AttemptLimits& limits,
-                        Progress& progress, Lookups& lookups, Reply& reply) {
+bool reply_from_capture(const Deferred& read, const BatchResult& step,
+                        const RequestContext& context, Progress& progress, Lookups& lookups,
+                        Reply& reply) {
   if (progress.position == 0 && !reads_one_string(read) && !is_readable(step)) {
     reply.error(
         "ERR the transaction was applied, but this node could not keep the large value that this "
@@ -110,15 +111,13 @@ bool reply_from_capture(const Deferred& read, const BatchResult& step, const Att
                     .answers = step.answers};
   if (step.outcome == Outcome::kWrongKind) captured.answers = {&some_collection(), 1};
   RAM_CHECK(captured.answers.size() == captured.keys.size());
-  ReadCall call{.moment = nullptr,
+  ReadCall call{.context = context,
+                .moment = nullptr,
                 .captured = &captured,
                 .table = read.table(),
                 .words = read.words(),
                 .lookups = lookups,
-                .progress = &progress,
-                .reply_bytes_max = limits.reply_bytes_max,
-                .keys_per_turn = limits.keys_per_turn,
-                .turn_bytes_max = limits.turn_bytes_max};
+                .progress = &progress};
   run_read(command, call, reply);
   return !call.is_paused;
 }

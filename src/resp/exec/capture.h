@@ -29,7 +29,8 @@ void capture(const Deferred& read, const Node& node, Batch& batch);
 
 // Runs the handler on the result of that step. Returns false after a slice of a long read; call it
 // again with the same `progress`. The reply is `reply`, followed by the pieces of `progress`.
-bool reply_from_capture(const Deferred& read, const BatchResult& step, const AttemptLimits& limits,
-                        Progress& progress, Lookups& lookups, Reply& reply);
+bool reply_from_capture(const Deferred& read, const BatchResult& step,
+                        const RequestContext& context, Progress& progress, Lookups& lookups,
+                        Reply& reply);
 
 }  // namespace ram::resp

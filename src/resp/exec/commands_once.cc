@@ -53,14 +53,15 @@ struct ReplyRow {
 };
 
 ReplyRow find_reply(const UpdateCall& call, std::string_view token) {
-  ReplyRow own{.key = own_key(call.user, token), .found = std::nullopt};
+  ReplyRow own{.key = own_key(call.context.user_name, token), .found = std::nullopt};
   own.found = call.attempt.get(value::kOnceTable, own.key);
   if (own.found) return own;
   const std::optional<Found> first = call.attempt.get(value::kOnceTable, token);
   if (first) {
     // A name of another revision is left over from an earlier use of the token.
     const std::optional<Found> user = call.attempt.get(value::kOnceTable, user_key(token));
-    if (user && user->revision == first->revision && user->value != call.user) return own;
+    if (user && user->revision == first->revision && user->value != call.context.user_name)
+      return own;
   }
   return {.key = std::string(token), .found = first};
 }
@@ -123,12 +124,7 @@ void once(UpdateCall& call, Reply& reply) {
     if (before->value.size() > kept.size()) return reply.raw(before->value.substr(kept.size()));
     return reply.error("ERR the command took effect; its reply was too large to be kept");
   }
-  UpdateCall run{.attempt = call.attempt,
-                 .table = call.table,
-                 .words = words,
-                 .clock = call.clock,
-                 .names_events = call.names_events,
-                 .is_on_loop = call.is_on_loop};
+  UpdateCall run = call.nested(words);
   const bool is_scripted = runs_script(*command);
   const std::string answer = is_scripted ? (*call.run_script)(*command, words)
                                          : reply_on_attempt(*command, run, Version::k2);
@@ -143,7 +139,7 @@ void once(UpdateCall& call, Reply& reply) {
     if (answer.size() <= kKeptReplyMax) kept += answer;
     call.attempt.put(value::kOnceTable, place.key, kept, kKeptFor);
     if (place.key == token) {
-      call.attempt.put(value::kOnceTable, user_key(token), call.user, kUserKeptFor);
+      call.attempt.put(value::kOnceTable, user_key(token), call.context.user_name, kUserKeptFor);
     }
   }
   reply.raw(answer);

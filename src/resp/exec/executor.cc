@@ -12,9 +12,9 @@
 
 namespace ram::resp {
 
-Executor::Executor(ExecutorPort& port, const Context& context,
+Executor::Executor(ExecutorPort& port, const RequestContext& context, Options options,
                    std::shared_ptr<Transaction> transaction)
-    : port_(port), context_(context), transaction_(std::move(transaction)) {}
+    : port_(port), context_(context), options_(options), transaction_(std::move(transaction)) {}
 
 void Executor::start() {
   if (has_scripts(*transaction_)) return start_worker();
@@ -31,7 +31,7 @@ void Executor::start() {
   if (!has_data) {
     replies_.reset(transaction_->commands.size());
     stage_ = Stage::kControl;
-  } else if (!writes || context_.reports_misses || !try_logged()) {
+  } else if (!writes || context_.events.have_misses() || !try_logged()) {
     start_optimistic(uses_log);
   }
 }
@@ -77,7 +77,7 @@ void Executor::on_watch_failed() {
   attempt_.reset();
   port_.release();
   if (!port_.renew_watches(*transaction_)) return refuse({});
-  if (context_.clock.now() >= context_.deadline) {
+  if (context_.clock->now() >= options_.deadline) {
     return refuse(
         "TRYAGAIN other keys were deleted too often to confirm that the watched keys are still "
         "absent; nothing was applied. Watch fewer absent keys, or use SET NX or MSETNX");
@@ -95,7 +95,7 @@ bool Executor::try_logged() {
   const bool fits = std::ranges::all_of(commands, [&](const Deferred& one) {
     if (!one.command().is<ReadHandler>()) return !one.command().is<UpdateHandler>();
     keeps_trees = keeps_trees || may_capture_tree(one);
-    return is_worth_capturing(one, context_.node);
+    return is_worth_capturing(one, *context_.node);
   });
   if (!fits) return false;
   replies_.reset(commands.size());
@@ -109,19 +109,13 @@ bool Executor::try_logged() {
     const size_t step = batch.steps();
     batch.step();
     if (one.command().is<ReadHandler>()) {
-      capture(one, context_.node, batch);
+      capture(one, *context_.node, batch);
       steps_.push_back({.command = i, .step = step, .answer = nullptr});
       continue;
     }
-    WriteCall call{.table = one.table(),
-                   .words = one.words(),
-                   .batch = batch,
-                   .clock = context_.clock,
-                   .names_events = context_.names_events,
-                   .owner = one.command().has(kOwns) ? context_.owner : nullptr,
-                   .node = &context_.node};
     Reply error(replies_.each[i], context_.version);
-    run_write(one.command(), call, error);
+    const WriteCall call =
+        run_write(one.command(), context_, one.table(), one.words(), batch, error);
     if (call.needs_attempt) {
       start_worker();
       return true;
@@ -131,7 +125,7 @@ bool Executor::try_logged() {
   }
   if (batch.edits() == 0) return false;
   if (keeps_trees) {
-    before_commit_.reset(new Moment(context_.node.moment()));  // make_unique would need a move
+    before_commit_.reset(new Moment(context_.node->moment()));  // make_unique would need a move
     Detail::keep_long(*before_commit_);
   }
   port_.commit(std::move(batch), transaction_->bytes);
@@ -171,7 +165,7 @@ bool Executor::await_logged(Budget budget) {
 bool Executor::answer_steps(BatchResult& result, Budget budget) {
   Lookups lookups;
   const size_t bytes_before = captured_bytes_;
-  TurnTimer timer(context_.clock);
+  TurnTimer timer(*context_.clock);
   for (; next_step_ < steps_.size(); ++next_step_) {
     const Step& step = steps_[next_step_];
     BatchResult& its = result.steps.at(step.step);
@@ -184,13 +178,13 @@ bool Executor::answer_steps(BatchResult& result, Budget budget) {
     if (captured_bytes_ - bytes_before > budget.bytes || timer.is_over()) break;
     const Deferred& read = transaction_->commands[step.command];
     // The reads share one limit. The transaction is applied, so only those beyond it fail.
-    const AttemptLimits& limits = context_.limits;
-    if (captured_bytes_ > limits.reply_bytes_max) {
+    if (captured_bytes_ > context_.reply_bytes_max) {
       reply.error("ERR the transaction was applied, but the replies to its reads are larger than " +
-                  std::to_string(limits.reply_bytes_max) + " bytes: read less in one transaction");
+                  std::to_string(context_.reply_bytes_max) +
+                  " bytes: read less in one transaction");
       continue;
     }
-    if (!reply_from_capture(read, its, limits, progress_, lookups, reply)) break;
+    if (!reply_from_capture(read, its, context_, progress_, lookups, reply)) break;
     captured_bytes_ += reply.output().size() + progress_.bytes;
     if (!progress_.pieces.empty()) {
       replies_.pieces.emplace_back(step.command, std::move(progress_.pieces));
@@ -204,7 +198,7 @@ bool Executor::answer_steps(BatchResult& result, Budget budget) {
 // ---- optimistic ----
 
 void Executor::start_optimistic(bool writes) {
-  is_fresh_ = context_.node.may_read_all({.reads = context_.reads, .timeout = std::nullopt});
+  is_fresh_ = context_.node->may_read_all({.reads = context_.reads, .timeout = std::nullopt});
   // A transaction that writes needs no read barrier: its commit fails if its snapshot was stale.
   stage_ = is_fresh_ || writes ? Stage::kAttempt : Stage::kFence;
   if (stage_ == Stage::kFence) port_.fence();
@@ -225,15 +219,17 @@ bool Executor::await_fence() {
 
 bool Executor::run_attempt(Budget budget) {
   if (attempt_ == nullptr) {
-    attempt_.reset(new Attempt(context_.node.attempt()));  // make_unique would need a move
-    run_.emplace(*transaction_, replies_, context_.version, context_.limits, context_.owner);
+    attempt_.reset(new Attempt(context_.node->attempt()));  // make_unique would need a move
+    const bool notes_looks = context_.events.have_misses() || options_.tracks_rows;
+    run_.emplace(context_, *attempt_, *transaction_, replies_, notes_looks ? &looked_ : nullptr);
+    run_->call().is_on_loop = true;
     looked_.clear();
     if (!transaction_->holds(*attempt_)) {
       on_watch_failed();
       return stage_ == Stage::kFinished;
     }
   }
-  const Instant slice_end = context_.clock.now() + kScriptSlice;
+  const Instant slice_end = context_.clock->now() + kScriptSlice;
   bool needs_worker = false;
   switch (run_commands(budget, slice_end, needs_worker)) {
     case AttemptRun::End::kDone:
@@ -245,7 +241,7 @@ bool Executor::run_attempt(Budget budget) {
     case AttemptRun::End::kPaused:
       Detail::keep_long(*attempt_);
       // Other clients wait while it runs here.
-      context_.clock.now() < slice_end && !needs_worker ? port_.yield() : start_worker();
+      context_.clock->now() < slice_end && !needs_worker ? port_.yield() : start_worker();
       return false;
   }
   const std::unique_ptr<Attempt> attempt = std::move(attempt_);
@@ -267,24 +263,18 @@ bool Executor::run_attempt(Budget budget) {
 }
 
 AttemptRun::End Executor::run_commands(Budget budget, Instant slice_end, bool& needs_worker) {
-  UpdateCall call{.attempt = *attempt_,
-                  .clock = context_.clock,
-                  .names_events = context_.names_events,
-                  .looked = context_.reports_misses || context_.tracks_rows ? &looked_ : nullptr,
-                  .user = context_.user,
-                  .is_on_loop = true};
   const size_t bytes_before = run_->bytes();
   const auto may_run = [&](const Deferred& one) {
     if (!one.command().is_data_command()) return true;
     if (budget.keys == 0 || run_->bytes() - bytes_before >= budget.bytes) return false;
-    if (context_.clock.now() >= slice_end) return false;
+    if (context_.clock->now() >= slice_end) return false;
     budget.keys -= std::min(budget.keys, one.words().size());
     return true;
   };
-  const AttemptRun::End end = run_->run(call, may_run, [](const Deferred&, std::string&) {});
+  const AttemptRun::End end = run_->run(may_run, [](const Deferred&, std::string&) {});
   budget.bytes -= std::min(budget.bytes, run_->bytes() - bytes_before);
-  port_.note_reads(call.lookups, {});
-  needs_worker = call.needs_worker;
+  port_.note_reads(std::exchange(run_->call().lookups, {}), {});
+  needs_worker = run_->call().needs_worker;
   return end;
 }
 

@@ -66,18 +66,8 @@ class ExecutorPort {
 
 class Executor {
  public:
-  // Everything that it refers to outlives the Executor.
-  struct Context {
-    Node& node;
-    const Clock& clock;
-    Version version;
-    Reads reads;
-    std::string_view user;
-    const Owner* owner;  // null unless a command has kOwns
-    bool names_events;   // as in WriteCall
-    bool reports_misses;
+  struct Options {
     bool tracks_rows;  // the client caches, and a command reads a range
-    AttemptLimits limits;
     Instant deadline;
   };
   // What the connection may still do in this turn.
@@ -86,7 +76,9 @@ class Executor {
     size_t& bytes;
   };
 
-  Executor(ExecutorPort& port, const Context& context, std::shared_ptr<Transaction> transaction);
+  // The references outlive this.
+  Executor(ExecutorPort& port, const RequestContext& context, Options options,
+           std::shared_ptr<Transaction> transaction);
 
   // Picks a plan and sends its first request.
   void start();
@@ -128,7 +120,8 @@ class Executor {
   void refuse(std::string why);
 
   ExecutorPort& port_;
-  const Context context_;
+  const RequestContext& context_;
+  const Options options_;
   const std::shared_ptr<Transaction> transaction_;  // shared with a worker, which only reads it
   Stage stage_ = Stage::kControl;
   CommandReplies replies_;

@@ -56,7 +56,7 @@ void change_libraries(const Command& command, UpdateCall& call, Reply& reply) {
     script::Ending ending = script::Ending::kDone;
     {
       const SizedThread thread(script::kStackBytes, [&] {
-        ending = function_bootstrap::load(call.clock, source, functions, reply.output());
+        ending = function_bootstrap::load(*call.context.clock, source, functions, reply.output());
       });
     }
     if (ending != script::Ending::kDone && ending != script::Ending::kFailed) {

@@ -45,8 +45,8 @@ void Written::say(uint64_t revision, Reply& reply) {
   reply_to_write(answer, result, reply);
 }
 
-bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimits& limits,
-                    Progress& progress, Written& written, Reply& reply) {
+bool run_on_attempt(const Command& command, UpdateCall& call, Progress& progress, Written& written,
+                    Reply& reply) {
   written.answer = nullptr;
   // A script that edits and reads a large string in turn would keep a copy of each version.
   if (!command.is<ReadHandler>()) Detail::drop_copies(call.attempt);
@@ -62,15 +62,14 @@ bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimit
     return !call.needs_worker;
   }
   if (command.is<ReadHandler>()) {
-    ReadCall reading{.moment = &call.attempt,
+    ReadCall reading{.context = call.context,
+                     .moment = &call.attempt,
                      .attempt = &call.attempt,
                      .table = call.table,
                      .words = call.words,
                      .lookups = call.lookups,
                      .progress = &progress,
-                     .reply_bytes_max = limits.reply_bytes_max,
-                     .keys_per_turn = limits.keys_per_turn,
-                     .turn_bytes_max = limits.turn_bytes_max,
+
                      .tracks_rows = call.looked != nullptr};
     run_read(command, reading, reply);
     if (reading.is_paused) return false;
@@ -79,13 +78,13 @@ bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimit
     for (Looked& row : std::exchange(progress.rows, {})) call.looked->push_back(std::move(row));
     return true;
   }
-  WriteCall writing{.table = call.table,
+  WriteCall writing{.context = call.context,
+                    .table = call.table,
                     .words = call.words,
                     .batch = Detail::begin_step(call.attempt),
-                    .clock = call.clock,
-                    .names_events = call.names_events,
-                    .owner = call.owner,
-                    .attempt_on_loop = call.is_on_loop ? &call.attempt : nullptr};
+
+                    .attempt_on_loop = call.is_on_loop ? &call.attempt : nullptr,
+                    .may_own = command.has(kOwns) && !call.is_nested};
   run_write(command, writing, reply);
   call.needs_worker = writing.needs_attempt;
   if (call.needs_worker) return false;
@@ -128,7 +127,7 @@ void reply_on_attempt(const Command& command, UpdateCall& call, Reply& reply) {
   }
   Progress progress;
   Written written;
-  while (!run_on_attempt(command, call, {}, progress, written, reply) && !call.needs_worker) {
+  while (!run_on_attempt(command, call, progress, written, reply) && !call.needs_worker) {
   }
   RAM_CHECK(written.answer == nullptr);
   for (const std::string& piece : progress.pieces) reply.raw(piece);

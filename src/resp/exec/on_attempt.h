@@ -17,12 +17,6 @@
 
 namespace ram::resp {
 
-struct AttemptLimits {
-  size_t reply_bytes_max = kClientOutputBytesMax;  // a larger reply is an error
-  size_t keys_per_turn = 4'096;                    // the rest waits for the next turn
-  size_t turn_bytes_max = kClientTurnBytesMax;
-};
-
 // Whether its reply is the revision of its transaction: RAM.CAS, RAM.OWN.
 bool answers_revision(const Command& command, Words words);
 // Whether its reply has that revision, or the revision of a key.
@@ -42,8 +36,8 @@ struct Written {
 // `progress`. If the command answers_revision(), the reply may be left to `written` instead.
 // Returns false if nothing was written; call again with the same `progress`, which starts empty.
 // Requires: command.is_data_command(), and call.words fit its arity.
-bool run_on_attempt(const Command& command, UpdateCall& call, const AttemptLimits& limits,
-                    Progress& progress, Written& written, Reply& reply);
+bool run_on_attempt(const Command& command, UpdateCall& call, Progress& progress, Written& written,
+                    Reply& reply);
 
 // Adds the keys of a finished read to `looked`.
 void note_looks(const Command& command, const ReadCall& call, std::vector<Looked>& looked);

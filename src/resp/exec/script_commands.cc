@@ -83,7 +83,6 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
   job.allows_oom = true;
   began_ = clock_.now();
   slice_end_ = tries_->slice < job.deadline - began_ ? began_ + tries_->slice : job.deadline;
-  host_.begin(*attempt_, job, /*may_look_at_all=*/!has_slice(job), shares_revision());
   has_begun_ = false;
   late_ = nullptr;
   const End end = run_commands(job);
@@ -99,19 +98,19 @@ Instant ScriptCommands::take_time() {
 
 void ScriptCommands::begin_portion(const ScriptJob& job) {
   attempt_->begin_portion();
-  if (const std::shared_ptr<const Owner> writer = job.writer.lock()) attempt_->written_by(*writer);
+  if (const std::shared_ptr<const Owner> writer = job.context.owner.lock())
+    attempt_->written_by(*writer);
 }
 
 ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
+  AttemptRun commands(job.context, *attempt_, *job.said, job.replies,
+                      job.context.asks_for_looks ? &job.replies.looked : nullptr);
+  UpdateCall& call = commands.call();
+  host_.begin(call, job, /*may_look_at_all=*/!has_slice(job), shares_revision());
   const auto tells = [](const Deferred& one) { return tells_revision(one.command(), one.words()); };
   if (shares_revision() && std::ranges::any_of(job.said->commands, tells)) return End::kSlow;
   if (!job.is_row && !job.said->commands.empty()) begin_portion(job);
   End end = End::kDone;
-  UpdateCall call{.attempt = *attempt_,
-                  .clock = clock_,
-                  .names_events = job.names_events,
-                  .looked = job.asks_for_looks ? &job.replies.looked : nullptr,
-                  .user = job.user_name};
   const auto run_wrapped = [&](const Command& script, Words words) {
     std::string reply;
     end = run_script(job, Deferred(script, call.table, words), Version::k2, reply);
@@ -128,10 +127,8 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   const auto run_other = [&](const Deferred& command, std::string& reply) {
     if (is_script(command.command())) end = run_scripted(job, command, reply);
   };
-  const AttemptLimits limits;
-  AttemptRun commands(*job.said, job.replies, job.version, limits, job.owner.get());
   AttemptRun::End ran = AttemptRun::End::kPaused;
-  while (ran == AttemptRun::End::kPaused) ran = commands.run(call, may_run, run_other);
+  while (ran == AttemptRun::End::kPaused) ran = commands.run(may_run, run_other);
   job.replies.lookups += call.lookups;
   if (end != End::kDone) return end;
   if (job.writes && tries_->pool == ScriptPool::kReading) return End::kWrites;
@@ -167,12 +164,12 @@ ScriptCommands::End ScriptCommands::admit(ScriptJob& job, const Deferred& next) 
                                   : scripted == Scripted::kLoad ? words[2]
                                                                 : std::string_view();
   if (has_slice(job) && source.size() > kQuickSourceBytesMax) return End::kSlow;
-  Reply to(reply, job.version);
+  Reply to(reply, job.context.version);
   switch (scripted) {
     case Scripted::kSource:
     case Scripted::kName:
     case Scripted::kFunction:
-      return run_script(job, command, job.version, reply);
+      return run_script(job, command, job.context.version, reply);
     case Scripted::kLoad:
       return load(job, words[2], reply);
     case Scripted::kExists:
@@ -358,7 +355,7 @@ std::string ScriptCommands::why_ended(script::Ending ending, const ScriptJob& jo
 bool ScriptCommands::is_slow(const KnownScript& known, const ScriptJob& job) const {
   if (began_ < known.slow_until.load()) return true;
   if (known.has_run || slow_clients_.empty()) return false;
-  const auto client = slow_clients_.find(job.client);
+  const auto client = slow_clients_.find(job.context.client);
   return client != slow_clients_.end() && began_ < client->second;
 }
 
@@ -369,7 +366,7 @@ void ScriptCommands::remember_slow(const ScriptJob& job) {
   if (slow_clients_.size() >= kSlowMax) slow_clients_.clear();
   const Instant until = slice_end_ + kStaysSlow;
   late_->slow_until = until;
-  slow_clients_[job.client] = until;
+  slow_clients_[job.context.client] = until;
 }
 
 // ---- FUNCTION ----
@@ -388,7 +385,7 @@ ScriptCommands::End ScriptCommands::manage_functions(ScriptJob& job, const Defer
     const script::Run run{.program = program,
                           .keys = {},
                           .arguments = {},
-                          .version = static_cast<int>(job.version),
+                          .version = static_cast<int>(job.context.version),
                           .host = host_,
                           .deadline = job.deadline,
                           .stop = &stop_,
@@ -401,7 +398,7 @@ ScriptCommands::End ScriptCommands::manage_functions(ScriptJob& job, const Defer
     return ending == script::Ending::kDone;
   };
   FunctionCall call{.attempt = *attempt_, .words = command.words(), .load = load_library};
-  Reply to(reply, job.version);
+  Reply to(reply, job.context.version);
   run_function_command(std::get<Scripted>(command.command().handler), call, to);
   job.writes |= call.has_changed;
   if (call.has_added) job.allows_oom = false;
@@ -416,14 +413,14 @@ ScriptSources::Known ScriptCommands::find(std::string_view sha) {
 
 void ScriptCommands::keep(const script::Program& program, ScriptJob& job) {
   if (stored_script(*attempt_, program.sha)) return sources_.on_loaded(program.sha);
-  if (!cache_script(*attempt_, program.sha, program.source, job.memory_limit)) return;
+  if (!cache_script(*attempt_, program.sha, program.source, job.context.memory_limit)) return;
   job.writes = true;
   tries_->has_added = true;
 }
 
 ScriptCommands::End ScriptCommands::load(ScriptJob& job, std::string_view source,
                                          std::string& reply) {
-  Reply to(reply, job.version);
+  Reply to(reply, job.context.version);
   const Result<script::Program> program = script::Program::read(std::string(source));
   if (!program.ok()) {
     to.error("ERR " + program.status().message());

@@ -28,18 +28,18 @@ class ScriptCall final : public ControlCall {
       : ControlCall(request, selected), job_(job), version_(version), began_us_(began_us) {}
 
   bool in_script() const override { return true; }
-  Node& node() const override { return job_.loop->node(); }
-  ServerState& server() const override { return job_.loop->server(); }
-  Front& front() const override { return job_.loop->front(); }
+  Node& node() const override { return job_.context.loop->node(); }
+  ServerState& server() const override { return job_.context.loop->server(); }
+  Front& front() const override { return job_.context.loop->front(); }
   Connection& connection() const override { RAM_CHECK(false); }
-  std::shared_ptr<const access::User> user() const override { return job_.user; }
+  std::shared_ptr<const access::User> user() const override { return job_.context.user; }
   ReadOptions read_options() const override {
-    return {.reads = job_.reads, .timeout = job_.deadline - job_.asked};
+    return {.reads = job_.context.reads, .timeout = job_.deadline - job_.asked};
   }
   int64_t wall_us() const override { return began_us_; }
   bool may_wait() const override { return false; }
   Finish later() override {
-    LoopLink::Expected expected = job_.loop->expect(version_);
+    LoopLink::Expected expected = job_.context.loop->expect(version_);
     deferred_ = std::move(expected.reply);
     return expected.finish;
   }
@@ -56,9 +56,9 @@ class ScriptCall final : public ControlCall {
 
 }  // namespace
 
-void ScriptHost::begin(Attempt& attempt, ScriptJob& job, bool may_look_at_all,
+void ScriptHost::begin(const UpdateCall& outer, ScriptJob& job, bool may_look_at_all,
                        bool shares_revision) {
-  attempt_ = &attempt;
+  outer_ = &outer;
   job_ = &job;
   read_bytes_ = written_bytes_ = 0;
   is_too_much_ = wants_to_be_alone_ = false;
@@ -86,7 +86,8 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   if (!arity_fits(*command, words)) {
     return to.error("ERR Wrong number of args calling Redis command from script");
   }
-  const access::Verdict verdict = request_.check(job_->user->rights, *command, words, table_);
+  const access::Verdict verdict =
+      request_.check(job_->context.user->rights, *command, words, table_);
   if (verdict.denial != access::Denial::kNone) return refuse(verdict, *command, to);
   if (command->has(kInScripts)) return run_control(*command, words, to);
   if (!command->is_data_command()) return to.error(kNotAllowed);
@@ -103,7 +104,7 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
     return to.error("ERR tables are looked through elsewhere");  // where it runs next
   }
   if (shares_revision_ && command->has(kReadsRevision)) {
-    const View found = attempt_->find(table_, words[1]);
+    const View found = outer_->attempt.find(table_, words[1]);
     if (found.exists() && found.revision() == 0) {
       wants_to_be_alone_ = true;
       return to.error("ERR the revision is told elsewhere");  // as above
@@ -118,13 +119,8 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   if (is_too_much_) {
     return to.error("ERR the script exceeds the size limit of a transaction");
   }
-  UpdateCall call{.attempt = *attempt_,
-                  .table = table_,
-                  .words = words,
-                  .clock = clock_,
-                  .names_events = job_->names_events,
-                  .looked = job_->asks_for_looks ? &job_->replies.looked : nullptr,
-                  .user = job_->user_name};
+  UpdateCall call = outer_->nested(words);
+  call.table = table_;
   reply_on_attempt(*command, call, to);
   job_->replies.lookups += call.lookups;
   is_too_much_ = !call.over_limit.empty();
@@ -188,7 +184,8 @@ void ScriptHost::refuse(const access::Verdict& verdict, const Command& command, 
 std::optional<bool> ScriptHost::may_call(Words words) {
   const Command* const command = find_command(words);
   if (command == nullptr || !arity_fits(*command, words)) return std::nullopt;
-  const access::Verdict verdict = request_.check(job_->user->rights, *command, words, table_);
+  const access::Verdict verdict =
+      request_.check(job_->context.user->rights, *command, words, table_);
   return verdict.denial == access::Denial::kNone;
 }
 

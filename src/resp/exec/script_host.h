@@ -27,9 +27,10 @@ class ScriptHost final : public script::Host {
   // Both outlive this.
   ScriptHost(const Clock& clock, Log& log) : clock_(clock), log_(log) {}
 
-  // Starts `job`. Without `may_look_at_all`, commands that read whole tables do not run. With
-  // `shares_revision`, the job is never told a revision that may belong to another job.
-  void begin(Attempt& attempt, ScriptJob& job, bool may_look_at_all, bool shares_revision);
+  // Starts `job`, whose scripts run their commands nested in `outer`. Without `may_look_at_all`,
+  // commands that read whole tables do not run. With `shares_revision`, the job is never told a
+  // revision that may belong to another job.
+  void begin(const UpdateCall& outer, ScriptJob& job, bool may_look_at_all, bool shares_revision);
   // Starts the job's next script, in `table` and with the declared `keys`.
   void begin_script(std::string_view table, Words keys, bool may_write);
   // The size of the commands that all jobs have run on their attempts.
@@ -53,7 +54,7 @@ class ScriptHost final : public script::Host {
   const Clock& clock_;
   Log& log_;
   AccessRequest request_;
-  Attempt* attempt_ = nullptr;
+  const UpdateCall* outer_ = nullptr;
   ScriptJob* job_ = nullptr;
   std::string table_;
   Words keys_;

@@ -13,9 +13,9 @@ void ScriptJob::answer() {
 void answer_all(std::span<ScriptJob> jobs) {
   std::vector<LoopLink*> loops;
   for (ScriptJob& job : jobs) {
-    job.replies.write_unwritten(job.revision, job.version);
+    job.replies.write_unwritten(job.revision, job.context.version);
     job.done(std::move(job.replies));
-    LoopLink* const loop = job.loop.get();
+    LoopLink* const loop = job.context.loop.get();
     if (loop != nullptr && std::ranges::find(loops, loop) == loops.end()) loops.push_back(loop);
   }
   for (LoopLink* const loop : loops) loop->wake();

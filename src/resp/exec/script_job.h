@@ -44,6 +44,16 @@ inline bool writes_together(ScriptPool pool) {
   return pool == ScriptPool::kWriting || pool == ScriptPool::kContended;
 }
 
+// The context of a request, and what a worker cannot look up at the front.
+struct JobContext : RequestContext {
+  bool asks_for_looks = false;
+  size_t memory_limit = 0;  // of the cluster, which sizes the script cache; 0: none
+  // May be null: an EXEC runs again after a conflict, and its user may be disabled by then.
+  std::shared_ptr<const access::User> user = nullptr;
+  std::shared_ptr<LoopLink> loop = nullptr;  // for Control commands that need the node or front
+  uint64_t client = 0;                       // the id of the sender
+};
+
 struct ScriptJob {
   // There is a reply for each script and data command. The others are empty.
   struct Replies : CommandReplies {
@@ -71,22 +81,10 @@ struct ScriptJob {
   std::shared_ptr<const Transaction> said;
   // Whether the commands were merely pipelined together, so that each has its own reply or error.
   bool is_row = false;
-  Version version;
-  Reads reads;
-  bool names_events = false;  // as UpdateCall
-  bool asks_for_looks = false;
-  size_t memory_limit = 0;  // of the cluster, which sizes the script cache; 0: none
-  std::shared_ptr<const access::User> user;
-  // Set even if `user` is null: an EXEC runs again after a conflict, and its user may be disabled
-  // by then.
-  std::string user_name = {};
-  // As in UpdateCall. Shared, because the owner must live until the job's writes are applied.
-  // Otherwise its ephemeral keys would never be deleted.
+  JobContext context;
+  // Set if a command has kOwns. The owner must live until the job's writes are applied, or its
+  // ephemeral keys would never be deleted.
   std::shared_ptr<const Owner> owner = nullptr;
-  // The connection's owner, if it has one: these writes are its own (Attempt::written_by).
-  std::weak_ptr<const Owner> writer = {};
-  std::shared_ptr<LoopLink> loop = nullptr;  // for Control commands that need the node or front
-  uint64_t client = 0;                       // the id of the sender
   Instant asked;
   Instant deadline;
   std::function<void(Replies)> done;  // once, from any thread; `loop` is woken afterwards

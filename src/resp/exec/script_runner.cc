@@ -240,7 +240,7 @@ void ScriptRunner::run_one_by_one(const std::shared_ptr<ScriptJob>& row) {
   size_t bytes = 0;
   for (const std::string& reply : replies) bytes += reply.size();
   while (bytes > kClientOutputBytesMax && replies.size() < count) {
-    Reply(replies.emplace_back(), row->version)
+    Reply(replies.emplace_back(), row->context.version)
         .error("ERR the replies to earlier pipelined scripts exceed " +
                std::to_string(kClientOutputBytesMax) + " bytes; nothing was applied");
   }
@@ -252,24 +252,14 @@ void ScriptRunner::run_one_by_one(const std::shared_ptr<ScriptJob>& row) {
   // Each has as much time as if it had been asked for now.
   const Instant now = clock_.now();
   run({.said = std::move(said),
-       .version = row->version,
-       .reads = row->reads,
-       .names_events = row->names_events,
-       .asks_for_looks = row->asks_for_looks,
-       .memory_limit = row->memory_limit,
-       .user = row->user,
-       .user_name = row->user_name,
-       .owner = row->owner,
-       .writer = row->writer,
-       .loop = row->loop,
-       .client = row->client,
+       .context = row->context,
        .asked = now,
        .deadline = now + (row->deadline - row->asked),
        .done =
            [this, row](ScriptJob::Replies its) {
              std::string& reply = row->replies.each.emplace_back();
              if (its.is_refused) {
-               Reply(reply, row->version).error(its.refusal);
+               Reply(reply, row->context.version).error(its.refusal);
              } else {
                reply = std::move(its.each.at(0));
              }

@@ -49,11 +49,11 @@ class ScriptRunning : public testing::Test {
     auto promise = std::make_shared<std::promise<std::string>>();
     std::future<std::string> reply = promise->get_future();
     const Instant now = clock_.now();
+    JobContext context{{.node = node_.get(), .clock = &clock_}};
+    context.user = users_.find(access::kDefaultUser);
     runner_->run({.said = std::move(said),
                   .is_row = is_row,
-                  .version = Version::k2,
-                  .reads = Reads::kLocal,
-                  .user = users_.find(access::kDefaultUser),
+                  .context = std::move(context),
                   .asked = now,
                   .deadline = now + std::chrono::hours(1),
                   .done =
@@ -85,12 +85,12 @@ TEST(ScriptQueue, KeepsTheOrderAndTheSizeHoweverJobsAreTaken) {
       said->bytes = 1;
       ScriptJob job{};
       job.said = std::move(said);
-      job.client = i;
+      job.context.client = i;
       queue.push(std::move(job));
     }
     for (size_t next = 0; next < kJobs;) {
       queue.put_back(queue.take(2));
-      for (const ScriptJob& job : queue.take(most)) ASSERT_EQ(job.client, next++);
+      for (const ScriptJob& job : queue.take(most)) ASSERT_EQ(job.context.client, next++);
       ASSERT_EQ(queue.size(), kJobs - next);
       ASSERT_EQ(queue.bytes(), kJobs - next);
     }

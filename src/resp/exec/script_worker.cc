@@ -69,11 +69,11 @@ size_t count_commands(const ScriptWorker::Jobs& jobs) {
 
 // What all of them ask for.
 Reads reads_of(const ScriptWorker::Jobs& jobs) {
-  const auto is_stale = [](const ScriptJob& job) { return job.reads == Reads::kStale; };
+  const auto is_stale = [](const ScriptJob& job) { return job.context.reads == Reads::kStale; };
   if (std::ranges::all_of(jobs, is_stale)) return Reads::kStale;
   Reads reads = Reads::kLocal;
   for (const ScriptJob& job : jobs) {
-    if (!is_stale(job)) reads = std::max(reads, job.reads);
+    if (!is_stale(job)) reads = std::max(reads, job.context.reads);
   }
   return reads;
 }
@@ -280,7 +280,7 @@ void ScriptWorker::work_apart(Jobs& jobs, const Status& why, ScriptTries& tries,
 void ScriptWorker::read_named(Jobs& jobs, ScriptTries& tries, Jobs& later) {
   const auto rest = std::stable_partition(jobs.begin(), jobs.end(), [this](const ScriptJob& job) {
     const std::optional<Words> keys = named_keys(job);
-    const ReadOptions options{.reads = job.reads, .timeout = std::nullopt};
+    const ReadOptions options{.reads = job.context.reads, .timeout = std::nullopt};
     return keys && node_.may_read(job.said->commands[0].table(), *keys, options) &&
            has_current_code(node_, job.said->commands[0], options);
   });

@@ -74,10 +74,10 @@ class ScriptWorking : public testing::Test {
     const size_t number = replies_.size();
     replies_.emplace_back("none");
     const Instant now = clock_.now();
+    JobContext context{{.node = node_.get(), .clock = &clock_}};
+    context.user = users_.find(access::kDefaultUser);
     jobs_.push_back({.said = std::move(said),
-                     .version = Version::k2,
-                     .reads = Reads::kLocal,
-                     .user = users_.find(access::kDefaultUser),
+                     .context = std::move(context),
                      .asked = now,
                      .deadline = now + patience,
                      .done =
@@ -352,7 +352,7 @@ TEST_F(ScriptWorking, OneThatEndsAtALimitLeavesNothing) {
 TEST_F(ScriptWorking, OneThatTakesLongIsPutAside) {
   add_script("redis.call('SET', KEYS[1], 50) for i = 1, 1e6 do end return redis.call('GET', 'k')");
   add_script(kAdd);
-  jobs_.back().client = 1;
+  jobs_.back().context.client = 1;
   Left left = work(std::chrono::milliseconds(1));
   EXPECT_EQ(replies_, (std::vector<std::string>{"none", ":1\r\n"}));
   ASSERT_EQ(left.slow.size(), 1U);
@@ -371,7 +371,7 @@ TEST_F(ScriptWorking, OneThatTakesLongOnlyTheFirstTimeIsPutAsideToo) {
   add_script(source);
   EXPECT_EQ(work(std::chrono::milliseconds(1)).slow.size(), 1U);
   add({"RAM.ONCE", "token", "EVAL", "for i = 1, 1e6 do end return 2", "1", "k"});
-  jobs_.back().client = 1;
+  jobs_.back().context.client = 1;
   EXPECT_EQ(work(std::chrono::milliseconds(1)).slow.size(), 1U);
   EXPECT_EQ(value("k"), "none");
 }
@@ -634,7 +634,7 @@ TEST_F(ScriptWorking, SlowOnesHaveNobodyRunAgainForEach) {
     add_script("redis.log(redis.LOG_WARNING, 'here') return redis.call('INCR', KEYS[1])");
     if (i % (kQuick / kSlow) != 0) continue;
     add_script("for i = 1, 1e7 do end return " + std::to_string(i));
-    jobs_.back().client = static_cast<uint64_t>(i) + 1;
+    jobs_.back().context.client = static_cast<uint64_t>(i) + 1;
   }
   size_t slow = 0;
   while (!jobs_.empty()) {
@@ -650,7 +650,7 @@ TEST_F(ScriptWorking, SlowOnesHaveNobodyRunAgainForEach) {
 TEST_F(ScriptWorking, WhoSendsSlowOnesIsPutAsideWhateverTheirText) {
   const auto is_put_aside = [this](const std::string& source, uint64_t client) {
     add_script(source);
-    jobs_.back().client = client;
+    jobs_.back().context.client = client;
     return work(std::chrono::milliseconds(1)).slow.size() == 1;
   };
   EXPECT_FALSE(is_put_aside("return 1", 7));

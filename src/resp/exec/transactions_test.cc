@@ -96,10 +96,12 @@ TEST_F(Transactions, LeaveTheLoopForLongWorkOnACollection) {
       Attempt attempt = front_->node().attempt();
       const std::vector<std::string_view> elements(3'000, "1");
       ASSERT_TRUE(attempt.apply(Batch().list("0", "l").push(ListEnd::kBack, elements)).ok());
-      UpdateCall call{.attempt = attempt,
+      const RequestContext context{.clock = &front_->clock()};
+      UpdateCall call{.context = context,
+                      .attempt = attempt,
                       .table = "0",
                       .words = words,
-                      .clock = front_->clock(),
+
                       .is_on_loop = is_on_loop};
       const std::string reply = reply_on_attempt(*find_command(words), call, Version::k2);
       EXPECT_EQ(call.needs_worker, is_on_loop) << words[0];

@@ -31,11 +31,11 @@
 #include "resp/protocol/args.h"
 #include "resp/protocol/reply.h"
 #include "resp/registry/finish.h"
+#include "resp/registry/request_context.h"
 #include "value/strings/string_copies.h"
 
 namespace ram {
 class Attempt;
-class Owner;
 namespace access {
 struct User;
 }
@@ -115,6 +115,7 @@ inline constexpr int64_t kKeyHasNoTtl = -1;
 inline constexpr int64_t kKeyIsAbsent = -2;
 
 struct ReadCall {
+  const RequestContext& context;
   // Exactly one of these two is set. A Read with Capture::kNothing or without keys has a `moment`.
   const Moment* moment;
   Captured* captured = nullptr;
@@ -126,10 +127,7 @@ struct ReadCall {
 
   // For stream().
   Progress* progress = nullptr;  // null: `moment` ends with this turn
-  size_t reply_bytes_max = SIZE_MAX;
-  size_t keys_per_turn = SIZE_MAX;
-  size_t turn_bytes_max = SIZE_MAX;
-  bool tracks_rows = false;  // for note_row(); requires `progress`
+  bool tracks_rows = false;      // for note_row(); requires `progress`
   // Set by stream(): nothing was written, and the handler must be called again in a later turn,
   // with a `progress` and a `moment` that stay the same from then on.
   bool is_paused = false;
@@ -182,22 +180,28 @@ using ReadHandler = void (*)(ReadCall& call, Reply& reply);
 using AnswerWriter = void (*)(const BatchResult& result, Reply& reply);
 
 struct WriteCall {
+  const RequestContext& context;
   std::string_view table;
   Words words;
   Batch& batch;
-  const Clock& clock;
-  bool names_events = false;     // keyspace notifications are on (data/edits.h)
-  const Owner* owner = nullptr;  // the connection, for commands with kOwns; null if there is none
-  const Node* node = nullptr;    // only to estimate the cost; null if it runs on an Attempt
+  const Node* node = nullptr;  // only to estimate the cost; null if it runs on an Attempt
   const Moment* attempt_on_loop = nullptr;  // likewise, if it runs on one while other clients wait
+  bool may_own = false;    // the client has sent this command itself, and it has kOwns
+  bool is_nested = false;  // the outer command names the keyspace event
 
   // Set by the handler.
-  AnswerWriter answer = nullptr;
   // The handler has called batch.step(). `answer` gets the result of what came before that.
   bool has_steps = false;
   // The write would take too long in the log or on the loop. The handler has done nothing else,
   // and is called again on a worker's Attempt. Requires: `node` or `attempt_on_loop` is not null.
   bool needs_attempt = false;
+  AnswerWriter answer = nullptr;
+
+  bool names_events() const { return context.events.any() && !is_nested; }  // see data/edits.h
+  // For a command that is a part of this one, and adds to `into`. It never needs an attempt.
+  WriteCall nested(Words part, Batch& into) const {
+    return {.context = context, .table = table, .words = part, .batch = into, .is_nested = true};
+  }
 };
 // Either fills `call.batch` and sets `call.answer`, or writes an error and does neither.
 using WriteHandler = void (*)(WriteCall& call, Reply& error);
@@ -228,21 +232,32 @@ struct UpdateCall {
   // Runs EVAL or one of its forms, and returns the reply in RESP2.
   using RunScript = std::function<std::string(const Command& script, Words words)>;
 
+  const RequestContext& context;
   Attempt& attempt;
   std::string_view table;
   Words words;
-  const Clock& clock;
-  bool names_events = false;              // as in WriteCall
   Lookups lookups = {};                   // of the reads that ran on the attempt
   std::vector<Looked>* looked = nullptr;  // if not null, collects the keys of those reads
-  const Owner* owner = nullptr;           // as in WriteCall
   const RunScript* run_script = nullptr;  // null: this thread runs no scripts
-  std::string_view user = {};             // the name of the user who sent it
+  bool is_nested = false;                 // it comes from a script or RAM.ONCE
   bool is_on_loop = false;                // other clients wait while the handler runs
   bool needs_worker = false;              // set by moves_to_worker()
   // Not empty: an edit has exceeded a limit of the transaction. None of it may be committed, and
   // this is its error.
   std::string over_limit = {};
+
+  bool names_events() const { return context.events.any(); }
+  // For a command that this one runs. The caller passes on its lookups, needs_worker and
+  // over_limit.
+  UpdateCall nested(Words inner) const {
+    return {.context = context,
+            .attempt = attempt,
+            .table = table,
+            .words = inner,
+            .looked = looked,
+            .is_nested = true,
+            .is_on_loop = is_on_loop};
+  }
 
   // Call it before work on many elements. If it returns true, return without a reply or an edit:
   // the transaction starts again on a worker thread.

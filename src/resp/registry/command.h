@@ -182,6 +182,18 @@ struct Command {
 // first one replies WRONGTYPE if the handler has met a key of another kind.
 void run_read(const Command& command, ReadCall& call, Reply& reply);
 void run_write(const Command& command, WriteCall& call, Reply& error);
+// Runs a Write whose `batch` goes to the log. The result has what the handler has set.
+inline WriteCall run_write(const Command& command, const RequestContext& context,
+                           std::string_view table, Words words, Batch& batch, Reply& error) {
+  WriteCall call{.context = context,
+                 .table = table,
+                 .words = words,
+                 .batch = batch,
+                 .node = context.node,
+                 .may_own = command.has(kOwns)};
+  run_write(command, call, error);
+  return call;
+}
 // The handler that runs `command` as an Update at the cluster level of `now`; null: it is none.
 UpdateHandler update_of(const Command& command, const Moment& now);
 // Returns false, and writes the error, if the request has an invalid numkeys.

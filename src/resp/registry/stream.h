@@ -79,11 +79,12 @@ void stream_slices(ReadCall& call, Reply& reply, const WriteSlice& write_slice, 
   Reply out(bytes, reply.version());
   write_slice(out, progress);
   progress.bytes += bytes.size() - start;
-  if (progress.bytes > call.reply_bytes_max) {
+  if (progress.bytes > call.context.reply_bytes_max) {
     bytes.resize(start);
     progress = {};
     return reply.error("ERR the reply would be larger than " +
-                       std::to_string(call.reply_bytes_max) + " bytes: " + std::string(advice));
+                       std::to_string(call.context.reply_bytes_max) +
+                       " bytes: " + std::string(advice));
   }
   call.is_paused = progress.position != 0;
   if (call.progress != nullptr) {
@@ -105,10 +106,11 @@ void stream(ReadCall& call, Reply& reply, Source source, Element element, Header
             std::string_view advice = kAskForLess) {
   const auto write_slice = [&](Reply& out, Progress& progress) {
     const size_t start = out.output().size();
-    progress.position = source(progress.position, call.keys_per_turn, [&](const auto& item) {
-      if (element(out, item)) ++progress.count;
-      return out.output().size() - start < call.turn_bytes_max;
-    });
+    progress.position =
+        source(progress.position, call.context.keys_per_turn, [&](const auto& item) {
+          if (element(out, item)) ++progress.count;
+          return out.output().size() - start < call.context.turn_bytes_max;
+        });
   };
   stream_slices(call, reply, write_slice, std::move(header), advice);
 }

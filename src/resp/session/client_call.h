@@ -19,7 +19,9 @@ class ClientCall final : public ControlCall {
       : ControlCall(request, connection.client().table),
         front_(front),
         connection_(connection),
-        in_transaction_(in_transaction) {}
+        in_transaction_(in_transaction) {
+    connection.pipeline().invalidate_context();  // HELLO, AUTH, RESET and RAM.READS change it
+  }
 
   bool in_script() const override { return false; }
   Node& node() const override { return front_.node(); }

@@ -227,6 +227,7 @@ const Owner* Connection::acquire_owner() {
   if (!owner.ok()) return nullptr;
   owner->require_written_by();  // all connections write through one node
   owner_ = std::make_shared<const Owner>(std::move(*owner));
+  pipeline_.invalidate_context();
   return owner_.get();
 }
 

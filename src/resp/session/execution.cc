@@ -21,14 +21,15 @@ bool reads_a_range(const Transaction& transaction) {
 
 }  // namespace
 
-Execution::Execution(Front& front, Connection& connection,
+Execution::Execution(Front& front, Connection& connection, const RequestContext& context,
                      const std::shared_ptr<Transaction>& transaction, Options options)
     : front_(front),
       connection_(connection),
+      context_(context),
       options_(std::move(options)),
       deadline_(front.clock().now() + front.options().patience()),
       tracks_rows_(options_.is_tracked && reads_a_range(*transaction)),
-      executor_(*this, context(), transaction) {
+      executor_(*this, context, {.tracks_rows = tracks_rows_, .deadline = deadline_}, transaction) {
   // Spares a first try that would fail on the stamps of absent keys.
   if (!transaction->watches.empty()) renew_watches(*transaction);
   if (options_.is_tracked) {
@@ -42,25 +43,6 @@ Execution::Execution(Front& front, Connection& connection,
 
 Execution::~Execution() {
   release();
-}
-
-Executor::Context Execution::context() const {
-  const Client& client = connection_.client();
-  const FrontOptions& limits = front_.options();
-  const value::KeyEvents& events = front_.key_events();
-  return {.node = front_.node(),
-          .clock = front_.clock(),
-          .version = client.version,
-          .reads = client.reads,
-          .user = connection_.login().claimed().name,
-          .owner = options_.owner.get(),
-          .names_events = events.any(),
-          .reports_misses = events.have_misses(),
-          .tracks_rows = tracks_rows_,
-          .limits = {.reply_bytes_max = limits.reply_bytes_max,
-                     .keys_per_turn = limits.keys_per_turn,
-                     .turn_bytes_max = limits.turn_bytes_max},
-          .deadline = deadline_};
 }
 
 void Execution::commit(Batch batch, size_t bytes) {
@@ -82,9 +64,9 @@ const Status* Execution::fence_result() {
 void Execution::hand_to_worker(std::shared_ptr<const Transaction> transaction) {
   call_ = front_.calls().begin_call(connection_.caller());
   from_worker_ = std::make_shared<ScriptJob::Replies>();
-  ScriptJob job = script_job_for(front_, connection_, std::move(transaction), options_.is_tracked);
+  ScriptJob job =
+      script_job_for(front_, connection_, context_, std::move(transaction), options_.is_tracked);
   job.owner = options_.owner;
-  job.writer = connection_.owner();
   job.deadline = deadline_;
   job.done = [finish = front_.calls().finish_of(*call_),
               into = from_worker_](ScriptJob::Replies replies) {
@@ -137,20 +119,15 @@ bool Execution::renew_watches(Transaction& transaction) {
   return transaction.renew(now, connection_.client().absent_keys->catch_up());
 }
 
-ScriptJob script_job_for(Front& front, const Connection& connection,
+ScriptJob script_job_for(Front& front, const Connection& connection, const RequestContext& context,
                          std::shared_ptr<const Transaction> transaction, bool is_tracked) {
-  const Client& client = connection.client();
-  return {.said = std::move(transaction),
-          .version = client.version,
-          .reads = client.reads,
-          .names_events = front.key_events().any(),
-          .asks_for_looks = is_tracked || front.key_events().have_misses(),
-          .memory_limit = front.server().memory()->cluster_limit(),
-          .user = connection.login().claimed().user,
-          .user_name = connection.login().claimed().name,
-          .loop = front.loop_link(),
-          .client = client.id,
-          .asked = front.clock().now()};
+  ScriptJob job{.said = std::move(transaction), .context = {context}, .asked = front.clock().now()};
+  job.context.asks_for_looks = is_tracked || context.events.have_misses();
+  job.context.memory_limit = front.server().memory()->cluster_limit();
+  job.context.user = connection.login().claimed().user;
+  job.context.loop = front.loop_link();
+  job.context.client = connection.client().id;
+  return job;
 }
 
 void note_script_job(const ScriptJob::Replies& replies, Front& front, uint64_t client,

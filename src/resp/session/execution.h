@@ -24,9 +24,9 @@ class Execution final : private ExecutorPort {
     std::shared_ptr<const Owner> owner;
   };
 
-  // Starts the transaction. `front` and `connection` outlive this.
-  Execution(Front& front, Connection& connection, const std::shared_ptr<Transaction>& transaction,
-            Options options);
+  // Starts the transaction. The first three outlive this.
+  Execution(Front& front, Connection& connection, const RequestContext& context,
+            const std::shared_ptr<Transaction>& transaction, Options options);
   // An open request still completes, but its result is dropped.
   ~Execution();
   Execution(const Execution&) = delete;
@@ -36,8 +36,6 @@ class Execution final : private ExecutorPort {
   bool is_alone() const { return options_.is_alone; }
 
  private:
-  Executor::Context context() const;
-
   void commit(Batch batch, size_t bytes) override;
   Result<BatchResult>* commit_result() override;
   void fence() override;
@@ -52,9 +50,10 @@ class Execution final : private ExecutorPort {
 
   Front& front_;
   Connection& connection_;
+  const RequestContext& context_;
   const Options options_;
   const Instant deadline_;
-  const bool tracks_rows_;  // as in Executor::Context
+  const bool tracks_rows_;  // as in Executor::Options
   // The open request, if any.
   std::optional<uint32_t> call_;
   uint64_t fence_ = 0;
@@ -63,7 +62,7 @@ class Execution final : private ExecutorPort {
 };
 
 // A job for the script threads, with the client's settings. The caller adds `deadline` and `done`.
-ScriptJob script_job_for(Front& front, const Connection& connection,
+ScriptJob script_job_for(Front& front, const Connection& connection, const RequestContext& context,
                          std::shared_ptr<const Transaction> transaction, bool is_tracked);
 
 // Passes what a job has read or was denied on to INFO, ACL LOG, notifications and tracking.

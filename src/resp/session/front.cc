@@ -105,6 +105,7 @@ void Front::change_options(FunctionRef<void(FrontOptions&)> change) {
 
 void Front::adopt_options() {
   options_ = *server_.options();
+  for (const auto& [id, connection] : connections_) connection->pipeline().invalidate_context();
   limit_tracking();
 }
 

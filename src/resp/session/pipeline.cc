@@ -40,6 +40,20 @@ void Pipeline::run(bool may_parse) {
   input_.release_to(queue_.empty() ? parsed_ : queue_.front().begin);
 }
 
+[[gnu::noinline]] void Pipeline::update_context() {
+  const FrontOptions& options = front_.options();
+  context_.node = &front_.node();
+  context_.clock = &front_.clock();
+  context_.version = client_.version;
+  context_.reads = client_.reads;
+  context_.user_name = connection_.login().claimed().name;
+  context_.owner = connection_.owner();
+  context_.reply_bytes_max = options.reply_bytes_max;
+  context_.keys_per_turn = options.keys_per_turn;
+  context_.turn_bytes_max = options.turn_bytes_max;
+  is_context_stale_ = false;
+}
+
 void Pipeline::cancel_blocked() {
   const bool waits_for_keys = blocked_->waits_for_keys();
   blocked_.reset();

@@ -88,6 +88,8 @@ class Pipeline {
   // Ends the blocked command; only WAIT gets a reply. The caller must close the connection.
   void cancel_blocked();
 
+  // Call it when something that a RequestContext holds may change before the next request.
+  void invalidate_context() { is_context_stale_ = true; }
   void set_limits(const Parser::Limits& limits) { parser_.set_limits(limits); }
   // Requires: empty().
   void release_memory();
@@ -114,6 +116,15 @@ class Pipeline {
     Moment moment;
     Progress progress;  // of a read that takes several turns
   };
+
+  // For the next request. `events` is the current setting, which changes without notice.
+  const RequestContext& context(value::KeyEvents events) {
+    if (is_context_stale_) [[unlikely]]
+      update_context();
+    context_.events = events;
+    return context_;
+  }
+  void update_context();
 
   // Returns whether it took a request.
   bool parse();
@@ -177,6 +188,9 @@ class Pipeline {
   Client& client_;
   Input& input_;
   ReplyBuffer& output_;
+
+  RequestContext context_;
+  bool is_context_stale_ = true;
 
   Parser parser_;
   uint64_t parsed_ = 0;  // the stream offset of the request being parsed

@@ -138,15 +138,14 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
   if (is_on_collection(*read.command) && prefetched_ <= done_ && queue_.size() > 1) {
     prefetch_collections(state.moment);
   }
-  ReadCall call{.moment = &state.moment,
+  ReadCall call{.context = context(front_.key_events()),
+                .moment = &state.moment,
                 .table = client_.table,
                 .words = words_of(read),
                 .lookups = front_.stats().lookups,
                 .client = &client_,
                 .progress = own_moment ? &state.progress : nullptr,
-                .reply_bytes_max = front_.options().reply_bytes_max,
-                .keys_per_turn = front_.options().keys_per_turn,
-                .turn_bytes_max = front_.options().turn_bytes_max,
+
                 .tracks_rows = read.is_tracked};
   const size_t before = output_.tail().size();
   const bool answered = reply([&](Reply& to) {
@@ -159,7 +158,7 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
     front_.again(connection_);
     return false;
   }
-  if (front_.key_events().have_misses()) {
+  if (context_.events.have_misses()) {
     std::vector<Looked> looked;
     note_looks(*read.command, call, looked);
     front_.note_misses(looked);

@@ -299,16 +299,11 @@ void Pipeline::check_reads(size_t first, size_t first_word) {
   if (must_wait(command, words) || !has_room()) return false;
 
   Batch& batch = front_.calls().spare_batch();
-  WriteCall call{.table = client_.table,
-                 .words = words,
-                 .batch = batch,
-                 .clock = front_.clock(),
-                 .names_events = front_.key_events().any(),
-                 .owner = connection_.owner_for(command),
-                 .node = &front_.node()};
+  connection_.owner_for(command);  // creates it for the context
   std::string error;
   Reply to(error, client_.version);
-  run_write(command, call, to);
+  const WriteCall call =
+      run_write(command, context(front_.key_events()), client_.table, words, batch, to);
   if (call.needs_attempt || call.answer == nullptr || call.has_steps) std::exchange(batch, Batch());
   if (call.needs_attempt) return dispatch_alone(command, words);
   if (call.answer == nullptr) {

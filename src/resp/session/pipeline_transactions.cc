@@ -65,7 +65,7 @@ void Pipeline::execute(const Command& command, Words words,
     return connection_.owner_for(one.command()) != nullptr;
   });
   execution_ = std::make_unique<Execution>(
-      front_, connection_, std::move(transaction),
+      front_, connection_, context(front_.key_events()), std::move(transaction),
       Execution::Options{.is_alone = is_alone,
                          .is_tracked = is_tracked,
                          .owner = owns ? connection_.owner() : nullptr});
@@ -165,8 +165,8 @@ bool Pipeline::dispatch_script(const Command& command, Words words) {
 void Pipeline::hand_over_scripts() {
   const size_t count = scripts_->commands.size();
   const bool is_tracked = queue_.back().is_tracked;
-  ScriptJob job = script_job_for(front_, connection_, std::exchange(scripts_, nullptr), is_tracked);
-  job.writer = connection_.owner();
+  ScriptJob job = script_job_for(front_, connection_, context(front_.key_events()),
+                                 std::exchange(scripts_, nullptr), is_tracked);
   job.is_row = true;
   job.deadline = job.asked + front_.options().patience();
   job.done = [completions = front_.calls().completions().get(), call = queue_.back().call, count,
