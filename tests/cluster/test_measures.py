@@ -101,9 +101,8 @@ class Measures(unittest.TestCase):
         for load in estimate.LOADS:
             runs.add(1, (load.title, "9"), io_us=7, leader_us=2, follower_us=1, leader_bytes=1000)
         rows = estimate.estimates(runs, [9]).splitlines()
-        self.assertEqual(rows[2], "| GET, pipeline 1 | 9 | 18,000,000 | the I/O threads | 16 |")
-        self.assertEqual(rows[4],
-                         "| SET, pipeline 1 | 9 | 500,000 | the leader's node thread | 4 |")
+        self.assertEqual(rows[2], "| GET, pipeline 1 | 18,000,000 (16) |")
+        self.assertEqual(rows[4], "| SET, pipeline 1 | 500,000 (4) |")
 
     def test_growth_has_a_figure_for_each_column(self):
         growth = script("growth")

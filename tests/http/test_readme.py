@@ -1,5 +1,5 @@
-"""Three nodes with TLS, a password, the page and a dump: the commands of README.md, as they stand
-there but for their ports."""
+"""Three nodes with TLS, a password, the page and a dump: the commands that README.md links to, as
+they stand in the manual but for their ports."""
 
 import os
 import pathlib
@@ -13,7 +13,7 @@ import unittest
 
 from support import get, nodes
 
-README = pathlib.Path(__file__).resolve().parents[2] / "README.md"
+PAGE = pathlib.Path(__file__).resolve().parents[2] / "docs/operating/tls.md"
 # All but the last digit of a port, which is the number of the node.
 TENS = re.compile(r"(?<=127\.0\.0\.1:)\d{3}(?=\d|\$n)|(?<=-p )\d{3}(?=\d)")
 
@@ -31,7 +31,7 @@ def free_tens():
 
 class Readme(unittest.TestCase):
     def test_three_nodes_with_tls_a_password_the_page_and_a_dump(self):
-        section = README.read_text("utf-8").split("\n## With a password and TLS\n")[1]
+        section = PAGE.read_text("utf-8").split("\n## Try it on one machine\n")[1]
         section = section.split("\n## ")[0]
         ports = dict(zip(set(TENS.findall(section)), free_tens()))
         section = TENS.sub(lambda found: ports[found[0]], section)
