@@ -92,6 +92,7 @@ class Chart {
   mark() {
     const moments = document.getElementById('moments');
     const width = this.root.clientWidth;
+    const titleWidth = $('calls-title').offsetWidth;
     const made = [];
     let free = width;
     for (const event of this.events) {
@@ -102,7 +103,7 @@ class Chart {
       moment.className = 'moment';
       moment.style.left = `${100 * share}%`;
       const needs = 8 * words.length + 8;
-      if (share * width <= free && share * width - needs > 220) {
+      if (share * width <= free && share * width - needs > titleWidth) {
         const label = document.createElement('span');
         label.textContent = words;
         moment.append(label);

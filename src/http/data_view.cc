@@ -128,7 +128,8 @@ class DataRequest {
     Result<std::vector<TableInfo>> all = node_.tables();
     if (!all.ok()) return one_line(503, all.status().message());
     std::erase_if(*all, [](const TableInfo& table) { return table.size == 0; });
-    add_empty_ordered_tables(node_.moment(), *all);
+    const Moment moment = node_.moment();
+    add_empty_ordered_tables(moment, *all);
     std::erase_if(
         *all, [this](const TableInfo& table) { return !user_.rights.may_use_table(table.name); });
     std::ranges::stable_sort(*all, std::ranges::greater(), &TableInfo::size);
@@ -138,6 +139,7 @@ class DataRequest {
           json.object([&] {
             json.key("name").value(percent_encoded(table.name));
             json.key("keys").value(table.size).key("expires").value(table.ending);
+            if (moment.is_ordered(table.name)) json.key("ordered").value(uint64_t{1});
           });
         }
       });

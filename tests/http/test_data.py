@@ -74,7 +74,8 @@ class Json(WithData):
         keys = [b"k\xff&%03d" % i for i in range(250)]
         self.node.ask("RAM.CREATE", "sorted", "ORDERED")
         self.addCleanup(self.node.ask, "RAM.DROP", "sorted")
-        self.assertIn({"name": "sorted", "keys": 0, "expires": 0}, self.get()[1]["tables"])
+        self.assertEqual([table for table in self.get()[1]["tables"] if "ordered" in table],
+                         [{"name": "sorted", "keys": 0, "expires": 0, "ordered": 1}])
         with self.node.connect() as client:
             client.call("SELECT", "sorted")
             client.call("MSET", *(word for key in (b"a", *keys, b"z") for word in (key, "v")))
@@ -167,8 +168,13 @@ class Page(WithData):
         PICTURES.mkdir(parents=True, exist_ok=True)
         page = self.page = self.enterContext(browser.Browser(height=700))
         page.open(f"http://127.0.0.1:{self.port}/")
+        self.node.ask("RAM.CREATE", "sorted", "ORDERED")
+        self.node.ask("RAM.IN", "sorted", "SET", "key", "value")
         self.click("Browse the data")
         self.look("<u>many", "tables")
+        self.assertEqual(page.run("return [...document.querySelectorAll('td:first-child')]"
+                                  ".map((cell) => cell.innerText)"),
+                         ["<u>many", "0", "sorted (ordered)"])
         self.click("<u>many")
         page.wait_for("#summary", "so far")
         page.run("prefix.value = 'k:12'; prefix.form.requestSubmit()")

@@ -37,6 +37,17 @@ class Page(unittest.TestCase):
             self.assertEqual(page.run("return document.documentElement.scrollWidth"), width)
         self.save("phone-long-command")
 
+    def check_the_titles_of_the_charts(self):
+        page = self.browser
+        gap = page.run("const [, title] = document.querySelectorAll('.scale');"
+                       "return title.getBoundingClientRect().top"
+                       " - document.querySelector('#calls').getBoundingClientRect().bottom")
+        self.assertGreaterEqual(gap, 8)
+        self.assertEqual(page.text("#failed-legend"), "failed")
+        style = "return getComputedStyle(document.querySelector(arguments[0]), arguments[1])"
+        self.assertEqual(page.run(f"{style}.backgroundColor", "#failed-legend", "::before"),
+                         page.run(f"{style}.fill", "#calls .failed"))
+
     def test_tells_how_things_are(self):
         page = self.browser
         cluster = self.nodes.cluster(3, support.FLAGS)
@@ -53,6 +64,7 @@ class Page(unittest.TestCase):
         page.wait_for("#tables", "<u>colors")
         self.assertIn(f"{leader.name} is the leader", page.text("#detail"))
         self.assertEqual(len(page.text("#time-axis").split()), 3)
+        self.check_the_titles_of_the_charts()
         self.save("light")
         self.assertEqual(page.complaints(), [])
 
