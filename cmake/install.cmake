@@ -24,7 +24,7 @@ foreach(file IN ITEMS README.md CHANGELOG.md CONTRIBUTING.md THIRD_PARTY_NOTICES
   install(FILES "${file}" DESTINATION "${CMAKE_INSTALL_DOCDIR}/${directory}" COMPONENT server)
 endforeach()
 install(DIRECTORY docs bench DESTINATION "${CMAKE_INSTALL_DOCDIR}" COMPONENT server
-        FILES_MATCHING PATTERN "*.md" PATTERN "*.png")
+        FILES_MATCHING PATTERN "*.md" PATTERN "*.png" PATTERN "*.svg")
 install(DIRECTORY licenses monitoring DESTINATION "${CMAKE_INSTALL_DOCDIR}" COMPONENT server)
 
 # The copy for Prometheus to read: minimal systems drop /usr/share/doc.
