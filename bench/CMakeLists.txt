@@ -1,19 +1,8 @@
 # What costs what, in one process; bench/compare measures the whole. bench/RESULTS.md has the
 # method and the figures.
-foreach(target IN ITEMS api:api ordered:api reads:api consensus:consensus machine:machine resp:resp
-                        store:store)
-  string(REPLACE ":" ";" target ${target})
-  list(GET target 0 name)
-  list(GET target 1 layer)
-  if(TARGET ram_${layer} AND EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${name}_bench.cc)
-    ram_bench(NAME bench_${name} SOURCES ${name}_bench.cc DEPENDS ${layer})
-  endif()
-endforeach()
-if(TARGET bench_machine)
-  target_link_libraries(bench_machine PRIVATE ram_changes)
-endif()
-if(TARGET bench_resp)
-  target_link_libraries(bench_resp PRIVATE ram_resp_fake)
+if(TARGET ram_api)
+  ram_bench(NAME bench_ordered SOURCES ordered_bench.cc DEPENDS api)
+  ram_bench(NAME bench_reads SOURCES reads_bench.cc DEPENDS api)
 endif()
 if(RAM_BENCH OR RAM_TESTS)
   add_executable(bench_hollow hollow.cc)

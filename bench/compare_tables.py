@@ -8,7 +8,7 @@ from servers import rounded, table
 from system import System
 from workloads import Row
 
-UNITS = {"cpu_us": "CPU µs", "p50_us": "p50 µs"}
+TITLE_SUFFIXES = {"cpu_us": "", "p50_us": ": p50"}
 
 
 def against_best_peer(runs: Runs, rows: Sequence[Row], ram: System,
@@ -20,10 +20,10 @@ def against_best_peer(runs: Runs, rows: Sequence[Row], ram: System,
                    key=lambda title: runs.median(row.figure, row.load.title, title))
         theirs = runs.each(row.figure, row.load.title, best)
         verdict = "met" if round(ratio(ours, theirs), 2) <= row.target else "missed"
-        lines.append([row.load.title, UNITS[row.figure], with_range(ours), best, with_range(theirs),
+        lines.append([row.load.title + TITLE_SUFFIXES[row.figure],
+                      rounded(runs.median(row.figure, row.load.title, ram.title)), best,
                       ratio_with_range(ours, theirs), f"{row.target}, {verdict}"])
-    return table(["workload", "figure", ram.title, "best peer", "its figure", "ratio", "target"],
-                 lines)
+    return table(["workload", f"{ram.title}, µs", "best peer", "ratio", "target"], lines)
 
 
 def every_system(runs: Runs, rows: Sequence[Row], systems: Sequence[System]) -> str:
@@ -58,16 +58,15 @@ def script_cost(runs: Runs, rows: Sequence[Row], systems: Sequence[System]) -> s
 
 
 def sections(runs: Runs, rows: Sequence[Row], systems: Sequence[System],
-             resident_bytes: dict[str, float]) -> dict[str, str]:
-    """By the name of their marks in RESULTS.md."""
+             resident_bytes: dict[str, float]) -> list[str]:
+    """The summary for RESULTS.md, and then the details."""
     rams, replicated, others = ([system for system in systems if system.name in names]
                                 for names in (("ram",), peers.REPLICATED, peers.OTHERS))
     equals = rams + replicated
     memory = [f"{rounded(resident_bytes[system.title] / 1e6)} MB" for system in equals]
-    return {
-        "bench/compare": "\n".join(
-            [*(against_best_peer(runs, rows, ram, replicated) for ram in rams if replicated),
-             script_cost(runs, rows, equals)]),
-        "bench/compare peers": (every_system(runs, rows, equals) +
-                                f"| memory per server, at the end | {' | '.join(memory)} |\n"),
-        "bench/compare others": every_system(runs, rows, rams[-1:] + others) if others else ""}
+    return [
+        "\n".join(against_best_peer(runs, rows, ram, replicated) for ram in rams if replicated),
+        script_cost(runs, rows, equals),
+        (every_system(runs, rows, equals) +
+         f"| memory per server, at the end | {' | '.join(memory)} |\n"),
+        every_system(runs, rows, rams[-1:] + others) if others else ""]

@@ -2,7 +2,7 @@
 #
 #   ram_layer(NAME store SOURCES hash_index.cc table.cc DEPENDS base THIRD_PARTY boost)
 #   ram_test(NAME store SOURCES hash_index_test.cc table_test.cc DEPENDS store)
-#   ram_bench(NAME bench_store SOURCES store_bench.cc DEPENDS store)
+#   ram_bench(NAME bench_reads SOURCES reads_bench.cc DEPENDS api)
 #   ram_binary(NAME ram SOURCES main.cc DEPENDS cli)
 #
 # DEPENDS names layers (`store` is the target ram_store), THIRD_PARTY a library of
@@ -167,7 +167,7 @@ endfunction()
 
 # ---- ram_bench ----
 #
-#   ram_bench(NAME bench_store SOURCES store_bench.cc [DEPENDS store] [THIRD_PARTY x])
+#   ram_bench(NAME bench_reads SOURCES reads_bench.cc [DEPENDS api] [THIRD_PARTY x])
 #
 # A Google Benchmark program (main linked), with RAM_BENCH and where the library is found.
 function(ram_bench)
