@@ -118,6 +118,10 @@ CLOCKS = (r"\b(system|steady|high_resolution|utc|file)_clock\b"
 CHANCE = (r"\brandom_device\b|(?<![\w.>])(std::)?s?rand\s*\(|\bgetrandom\s*\("
           r"|\bmt19937|\bdefault_random_engine\b")
 
+# A product or quotient with `failover_after`, the heartbeat, or another field of Timeouts.
+TIMEOUT = r"(failover_after\w*|heartbeat\b|[tT]imeouts_?(\([\w.]*\))?\.\w+)"
+SCALED_TIMEOUT = rf"{TIMEOUT}(\(\))? [*/]( |$)| [*/] [\w.>()-]*{TIMEOUT}"
+
 # Name, pattern, where it is let be (a folder or the end of a name), remedy.
 BANNED = [
     ("clock", CLOCKS,
@@ -134,6 +138,9 @@ BANNED = [
      "failure is a Status or a Result, a bug is RAM_CHECK"),
     ("assert", r"(?<![\w.>:])assert\s*\(|#include <cassert>", (),
      "RAM_CHECK is there in every build"),
+    ("timeout", SCALED_TIMEOUT,
+     ("src/base/timeouts.h", "src/node/testing/", "sim/", "tests/", "_test.cc"),
+     "give it a name in base/timeouts.h"),
     ("detach", r"\.detach\s*\(\s*\)", (), "somebody owns the thread and joins it"),
     ("output", r"\bstd::(cout|cerr|clog)\b|(?<![\w.>:])(std::)?(printf|puts|putchar)\s*\(",
      ("src/cli/", "sim/", "bench/", "tests/", "examples/", "fuzz/", "cmake/", "_test.cc"),
@@ -488,6 +495,9 @@ CASES = [
     ("src/store/a_test.cc", "std::this_thread::sleep_for(x);\n", "(sleep)"),
     ("src/store/a_test.cc", "std::this_thread::sleep_for(x);  // tidy: sleep: a reason\n", None),
     ("src/store/a_test.cc", "// tidy: sleep: a reason\nstd::this_thread::sleep_for(x);\n", None),
+    ("src/store/a.cc", "auto t = 4 * options.failover_after;\n", "(timeout)"),
+    ("src/store/a.cc", "auto t = node_.timeouts().silence / 2;\n", "(timeout)"),
+    ("src/store/a.cc", "auto t = now + timeouts.silence;\n", None),
     ("src/store/a.cc", "throw 1;\n", "(exception)"),
     ("src/store/a.cc", "assert(x);\n", "(assert)"),
     ("src/store/a.cc", "static_assert(true);\n", None),

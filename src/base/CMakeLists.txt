@@ -7,5 +7,5 @@ ram_test(NAME base
   SOURCES ascii_test.cc codec_test.cc cpu_count_test.cc glob_test.cc headroom_buffer_test.cc
           host_test.cc json_writer_test.cc large_pages_test.cc line_writer_test.cc
           memory_room_test.cc pieces_test.cc round_trips_test.cc saved_text_test.cc text_test.cc
-          typed_address_test.cc
+          timeouts_test.cc typed_address_test.cc
   DEPENDS base)

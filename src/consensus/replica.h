@@ -32,6 +32,8 @@ class Transport;
 struct ReplicaOptions {
   Duration election_timeout = std::chrono::milliseconds(500);  // drawn from once to twice this
   Duration heartbeat = std::chrono::milliseconds(50);
+  Duration heartbeat_gap_min = std::chrono::milliseconds(25);
+  Duration resend_after = std::chrono::milliseconds(200);
   Duration install_timeout = std::chrono::seconds(1);
   size_t inflight_entries_max = 65'536;
   size_t inflight_bytes_max = kReplicationBytesMax;

@@ -34,9 +34,9 @@ Replica::Inside::Inside(NodeId own_id, const ReplicaOptions& own_options, uint32
       flow_limits_{.bytes_max = own_options.inflight_bytes_max,
                    .entries_max = own_options.message_entries_max,
                    .message_bytes = own_options.message_bytes_max,
-                   .patience = 4 * own_options.heartbeat,
+                   .patience = own_options.resend_after,
                    .receivers = 1,
-                   .beat_every = own_options.heartbeat / 2},
+                   .beat_every = own_options.heartbeat_gap_min},
       transport_(transport),
       machine_(machine) {
   RAM_CHECK(id);

@@ -155,7 +155,7 @@ LogIndex LeaderLease::turn(Instant now, LogIndex commit, LogIndex barrier, LogIn
   quorum_end_ = quorum_end(now);
   ready_until_ = (committed || faults_.origleader) && clock_trusted_ ? quorum_end_ : kNoLease;
   if (faults_.leaderfree && committed) ready_until_ = now + kForever;
-  if (samples_.empty() || now - samples_.back().at >= times_.heartbeat / 2) {
+  if (samples_.empty() || now - samples_.back().at >= times_.sample_gap) {
     if (samples_.size() == kSamples) samples_.erase(samples_.begin());
     samples_.push_back({now, commit});
   }

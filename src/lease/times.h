@@ -9,6 +9,7 @@
 #include <cstdint>
 
 #include "base/clock.h"
+#include "base/timeouts.h"
 
 namespace ram::lease {
 
@@ -20,6 +21,7 @@ struct Times {
   Duration election{};          // Te
   Duration lease{};             // D
   Duration heartbeat{};         // h
+  Duration sample_gap{};        // the least time between two samples of the commit index
   Duration lag{};               // tau
   Duration backoff_min{};       // of a member that lagged, before it gets a lease again
   Duration backoff_max{};       // after doubling
@@ -43,16 +45,18 @@ struct Times {
 // Te is `failover_after`. D is 3/5 of it, or less where clocks may differ so much that a new leader
 // would have to wait (R4.3: Te >= (1+epsilon)^2 D).
 inline Times times_of(bool on, Duration failover_after, uint32_t drift_permille) {
+  const Timeouts timeouts(failover_after);
   Times times;
   times.on = on;
-  times.election = failover_after;
-  times.heartbeat = failover_after / 10;
-  times.lag = failover_after * 3 / 10;
-  times.backoff_min = 2 * failover_after;
-  times.backoff_max = 60 * failover_after;
-  times.backoff_halving = 20 * failover_after;
+  times.election = timeouts.election;
+  times.heartbeat = timeouts.heartbeat;
+  times.sample_gap = timeouts.heartbeat_gap_min;
+  times.lag = timeouts.lag;
+  times.backoff_min = timeouts.lag_backoff_min;
+  times.backoff_max = timeouts.lag_backoff_max;
+  times.backoff_halving = timeouts.lag_backoff_halving;
   times.drift_permille = drift_permille;
-  times.lease = std::min(failover_after * 3 / 5, times.shrunk(times.shrunk(failover_after)));
+  times.lease = std::min(timeouts.lease, times.shrunk(times.shrunk(timeouts.election)));
   return times;
 }
 

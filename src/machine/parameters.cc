@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/limits.h"
+#include "base/timeouts.h"
 #include "machine/digest.h"
 
 namespace ram::machine {
@@ -31,11 +32,6 @@ void encode_public(Writer& writer, const Parameters& parameters) {
   if (parameters.level == kLevelZero) return;
   writer.u8(static_cast<uint8_t>(parameters.level));
   writer.u64(static_cast<uint64_t>(parameters.owner_timeout.count()));
-}
-
-// A new leader has to be there, and to hear of everybody.
-Duration owner_timeout_min(Duration failover_after) {
-  return 2 * failover_after;
 }
 
 }  // namespace
@@ -81,7 +77,7 @@ Parameters decode_parameters(Reader& reader) {
     parameters.owner_timeout = Duration(static_cast<int64_t>(reader.u64()));
     parameters.order = reader.u64();
   }
-  const Duration timeout_min = owner_timeout_min(parameters.failover_after);
+  const Duration timeout_min = Timeouts(parameters.failover_after).owner_timeout_min;
   if (version != kVersion) {
     parameters.owner_timeout = std::max(parameters.owner_timeout, timeout_min);
   }

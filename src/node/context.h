@@ -6,6 +6,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/timeouts.h"
 #include "consensus/replica.h"
 #include "node/peer/peers.h"
 
@@ -13,15 +14,10 @@ namespace ram::node {
 
 struct Context {
   Instant now;
-  Duration failover_after;  // the cluster's
+  const Timeouts& timeouts;  // the cluster's
   consensus::Replica& replica;
   Peers& peers;
   Log& log;
 };
-
-// A member's heartbeat, and how often the core looks after what can wait.
-constexpr Duration heartbeat_of(Duration failover_after) {
-  return failover_after / 10;
-}
 
 }  // namespace ram::node

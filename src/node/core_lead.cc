@@ -18,11 +18,11 @@ void NodeCore::Inside::heartbeat(Instant now) {
   reporter_.look_at_members(now);
   memory_.look(node_.replica().latest(), node_.slot().current(), node_.log());
   snapshots_.keep_sending(now);
-  const Duration patience = 4 * heartbeat_of(node_.failover_after());
-  reads_.asker().ask_again(now - patience);
+  reads_.asker().ask_again(now - node_.timeouts().resend_message);
   // Long ones take their time: to the leader, and from there to all others, perhaps on one link.
   const size_t ways = node_.replica().latest().servers.size();
-  const Duration carried = carried_in(ways * own_.in_flight_bytes()) + node_.failover_after();
+  const Duration carried =
+      carried_in(ways * own_.in_flight_bytes()) + node_.timeouts().resend_records;
   if (const Instant sent = own_.oldest_sent(); sent != kNever && now - sent >= carried) {
     own_.doubt();
   }

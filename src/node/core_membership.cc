@@ -12,14 +12,14 @@ namespace ram::node {
 
 EphemeralKeys::Rules NodeCore::Inside::ephemeral_rules() const {
   const Duration timeout = node_.machine().parameters().owner_timeout;
-  const Duration heartbeat = heartbeat_of(node_.failover_after());
   // Before others may take their keys, timers and the word to clients take their time.
-  const Duration lease = node_.leases().times().shrunk(timeout) - 2 * heartbeat;
-  return {.timeout = node_.options().mistakes.ends_owners_early ? node_.failover_after() : timeout,
-          .lease = node_.options().mistakes.owners_never_know ? timeout * 1'000 : lease,
-          .ask_every = heartbeat,
-          .ignores_mark = node_.options().mistakes.ignores_silence_mark,
-          .ignores_losses = node_.options().mistakes.ignores_lost_keys};
+  const Duration lease = node_.leases().times().shrunk(timeout) - node_.timeouts().owner_notice;
+  return {
+      .timeout = node_.options().mistakes.ends_owners_early ? node_.timeouts().silence : timeout,
+      .lease = node_.options().mistakes.owners_never_know ? timeout * 1'000 : lease,
+      .ask_every = node_.timeouts().heartbeat,
+      .ignores_mark = node_.options().mistakes.ignores_silence_mark,
+      .ignores_losses = node_.options().mistakes.ignores_lost_keys};
 }
 
 // Requires: the slot holds the state's store.
@@ -29,7 +29,7 @@ void NodeCore::Inside::become_member(const machine::Parameters& parameters) {
   snapshots_.enter();
   cluster_clock_ = {};  // terms of another log mean nothing here
   ephemeral_.enter(ephemeral_rules());
-  node_.slot().run_time_by(node_.clock(), 2 * heartbeat_of(node_.failover_after()));
+  node_.slot().run_time_by(node_.clock(), node_.timeouts().time_extrapolation);
   listeners_.enter(node_.cluster(), node_.machine().revision());
 }
 

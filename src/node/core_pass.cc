@@ -170,7 +170,7 @@ void NodeCore::Inside::send_own_records(Instant now) {
   if (own_.take_doubt()) own_.resend(now, logged(node_.id()), carry);
   // A leader that is silent is not handed anything: it may be dead, and what nobody has can be
   // refused, when it turns out that there is no quorum, instead of being in doubt.
-  if (node_.silence(now) >= node_.failover_after()) return;
+  if (node_.silence(now) >= node_.timeouts().silence) return;
   // Who has not learnt that it is a member may have to be added again under its id, and must have
   // no session then.
   own_.raise_to(node_.machine().level());

@@ -24,7 +24,7 @@ void NodeCore::Inside::reserve(Instant now, Reserve call) {
                                   " on all nodes"));
   } else {
     node_.wake();
-    own_reservations_.add(std::move(call), node_.failover_after());
+    own_reservations_.add(std::move(call), node_.timeouts());
   }
 }
 
@@ -40,7 +40,7 @@ void NodeCore::Inside::turn_own_reservations(Instant now) {
   if (!node_.leader() || own_.has_reserved_writes()) return;
   if (const std::optional<Nonce> ended = own_reservations_.take_release()) send_release(*ended);
   if (node_.replica().installing() || !node_.is_member()) return;
-  const Duration heartbeat = heartbeat_of(node_.failover_after());
+  const Duration heartbeat = node_.timeouts().heartbeat;
   if (const auto request = own_reservations_.take_request(now, heartbeat)) {
     if (node_.leads()) {
       grants_.on_request(now, node_.id(), request->id, request->length);
@@ -96,7 +96,7 @@ void NodeCore::Inside::turn_grants(Instant now) {
   }
   if (membership_.is_handing_over()) return;
   // A node repeats its request about once a heartbeat.
-  const Instant asked_since = now - 4 * heartbeat_of(node_.failover_after());
+  const Instant asked_since = now - node_.timeouts().reservation_request_lifetime;
   const auto next = grants_.next_grant(now, node_.replica().last(), asked_since);
   if (!next) return;
   const ReservationGrant grant{next->id, next->index};
@@ -110,7 +110,7 @@ void NodeCore::Inside::turn_grants(Instant now) {
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
                                   const ReservationRequest& request) {
   if (!node_.accepts_from_member(from, heading) || !node_.leads()) return;
-  const Duration longest = longest_reservation(node_.failover_after());
+  const Duration longest = node_.timeouts().reservation;
   grants_.on_request(now, from.id, request.id, std::min(request.length, longest));
 }
 

@@ -35,7 +35,7 @@ ElapsedMs NodeCore::Inside::count_time() {
     if (node_.options().mistakes.counts_from_uptime) stamped = ElapsedMs(raw / milliseconds(1));
     cluster_clock_.lead(term, last, stamped, raw);
   }
-  return cluster_clock_.now(raw, node_.failover_after());
+  return cluster_clock_.now(raw, node_.timeouts().silence);
 }
 
 // As it is to be applied: for the mistake that a node asks its own clock then.

@@ -16,7 +16,8 @@ namespace {
 void log_adopted_options(const machine::Parameters& own, const machine::Parameters& cluster,
                          Log& log) {
   machine::Parameters defaults;
-  defaults.owner_timeout = std::max(defaults.owner_timeout, 2 * own.failover_after);
+  defaults.owner_timeout =
+      std::max(defaults.owner_timeout, Timeouts(own.failover_after).owner_timeout_min);
   std::string overridden;
   std::string adopted;
   const auto compare = [&](std::string_view flag, auto field) {
@@ -46,31 +47,33 @@ LocalNode::LocalNode(CoreOptions options, store::StoreSlot& slot, const Clock& c
       log_(log),
       random_(options_.seed),
       peers_(options_.id, network),
-      failover_after_(options_.parameters.failover_after) {}
+      timeouts_(options_.parameters.failover_after) {}
 
 void LocalNode::enter(const machine::Parameters& parameters, consensus::Transport& transport,
                       consensus::StateMachine& listener, ReadGate& gate) {
   cluster_ = parameters.cluster;
-  failover_after_ = parameters.failover_after;
+  timeouts_ = Timeouts(parameters.failover_after);
   log_adopted_options(options_.parameters, parameters, log_);
-  replica_ = std::make_unique<consensus::Replica>(options_.id, replica_options(parameters),
+  replica_ = std::make_unique<consensus::Replica>(options_.id, replica_options(),
                                                   static_cast<uint32_t>(random_.next()), transport,
                                                   listener, options_.mistakes.safeguards);
-  peers_.enter(cluster_, *replica_, failover_after_);
+  peers_.enter(cluster_, *replica_, timeouts_.silence);
   gate.set_cluster(cluster_);
-  const lease::Times times =
-      lease::times_of(parameters.leases, failover_after_, parameters.clock_drift_permille);
+  const lease::Times times = lease::times_of(parameters.leases, parameters.failover_after,
+                                             parameters.clock_drift_permille);
   const bool trusted = clock_trusted();  // asks the one before, if there is one
   leases_.reset();                       // which closes the gate
   leases_ = std::make_unique<Leases>(options_.id, options_.lease_times.value_or(times), gate,
                                      options_.mistakes.lease, trusted);
 }
 
-consensus::ReplicaOptions LocalNode::replica_options(const machine::Parameters& parameters) const {
+consensus::ReplicaOptions LocalNode::replica_options() const {
   consensus::ReplicaOptions options;
-  options.election_timeout = parameters.failover_after;
-  options.heartbeat = heartbeat_of(parameters.failover_after);
-  options.install_timeout = 2 * parameters.failover_after;
+  options.election_timeout = timeouts_.election;
+  options.heartbeat = timeouts_.heartbeat;
+  options.heartbeat_gap_min = timeouts_.heartbeat_gap_min;
+  options.resend_after = timeouts_.resend_message;
+  options.install_timeout = timeouts_.snapshot_offer;
   options.inflight_bytes_max = options_.limits.replication_bytes;
   options.message_entries_max = options_.limits.message_entries;
   options.message_bytes_max = kMessageBytesMax;

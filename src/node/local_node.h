@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "base/random.h"
+#include "base/timeouts.h"
 #include "consensus/ports.h"
 #include "node/context.h"
 #include "node/membership/leader_watch.h"
@@ -55,13 +56,13 @@ class LocalNode {
   bool has_replica() const { return replica_ != nullptr; }
   bool has_machine() const { return machine_ != nullptr; }
   ClusterId cluster() const { return cluster_; }
-  // The cluster's election timeout, or this node's option before it has a cluster.
-  Duration failover_after() const { return failover_after_; }
+  // The cluster's timeouts, or those of this node's option before it has a cluster.
+  const Timeouts& timeouts() const { return timeouts_; }
   bool leads() const { return replica_ && replica_->is_leader(); }
   NodeId leader() const { return replica_ ? replica_->leader() : NodeId(); }
   // The committed configuration has this node.
   bool is_member() const { return replica_ && replica_->committed().find(id()) != nullptr; }
-  bool no_quorum(Instant now) const { return replica_ && silence(now) >= 4 * failover_after_; }
+  bool no_quorum(Instant now) const { return replica_ && silence(now) >= timeouts_.no_quorum; }
   bool clock_trusted() const { return leases_ ? leases_->clock_trusted() : options_.clock_trusted; }
   // The message is of this node's cluster, and addressed to this incarnation.
   bool accepts(const Heading& heading) const {
@@ -84,7 +85,7 @@ class LocalNode {
   consensus::Replica& replica() const { return *replica_; }
   machine::Machine& machine() const { return *machine_; }
   Leases& leases() const { return *leases_; }
-  Context context(Instant now) { return {now, failover_after_, *replica_, peers_, log_}; }
+  Context context(Instant now) { return {now, timeouts_, *replica_, peers_, log_}; }
   // For how long no leader was heard.
   Duration silence(Instant now) const { return leader_watch_.silence(now, *replica_); }
   // A snapshot that was installed may be ahead of the log. An incomplete one does not count.
@@ -113,7 +114,7 @@ class LocalNode {
   void raise_stable(LogIndex index) { stable_ = std::max(stable_, index); }
 
  private:
-  consensus::ReplicaOptions replica_options(const machine::Parameters& parameters) const;
+  consensus::ReplicaOptions replica_options() const;
 
   const CoreOptions options_;
   store::StoreSlot& slot_;
@@ -124,7 +125,7 @@ class LocalNode {
   bool again_ = false;
 
   ClusterId cluster_;
-  Duration failover_after_;
+  Timeouts timeouts_;
   std::unique_ptr<machine::Machine> machine_;
   std::unique_ptr<consensus::Replica> replica_;
   std::unique_ptr<Leases> leases_;  // while there is a replica

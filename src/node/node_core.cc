@@ -69,7 +69,7 @@ Remains NodeCore::Inside::take_remains() {
 void NodeCore::Inside::start(Instant now) {
   reporter_.start(now);
   node_.leader_watch().restart(now);
-  next_heartbeat_ = now + heartbeat_of(node_.failover_after());
+  next_heartbeat_ = now + node_.timeouts().heartbeat;
   membership_.start(now);
   node_.wake();  // a cluster of one starts with the first pass
 }
@@ -211,7 +211,7 @@ void NodeCore::Inside::on_time(Instant now) {
     }
   }
   if (now >= next_heartbeat_) {
-    next_heartbeat_ = now + heartbeat_of(node_.failover_after());
+    next_heartbeat_ = now + node_.timeouts().heartbeat;
     heartbeat(now);
   }
   node_.wake();
@@ -295,7 +295,7 @@ bool NodeCore::clock_trusted() const {
   return inside_->node().clock_trusted();
 }
 Duration NodeCore::heartbeat() const {
-  return heartbeat_of(inside_->node().failover_after());
+  return inside_->node().timeouts().heartbeat;
 }
 void NodeCore::wait_for_copies(Instant now, size_t wanted, Instant deadline,
                                std::function<void(size_t)> done) {

@@ -87,7 +87,7 @@ void Outbox::tell_members(const Context& context, const News& news) {
     if (server.id == replica.id()) continue;
     Told& told = told_[server.id];
     const bool round = told.round < news.round;
-    const bool idle = now - heartbeat_of(context.failover_after) >= told.asked;
+    const bool idle = now - context.timeouts.heartbeat >= told.asked;
     if (!round && !idle && !news.leases.wants_word(now, server.id)) {
       if (told.stable >= news.stable) continue;
       if (expects_write && !told.is_waiting) {

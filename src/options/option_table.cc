@@ -6,6 +6,7 @@
 
 #include "base/limits.h"
 #include "base/output_buffer_limits.h"
+#include "base/timeouts.h"
 
 namespace ram {
 namespace {
@@ -201,7 +202,7 @@ constexpr OptionRow kRows[] = {
      "from twice --failover-after to 24h",
      [](const ServeOptions& options) {
        // By default it is as long as it has to be.
-       return (options.owner_timeout >= 2 * options.failover_after ||
+       return (options.owner_timeout >= Timeouts(options.failover_after).owner_timeout_min ||
                options.owner_timeout == NodeOptions().owner_timeout) &&
               options.owner_timeout <= 24h;
      }},

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/host.h"
 #include "base/limits.h"
+#include "base/timeouts.h"
 #include "net/address.h"
 #include "net/clock_boot.h"
 #include "net/loop.h"
@@ -135,9 +136,9 @@ Status Runtime::listen() {
   Result<std::unique_ptr<net::PeerSecurity>> security =
       net::PeerSecurity::open(*loop_, *log_, security_of(options_));
   if (!security.ok()) return security.status();
-  links_ = std::make_unique<PeerLinks>(*loop_, *log_, entropy(), options_.failover_after,
-                                       PeerLinks::Events{on_frame, on_link_up},
-                                       PeerLinks::kUnusedMax, std::move(*security));
+  links_ = std::make_unique<PeerLinks>(
+      *loop_, *log_, entropy(), Timeouts(options_.failover_after).silence,
+      PeerLinks::Events{on_frame, on_link_up}, PeerLinks::kUnusedMax, std::move(*security));
   const Result<net::Address> listen = net::Address::parse(options_.cluster_listen);
   RAM_CHECK(listen.ok());  // check_options
   if (Status status = links_->listen(*listen); !status.ok()) return status;
@@ -234,8 +235,8 @@ void Runtime::make_core() {
   core.parameters.leases = options_.leases;
   core.parameters.clock_drift_permille =
       static_cast<uint32_t>(std::lround(options_.clock_drift * 1000));
-  core.parameters.owner_timeout =
-      std::max<Duration>(options_.owner_timeout, 2 * options_.failover_after);
+  core.parameters.owner_timeout = std::max<Duration>(
+      options_.owner_timeout, Timeouts(options_.failover_after).owner_timeout_min);
   core.evict_after = options_.evict_after;
   if (options_.hold_level) {
     core.level = std::min(core.level, Level{static_cast<uint8_t>(*options_.hold_level)});
@@ -326,7 +327,7 @@ void Runtime::tell_listeners(Instant now) {
   if (listeners_.empty() || now < next_look_) return;
   listeners_taken_ -=
       std::erase_if(listeners_, [](const Listener& listener) { return listener.ear->has_ended(); });
-  next_look_ = now + options_.failover_after / 10;
+  next_look_ = now + Timeouts(options_.failover_after).heartbeat;
   const NodeStatus status = core_->status(now);
   const std::vector<Member> members = core_->members(now);
   for (Listener& listener : listeners_) {

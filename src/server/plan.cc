@@ -13,6 +13,7 @@
 #include "base/host.h"
 #include "base/memory_room.h"
 #include "base/stderr_log.h"
+#include "base/timeouts.h"
 #include "options/option_table.h"
 #include "server/descriptors.h"
 #include "server/io_threads.h"
@@ -48,7 +49,7 @@ bool advertises_tls(const ServerOptions& options) {
 // By default a client is answered after a failover, and before it would send its command again.
 std::chrono::nanoseconds client_timeout_of(const ServerOptions& options) {
   return options.client_timeout.value_or(std::clamp<std::chrono::nanoseconds>(
-      3 * options.failover_after, resp::kClientPatience,
+      Timeouts(options.failover_after).client_request, resp::kClientPatience,
       std::max<std::chrono::nanoseconds>(resp::kClientPatience, options.request_timeout)));
 }
 

@@ -20,7 +20,7 @@ SubscriberCounts::~SubscriberCounts() {
 
 void SubscriberCounts::beat(const Context& context, bool is_understood) {
   const consensus::Configuration& members = context.replica.latest();
-  const Duration silent = 3 * kQuietBeatsMax * heartbeat_of(context.failover_after);
+  const Duration silent = context.timeouts.subscriber_counts_lifetime;
   std::erase_if(heard_, [&](const auto& heard) {
     const bool counts = context.now - heard.second < silent && members.find(heard.first) != nullptr;
     if (!counts) audience_.forget(heard.first);
@@ -40,7 +40,7 @@ void SubscriberCounts::turn(const Context& context, bool is_understood) {
   // Members that do not understand counts have none to wait for.
   const uint64_t change = is_understood ? audience_.last() : 0;
   for (std::function<void()>& done : taken) {
-    waiters_.push_back({change, context.now + context.failover_after, std::move(done)});
+    waiters_.push_back({change, context.now + context.timeouts.subscription, std::move(done)});
   }
   if (is_understood) broadcast(context);
   release(context);

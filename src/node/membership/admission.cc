@@ -54,9 +54,6 @@ Configuration with_role(const Configuration& configuration, NodeId id, Role role
   return next;
 }
 
-// A standby that was never current, and is silent, will not come back under that id.
-constexpr int kSilencesOfTheNeverCurrent = 60;
-
 }  // namespace
 
 void Admission::restart(Instant now) {
@@ -75,8 +72,9 @@ Instant Admission::last_heard(NodeId member) const {
 
 void Admission::leave(Instant now, NodeId node, Leaving when) {
   joiners_.erase(node);
-  std::erase_if(leaving_,
-                [&](const auto& known) { return now - known.second.asked > 4 * rules_.silence; });
+  std::erase_if(leaving_, [&](const auto& known) {
+    return now - known.second.asked > rules_.timeouts.membership_request_lifetime;
+  });
   if (leaving_.size() >= kPeerLinksMax && !leaving_.contains(node)) return;  // it says so again
   Leaver& leaver = leaving_.try_emplace(node, Leaver{now, now, when}).first->second;
   leaver.asked = now;
@@ -132,7 +130,7 @@ JoinAnswer Admission::on_request(Instant now, NodeId joiner, const JoinRequest& 
         described_address(old->description) == described_address(request.description)) {
       return {JoinAnswer::Kind::kRefused, "",
               "the former incarnation of " + name + ", " + hex_of(old->id.value) +
-                  ", has to be removed first, after " + milliseconds_text(rules_.silence) +
+                  ", has to be removed first, after " + milliseconds_text(rules_.timeouts.silence) +
                   " of silence"};
     }
     return {JoinAnswer::Kind::kRefused, "",
@@ -141,7 +139,7 @@ JoinAnswer Admission::on_request(Instant now, NodeId joiner, const JoinRequest& 
   }
   for (const auto& [id, other] : joiners_) {
     if (id != joiner && described_name(other.description) == name &&
-        now - other.asked < rules_.silence) {
+        now - other.asked < rules_.timeouts.silence) {
       return {JoinAnswer::Kind::kRefused, "",
               "name " + name + " is in use by a node that joins at " +
                   described_address(other.description)};
@@ -206,7 +204,9 @@ std::string Admission::source_for(Instant now, NodeId id, Joiner& joiner,
 void Admission::beat(Instant now, const Replica& replica) {
   last_before_ = last_now_;
   last_now_ = replica.last();
-  const auto stale = [&](Instant asked) { return now - asked > 4 * rules_.silence; };
+  const auto stale = [&](Instant asked) {
+    return now - asked > rules_.timeouts.membership_request_lifetime;
+  };
   const auto gone = [&](NodeId id) { return replica.latest().find(id) == nullptr; };
   // Whoever is not known here counts as silent since this node leads: one that was removed must
   // not, while its owners may have keys; and somewhat longer, by when a leader knows that it was
@@ -256,7 +256,7 @@ bool Admission::has_live_majority(Instant now, const Configuration& members, Nod
     const auto heard = heard_.find(s.id);
     return s.role == Role::kVoter &&
            (s.id == leader ||
-            (heard != heard_.end() && now - heard->second <= rules_.silence * 3 / 10));
+            (heard != heard_.end() && now - heard->second <= rules_.timeouts.missed_heartbeats));
   });
   return static_cast<size_t>(there) >= members.majority();
 }
@@ -293,7 +293,7 @@ std::optional<Configuration> Admission::let_go(Instant now, const Replica& repli
       // One that is alive may become current yet; but nobody is held up for it for long.
       const bool coming =
           std::ranges::any_of(members.servers, [&](const Server& s) { return could_vote(now, s); });
-      if (coming && now - leaver.first < 2 * rules_.silence) continue;
+      if (coming && now - leaver.first < rules_.timeouts.successor) continue;
     }
     if (auto next = without(now, id, replica)) return next;
   }
@@ -305,7 +305,7 @@ bool Admission::is_given_up(Instant now, const Server& server, const Replica& re
   if (evicted_.contains(server.id)) return true;
   const Duration silence = now - last_heard(server.id);
   if (silence >= rules_.evict_after) return true;
-  return newcomers_.contains(server.id) && silence >= kSilencesOfTheNeverCurrent * rules_.silence;
+  return newcomers_.contains(server.id) && silence >= rules_.timeouts.lost_joiner;
 }
 
 std::optional<Configuration> Admission::give_up(Instant now, const Replica& replica) const {

@@ -18,6 +18,7 @@
 #include "base/clock.h"
 #include "base/ids.h"
 #include "base/level.h"
+#include "base/timeouts.h"
 #include "consensus/configuration.h"
 #include "consensus/replica.h"
 #include "node/peer/peer_message.h"
@@ -28,8 +29,8 @@ class Admission {
  public:
   struct Rules {
     size_t voters_max = 5;
-    Duration silence{};  // who is not heard for so long may be replaced: an election timeout
-    Duration evict_after = std::chrono::minutes(5);  // and who is not for so long, is removed
+    Timeouts timeouts;
+    Duration evict_after = std::chrono::minutes(5);  // a member that is silent this long is removed
     Duration
         owner_timeout{};  // for so long its owners may have keys, wherever it is (node/ephemeral)
     bool early = false;   // a mistake, for tests: changes before the barrier is committed (R7)
@@ -55,7 +56,7 @@ class Admission {
   // Since this node leads.
   bool was_heard(NodeId member) const { return heard_.contains(member); }
   bool silent(Instant now, NodeId member) const {
-    return now - last_heard(member) >= rules_.silence;
+    return now - last_heard(member) >= rules_.timeouts.silence;
   }
 
   // `node` wants to go, and says so again until it has gone; or it wants in no more. It is not let

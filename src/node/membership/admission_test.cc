@@ -135,7 +135,8 @@ class AdmissionTest : public testing::Test {
   }
 
   std::unique_ptr<Group> group_;
-  Admission admission_{{.voters_max = 3, .silence = kSilence, .evict_after = 10 * kSilence}};
+  Admission admission_{
+      {.voters_max = 3, .timeouts = Timeouts(kSilence), .evict_after = 10 * kSilence}};
 };
 
 TEST_F(AdmissionTest, AJoinerFetchesTheStateAndIsAddedOnceItHasIt) {
@@ -312,7 +313,8 @@ TEST_F(AdmissionTest, ASilentStandbyGetsNoVote) {
 
 // Of four voters three decide, and one of these cannot.
 TEST_F(AdmissionTest, NobodyGetsTheFourthVoteWhileAVoterLags) {
-  Admission more({.voters_max = 5, .silence = kSilence, .evict_after = std::chrono::hours(1)});
+  Admission more(
+      {.voters_max = 5, .timeouts = Timeouts(kSilence), .evict_after = std::chrono::hours(1)});
   const auto next = [&] {
     more.beat(group_->now, leader());
     return more.next_change(group_->now, leader());
@@ -499,7 +501,8 @@ TEST_F(AdmissionTest, AnEvictedMemberThatIsHeardAgainStays) {
 TEST_F(AdmissionTest, AStandbyThatWasNeverCurrentIsForgottenSooner) {
   for (const bool asks_again : {false, true}) {
     found(3);
-    Admission patient({.voters_max = 3, .silence = kSilence, .evict_after = std::chrono::hours(1)});
+    Admission patient(
+        {.voters_max = 3, .timeouts = Timeouts(kSilence), .evict_after = std::chrono::hours(1)});
     patient.restart(group_->now);
     (void)patient.on_request(group_->now, NodeId(7), {description_of("n7"), leader().commit()},
                              leader());
@@ -561,7 +564,7 @@ TEST_F(AdmissionTest, ANewLeaderCountsEveryoneAsHeard) {
 TEST_F(AdmissionTest, WhoIsRemovedIsRememberedWhileItsOwnersMayHaveKeys) {
   found(3);
   Admission admission({.voters_max = 3,
-                       .silence = kSilence,
+                       .timeouts = Timeouts(kSilence),
                        .evict_after = kSilence,
                        .owner_timeout = 10 * kSilence});
   admission.restart(group_->now);

@@ -33,7 +33,7 @@ class ClusterLevel {
   std::string what_level_waits_for() const;
 
   // This node has become the leader.
-  void on_elected(Instant now) { level_watch_.hold_until(now + node_.failover_after()); }
+  void on_elected(Instant now) { level_watch_.hold_until(now + node_.timeouts().silence); }
   // With each heartbeat.
   void watch_level(Instant now);
   std::string raise(Instant now);

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/timeouts.h"
 #include "node/context.h"
 
 namespace ram::node {
@@ -32,16 +33,16 @@ class Departure {
   // Nobody counts on this node yet. But it may have asked to be added, and would be when it has
   // gone: so it says that it wants in no more, until that is confirmed, or for two election
   // timeouts at most.
-  void withdraw(Instant now, Duration failover_after) {
+  void withdraw(Instant now, const Timeouts& timeouts) {
     if (withdrawn_until_ == kNever) {
-      withdrawn_until_ = now + std::min<Duration>(2 * failover_after, std::chrono::seconds(1));
+      withdrawn_until_ = now + timeouts.withdrawal;
     }
     if (now >= withdrawn_until_) end();
   }
   // It is to be said now: once in each heartbeat.
-  bool says_so(Instant now, Duration failover_after) {
+  bool says_so(Instant now, const Timeouts& timeouts) {
     if (now < next_word_) return false;
-    next_word_ = now + heartbeat_of(failover_after);
+    next_word_ = now + timeouts.heartbeat;
     return true;
   }
 
@@ -58,8 +59,8 @@ class Departure {
   // Another member leaves, too.
   void on_farewell(Instant now) { heard_ = now; }
   // Nobody has said so for a while.
-  bool is_the_last(Instant now, Duration failover_after) const {
-    return now - heard_ >= 3 * heartbeat_of(failover_after);
+  bool is_the_last(Instant now, const Timeouts& timeouts) const {
+    return now - heard_ >= timeouts.missed_heartbeats;
   }
 
  private:

@@ -29,12 +29,12 @@ void HandOver::hold(SharedBytes record) {
 }
 
 std::vector<SharedBytes> HandOver::turn(const Context& context, MayLead may_lead) {
-  const auto& [now, failover_after, replica, peers, log] = context;
+  const auto& [now, timeouts, replica, peers, log] = context;
   if (!under_way_ || replica.handing_to()) return {};
   // Once begun, the engine gives up by itself.
-  if (!under_way_->begun && now - under_way_->since < failover_after / 2) {
+  if (!under_way_->begun && now - under_way_->since < timeouts.handover) {
     const consensus::Configuration members = replica.latest();
-    const bool in_a_hurry = now - under_way_->since >= failover_after / 4;
+    const bool in_a_hurry = now - under_way_->since >= timeouts.handover_hurry;
     for (const Server& server : members.servers) {
       if (under_way_->to && server.id != under_way_->to) continue;
       // What the engine says to it goes straight.
@@ -48,7 +48,7 @@ std::vector<SharedBytes> HandOver::turn(const Context& context, MayLead may_lead
   }
   log.info("leadership could not be handed over; this node remains the leader");
   under_way_.reset();
-  next_ = now + failover_after;
+  next_ = now + timeouts.handover_retry;
   held_bytes_ = 0;
   return std::exchange(held_, {});
 }

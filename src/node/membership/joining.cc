@@ -57,10 +57,10 @@ void Joining::forget_refusal(Instant before) {
   if (refused_ < before) refusal_.clear();
 }
 
-bool Joining::may_complain(Instant now, Duration failover_after) {
+bool Joining::may_complain(Instant now, const Timeouts& timeouts) {
   if (now < next_complaint_) return false;
   const bool first = next_complaint_ == Instant::min();
-  next_complaint_ = now + 10 * failover_after;
+  next_complaint_ = now + timeouts.waiting_log_interval;
   return !first;
 }
 

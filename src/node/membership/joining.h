@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/ids.h"
 #include "base/log.h"
+#include "base/timeouts.h"
 #include "node/peer/peer_message.h"
 
 namespace ram::node {
@@ -52,7 +53,7 @@ class Joining {
   void forget_members();
 
   // People are to be told again what is waited for.
-  bool may_complain(Instant now, Duration failover_after);
+  bool may_complain(Instant now, const Timeouts& timeouts);
 
   const std::string& leader() const { return leader_; }    // its address; empty: not known
   const std::string& refusal() const { return refusal_; }  // the last; empty: none

@@ -20,7 +20,7 @@ class KeyOrderReports {
   // With each heartbeat, at every member. `has_own`: this node has one.
   void beat(const Context& context, bool has_own) {
     std::erase_if(told_, [&](const auto& told) {
-      return context.now - told.second >= 2 * context.failover_after;
+      return context.now - told.second >= context.timeouts.key_order_report_lifetime;
     });
     const consensus::Replica& replica = context.replica;
     if (has_own && replica.leader() && !replica.is_leader()) {

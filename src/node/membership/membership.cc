@@ -25,9 +25,6 @@ namespace {
 // leader would admit the node like any other, and promote it.
 constexpr std::string_view kAcceptsNonVoting = "non-voting";
 
-// With a long election timeout, a vote still moves within ten seconds of the leader's crash.
-constexpr Duration kDemoteAfterMax = std::chrono::seconds(4);
-
 template <class... Kinds>
 bool is_any_of(const PeerMessage& message) {
   return (std::holds_alternative<Kinds>(message) || ...);
@@ -59,17 +56,15 @@ Membership::Membership(LocalNode& node, SnapshotTransfer& snapshots, FenceRounds
           },
           node_.log()),
       joining_(node_.options().address),
-      admission_({node_.options().parameters.voters_max, node_.options().parameters.failover_after,
-                  node_.options().evict_after}) {}
+      admission_(
+          {node_.options().parameters.voters_max, node_.timeouts(), node_.options().evict_after}) {}
 
 void Membership::enter(const machine::Parameters& parameters) {
   const CoreOptions& options = node_.options();
-  const Duration timeout = node_.failover_after();
-  const Duration demote_after = std::max(
-      timeout, std::min(options.limits.timeouts_before_demotion * timeout, kDemoteAfterMax));
+  const Duration demote_after = node_.timeouts().demotion(options.limits.timeouts_before_demotion);
   admission_ = Admission(
       {.voters_max = parameters.voters_max,
-       .silence = timeout,
+       .timeouts = node_.timeouts(),
        .evict_after = options.evict_after,
        .owner_timeout = parameters.owner_timeout,
        .early = options.mistakes.lease.earlycfg,
@@ -79,7 +74,7 @@ void Membership::enter(const machine::Parameters& parameters) {
 
 void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {
   seek_membership(now);
-  if (!node_.has_replica() && joining_.may_complain(now, node_.failover_after()))
+  if (!node_.has_replica() && joining_.may_complain(now, node_.timeouts()))
     node_.log().info("waiting: " + waiting_for());
   seek_word(now);
 }
@@ -140,10 +135,9 @@ Founding::Self Membership::founding_self() const {
     return parameters.cluster == proposal.cluster && parameters.level <= level && reader.finished();
   };
   self.voters_max = node_.options().parameters.voters_max;
-  self.ask_every = 2 * heartbeat_of(node_.options().parameters.failover_after);
-  self.complain_every = 10 * node_.options().parameters.failover_after;
-  self.dead_after =
-      std::max<Duration>(kAddressDeadAfter, 4 * node_.options().parameters.failover_after);
+  self.ask_every = node_.timeouts().bootstrap_interval;
+  self.complain_every = node_.timeouts().waiting_log_interval;
+  self.dead_after = std::max<Duration>(kAddressDeadAfter, node_.timeouts().dead_address);
   return self;
 }
 
@@ -175,7 +169,7 @@ void Membership::seek_membership(Instant now) {
   // Of the list it may be that only this node itself answers, as where a name stands for several.
   std::vector<std::string> seen =
       node_.has_replica() ? where_members_may_be() : founding_.members_seen(now);
-  joining_.forget_refusal(now - 4 * node_.failover_after());
+  joining_.forget_refusal(now - node_.timeouts().membership_request_lifetime);
   if (!node_.has_replica() && !snapshots_.is_fetching() && !founding_.two_clusters(now).empty()) {
     // Once one is silent at our list, nobody that it named leads there.
     joining_.forget_members();

@@ -112,7 +112,7 @@ void Membership::mark_silent_nodes(Instant now, Submit submit) {
     if (admission_.silent(now, server.id)) mark(server.id);
   }
   // A node with ephemeral keys is marked sooner, as this wait adds to the owner timeout.
-  const Duration patience = 3 * heartbeat_of(node_.failover_after());
+  const Duration patience = node_.timeouts().missed_heartbeats;
   for (const auto& [origin, session] : node_.machine().sessions().all()) {
     if (now - admission_.last_heard(origin) >= patience &&
         rows_of(node_.slot().current(), origin) > 0) {

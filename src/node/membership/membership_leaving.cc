@@ -60,13 +60,13 @@ void Membership::turn_leaving(Instant now) {
   } else {
     departure_.close();
   }
-  if (departure_.says_so(now, node_.failover_after())) say_farewell(now, how_far_gone());
+  if (departure_.says_so(now, node_.timeouts())) say_farewell(now, how_far_gone());
 }
 
 void Membership::withdraw(Instant now) {
   if (!node_.has_replica()) departure_.end();
-  departure_.withdraw(now, node_.failover_after());
-  if (departure_.over() || !departure_.says_so(now, node_.failover_after())) return;
+  departure_.withdraw(now, node_.timeouts());
+  if (departure_.over() || !departure_.says_so(now, node_.timeouts())) return;
   for (const std::string& address : where_members_may_be()) {
     node_.peers().post(address, NodeId(), MembershipQuery{LogIndex(), Leaving::kNow});
   }
@@ -100,7 +100,7 @@ void Membership::say_farewell(Instant now, Leaving when) {
 
 // The last voter just goes, when those who leave as well have been let go, and told.
 bool Membership::nobody_else_is_there(Instant now) const {
-  if (!departure_.is_the_last(now, node_.failover_after())) return false;
+  if (!departure_.is_the_last(now, node_.timeouts())) return false;
   const auto& servers = node_.replica().latest().servers;
   return node_.replica().latest().voters() == 1 &&
          std::all_of(servers.begin(), servers.end(), [&](const Server& server) {
@@ -114,7 +114,7 @@ bool Membership::nobody_else_is_there(Instant now) const {
 // A member that hears no leader asks around: the cluster may have gone on without it.
 void Membership::seek_word(Instant now) {
   if (!node_.is_member() || node_.leads() ||
-      now - node_.leader_watch().contact() < 2 * node_.failover_after())
+      now - node_.leader_watch().contact() < node_.timeouts().election_max)
     return;
   const uint64_t question = departure_.next_question();
   if (question == 0) return;

@@ -33,7 +33,7 @@ void QuorumRecovery::begin_recovery(Instant now, Recovery::Request request) {
   const uint64_t wants_report =
       node_.options().legacy_recovery ? 0 : RecoveryQuestion::kWantsReport;
   recovery_.emplace(Nonce(node_.draw_random() >> 1 | wants_report), std::move(request), now,
-                    node_.failover_after());
+                    node_.timeouts());
   recovery_->add_addresses(node_.options().join);
   node_.wake();
   ask_survivors();
@@ -75,7 +75,7 @@ void QuorumRecovery::beat(Instant now) {
     ask_survivors();
   } else if (node_.no_quorum(now) && now >= next_greeting_) {
     // A question that belongs to no survey. A member that does not know this node will now ask it.
-    next_greeting_ = now + node_.failover_after() / 2;
+    next_greeting_ = now + node_.timeouts().recovery_greeting_interval;
     for (const Server& server : node_.replica().latest().servers) {
       if (server.id == node_.id()) continue;
       node_.peers().post(node_.peers().address_of(server.id), NodeId(), RecoveryQuestion{});

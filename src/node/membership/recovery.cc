@@ -13,10 +13,6 @@ using consensus::Server;
 
 namespace {
 
-// In election timeouts. The deadline leaves time for the surveys of two delegates.
-constexpr int kSurveyTimeouts = 2;
-constexpr int kAttemptTimeouts = 8;
-
 Recovery::Verdict refuse_recovery(std::string why, NodeId best = {}) {
   return {Recovery::Verdict::Kind::kRefuse, Status::invalid(std::move(why)), best};
 }
@@ -27,11 +23,11 @@ Recovery::Verdict already_recovering(const std::string& name) {
 
 }  // namespace
 
-Recovery::Recovery(Nonce nonce, Request request, Instant now, Duration failover_after)
+Recovery::Recovery(Nonce nonce, Request request, Instant now, const Timeouts& timeouts)
     : nonce_(nonce),
       request_(std::move(request)),
-      survey_end_(now + kSurveyTimeouts * failover_after),
-      deadline_(now + kAttemptTimeouts * failover_after) {}
+      survey_end_(now + timeouts.recovery_survey),
+      deadline_(now + timeouts.recovery) {}
 
 // ---- the survey ----
 

@@ -19,6 +19,7 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
+#include "base/timeouts.h"
 #include "consensus/configuration.h"
 #include "node/peer/peer_message.h"
 #include "ram/status.h"
@@ -63,7 +64,7 @@ class Recovery {
     NodeId best;     // the survivor that has more than this node, if that decided the verdict
   };
 
-  Recovery(Nonce nonce, Request request, Instant now, Duration failover_after);
+  Recovery(Nonce nonce, Request request, Instant now, const Timeouts& timeouts);
 
   Nonce nonce() const { return nonce_; }
   const Request& request() const { return request_; }

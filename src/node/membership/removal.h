@@ -25,7 +25,7 @@ class Removal {
   bool rest_is_there(const Context& context, NodeId member, const consensus::Configuration& rest,
                      FenceRounds& rounds) {
     if (!decided_ || decided_->member != member ||
-        context.now - decided_->since >= 4 * context.failover_after) {
+        context.now - decided_->since >= context.timeouts.removal) {
       decided_ = {member, rounds.announce(), context.now};
     }
     if (!rounds.confirmed(decided_->round, rest, context.replica.id())) return false;

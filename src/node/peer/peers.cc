@@ -23,10 +23,10 @@ bool is_said_to_strangers(const PeerMessage& message) {
   return std::holds_alternative<JoinAnswer>(message) || std::holds_alternative<Removed>(message);
 }
 
-void Peers::enter(ClusterId cluster, const consensus::Replica& replica, Duration failover_after) {
+void Peers::enter(ClusterId cluster, const consensus::Replica& replica, Duration silence) {
   cluster_ = cluster;
   replica_ = &replica;
-  failover_after_ = failover_after;
+  silence_ = silence;
   heard_.clear();
   straight_.clear();
   carried_.clear();
@@ -105,8 +105,7 @@ std::vector<NodeId> Peers::beat(Instant now, bool leads) {
   std::erase_if(heard_, is_stranger);
   std::erase_if(straight_, is_stranger);
   std::erase_if(decoded_, is_stranger);
-  std::erase_if(carried_,
-                [&](const auto& entry) { return now - entry.second.at >= failover_after_; });
+  std::erase_if(carried_, [&](const auto& entry) { return now - entry.second.at >= silence_; });
   for (const auto& [source, carried] : carried_) answer_through(now, source, carried.by);
   std::vector<NodeId> near, far;
   for (const Server& server : replica_->latest().servers) {
@@ -223,7 +222,7 @@ bool Peers::is_routed_via(NodeId member, const std::string& address) const {
 
 bool Peers::heard_directly(Instant now, NodeId member) const {
   const auto heard = straight_.find(member);
-  return heard != straight_.end() && now - heard->second < failover_after_;
+  return heard != straight_.end() && now - heard->second < silence_;
 }
 
 }  // namespace ram::node

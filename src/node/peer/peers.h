@@ -33,7 +33,7 @@ class Peers {
   Peers(NodeId self, Network& network) : self_(self), network_(network) {}
 
   // This node is a member of `cluster` from now on, by `replica`, which outlives its part in this.
-  void enter(ClusterId cluster, const consensus::Replica& replica, Duration failover_after);
+  void enter(ClusterId cluster, const consensus::Replica& replica, Duration silence);
 
   // ---- what arrives ----
 
@@ -107,7 +107,7 @@ class Peers {
   Network& network_;
   ClusterId cluster_;
   const consensus::Replica* replica_ = nullptr;  // null: no member yet
-  Duration failover_after_{};
+  Duration silence_{};
   std::map<NodeId, Stranger> strangers_;  // senders that our configuration does not have
   std::map<NodeId, Instant> heard_;       // of members, when last, straight
   std::map<NodeId, Instant> straight_;    // the same, by what shows that the way is open

@@ -5,11 +5,6 @@
 #include <variant>
 
 namespace ram::node {
-namespace {
-
-constexpr int kHeartbeatsPerReport = 4;
-
-}  // namespace
 
 bool answers_leader(const PeerMessage& message) {
   if (const auto* const raft = std::get_if<RaftMessage>(&message)) {
@@ -42,7 +37,7 @@ void ClusterView::on_report(const Context& context, NodeId from, const StatusRep
                          from == replica.leader() && report.term == replica.term();
   follow_members(context);
   if (of_leader) {
-    leaders_report_until_ = context.now + context.failover_after;
+    leaders_report_until_ = context.now + context.timeouts.silence;
     for (auto& [id, known] : members_) known.from_leader = false;
   }
   for (const MemberStatus& status : report.members) {
@@ -62,7 +57,7 @@ void ClusterView::on_report(const Context& context, NodeId from, const StatusRep
     if (status.state != MemberState::kSilent) {
       known.unreachable_since.reset();
     } else if (!known.unreachable_since) {
-      known.unreachable_since = context.now - context.failover_after;
+      known.unreachable_since = context.now - context.timeouts.silence;
     }
   }
   if (report.kind != StatusReport::Kind::kAnswer) {
@@ -88,7 +83,8 @@ void ClusterView::update(const Context& context, Duration silence, bool no_quoru
   const bool probes = no_quorum && replica.latest().find(replica.id()) != nullptr;
   if (!replica.is_leader() && !probes) return;
   // ram 0.2 answers no probe, but its voters ask for votes within two election timeouts.
-  const Duration patience = (replica.is_leader() ? 1 : 3) * context.failover_after;
+  const Duration patience =
+      replica.is_leader() ? context.timeouts.silence : context.timeouts.leaderless_silence;
   for (auto& [id, known] : members_) expect(context.now, patience, known);
 }
 
@@ -104,7 +100,7 @@ void ClusterView::follow_members(const Context& context) {
 void ClusterView::discount_pause(const Context& context) {
   const Instant before = std::exchange(updated_, context.now);
   if (before >= context.now) return;
-  const Duration pause = context.now - before - 2 * heartbeat_of(context.failover_after);
+  const Duration pause = context.now - before - context.timeouts.own_pause;
   if (pause <= Duration::zero()) return;
   for (auto& [id, known] : members_) {
     known.quiet_since = std::min(known.quiet_since + pause, context.now);
@@ -112,12 +108,13 @@ void ClusterView::discount_pause(const Context& context) {
 }
 
 void ClusterView::watch_leader(const Context& context, Duration silence) {
-  const NodeId leader = silence < context.failover_after ? context.replica.leader() : NodeId();
+  const NodeId leader = silence < context.timeouts.silence ? context.replica.leader() : NodeId();
   if (const auto found = members_.find(watched_leader_); found != members_.end()) {
     // An election can end a little before this node's own timeout. A leader that hands over has
     // been heard a moment ago.
     const bool replaced = leader && leader != watched_leader_;
-    const Duration patience = context.failover_after * (replaced ? 7 : 10) / 10;
+    const Duration patience =
+        replaced ? context.timeouts.replaced_leader_silence : context.timeouts.silence;
     expect(context.now, patience, found->second);
     if (found->second.unreachable_since) watched_leader_ = NodeId();
   }
@@ -134,7 +131,7 @@ void ClusterView::expect(Instant now, Duration patience, Known& known) {
 void ClusterView::report(const Context& context, bool states_changed,
                          const std::function<std::vector<MemberStatus>()>& members) {
   if (members_.empty() || (context.now < next_report_ && !states_changed)) return;
-  next_report_ = context.now + kHeartbeatsPerReport * heartbeat_of(context.failover_after);
+  next_report_ = context.now + context.timeouts.report_interval;
   StatusReport report{StatusReport::Kind::kFromLeader, context.replica.term(), members()};
   // A new leader knows nothing yet about a member that it has not heard.
   std::erase_if(report.members, [this](const MemberStatus& status) {
@@ -146,7 +143,7 @@ void ClusterView::report(const Context& context, bool states_changed,
 
 void ClusterView::probe(const Context& context, const MemberStatus& own) {
   if (context.now < next_probe_) return;
-  next_probe_ = context.now + kHeartbeatsPerReport * heartbeat_of(context.failover_after);
+  next_probe_ = context.now + context.timeouts.report_interval;
   send_to_all(context, {StatusReport::Kind::kProbe, context.replica.term(), {own}});
 }
 

@@ -263,7 +263,8 @@ std::string Reporter::why_no_quorum(Instant now) const {
   std::string missing;
   for (const consensus::Server& server : node_.replica().latest().servers) {
     // Who is there asks for votes in each two election timeouts, or is asked.
-    if (server.id == node_.id() || now - last_heard(server.id) < 3 * node_.failover_after())
+    if (server.id == node_.id() ||
+        now - last_heard(server.id) < node_.timeouts().leaderless_silence)
       continue;
     const auto description = decode_description(server.description);
     if (description) missing += (missing.empty() ? "" : ", ") + description->name;
@@ -300,7 +301,7 @@ void Reporter::look_at_members(Instant now) {
   const bool changed = state_times_.look(now, states);
   if (node_.leader_watch().leads(node_.replica())) {
     view_.report(node_.context(now), changed, [&] { return member_statuses(now); });
-  } else if (!node_.leader() || node_.silence(now) >= node_.failover_after()) {
+  } else if (!node_.leader() || node_.silence(now) >= node_.timeouts().silence) {
     view_.probe(node_.context(now), self_reported(node_.id()));
   }
 }

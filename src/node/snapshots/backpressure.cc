@@ -21,7 +21,7 @@ void Backpressure::on_leadership(const Context& context, bool led, bool begins) 
     kept_from_ = LogClaims::kNobody;
   }
   // While nobody leads the log does not grow.
-  kept_until_ = replica.leader() ? context.now + 4 * context.failover_after : kNever;
+  kept_until_ = replica.leader() ? context.now + context.timeouts.log_claim_lifetime : kNever;
   paced_until_ = Instant::min();
   if (!begins) return;
   claims_.restart(context.now, replica, keep_log_from(context, led));
@@ -85,9 +85,9 @@ void Backpressure::beat(const Context& context) {
 
 void Backpressure::on_pace(const Context& context, const Pace& pace) {
   paced_window_ = std::min<uint64_t>(pace.records, kRecordsInFlightMax);
-  paced_until_ = context.now + 4 * heartbeat_of(context.failover_after);
+  paced_until_ = context.now + context.timeouts.backpressure_lifetime;
   kept_from_ = pace.keep ? pace.keep : LogClaims::kNobody;
-  kept_until_ = context.now + 4 * context.failover_after;
+  kept_until_ = context.now + context.timeouts.log_claim_lifetime;
 }
 
 size_t Backpressure::window(const Context& context) const {

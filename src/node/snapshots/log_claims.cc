@@ -100,7 +100,7 @@ void LogClaims::turn(Instant now, const Replica& replica, const Surroundings& su
     if (is_over(now, claim, replica)) continue;
     const Room room = room_of(claim, replica.log());
     const bool gone =
-        surroundings.silent(key.receiver) && now - claim.moved >= rules_.failover_after;
+        surroundings.silent(key.receiver) && now - claim.moved >= rules_.timeouts.silence;
     claim.lost = is_stuck(now, gone, claim, room, replica, surroundings.state_bytes);
     if (claim.lost || gone || !key.receiver) continue;
     const size_t window = window_of(claim, room, replica.latest().servers.size());
@@ -125,7 +125,7 @@ void LogClaims::advance(Instant now, NodeId receiver, Claim& claim, const Replic
 }
 
 bool LogClaims::is_over(Instant now, const Claim& claim, const Replica& replica) const {
-  if (now - claim.said >= 4 * rules_.failover_after) return true;
+  if (now - claim.said >= rules_.timeouts.log_claim_lifetime) return true;
   // Who goes on from an entry that is not known here gets another token. But while a source keeps
   // old versions for it, what they take matters.
   if (!replica.term_at(claim.index)) return !claim.confirmed || claim.done == kAll;
@@ -160,13 +160,14 @@ bool LogClaims::is_stuck(Instant now, bool gone, Claim& claim, Room room, const 
                                                claim.passed_bytes * kAll / bytes);
   // What the slowest link carries meanwhile, less what was on its way before, is more than that.
   const uint64_t step = std::clamp<uint64_t>(
-      bytes_carried_in(rules_.failover_after) * kAll / std::max(state_bytes, bytes), 1, kAll / 64);
+      bytes_carried_in(rules_.timeouts.snapshot_step) * kAll / std::max(state_bytes, bytes), 1,
+      kAll / 64);
   claim.headway.look(now, place, step, none, ease);
   size_t on_way = std::max<size_t>(rules_.window_bytes, claim.on_way);
   if (const EntryLog& log = replica.log(); claim.done == kAll && log.has(claim.index.next())) {
     on_way = std::max(on_way, log.at(claim.index.next()).payload.size());
   }
-  return claim.headway.stuck(now, 2 * rules_.failover_after + 2 * carried_in(on_way));
+  return claim.headway.stuck(now, rules_.timeouts.snapshot_stuck + 2 * carried_in(on_way));
 }
 
 size_t LogClaims::window_of(const Claim& claim, Room room, size_t members) const {

@@ -25,6 +25,7 @@
 #include "base/clock.h"
 #include "base/function_ref.h"
 #include "base/ids.h"
+#include "base/timeouts.h"
 #include "consensus/replica.h"
 #include "node/node_core.h"
 #include "node/peer/peer_message.h"
@@ -36,7 +37,7 @@ class LogClaims {
  public:
   struct Rules {
     CoreLimits limits;
-    Duration failover_after{};
+    Timeouts timeouts;
     size_t window_bytes = 0;  // of a state, on their way
   };
   // What is known of receivers besides.

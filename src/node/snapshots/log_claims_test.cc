@@ -90,7 +90,7 @@ class LogClaimsTest : public testing::Test {
   Member leader{kLeader, wires}, standby{kStandby, wires};
   size_t state_bytes = 0;
   bool silent = false;
-  LogClaims claims{{limits(), kFailover}};
+  LogClaims claims{{limits(), Timeouts(kFailover)}};
 };
 
 TEST_F(LogClaimsTest, KeepsTheLogFromTheLowestStateOnItsWay) {

@@ -43,7 +43,7 @@ void SnapshotFetch::on_word(Instant now, Nonce transfer) {
   if (is(transfer)) fetch_->receiver.on_word(now);
 }
 
-bool SnapshotFetch::beat(Instant now, Duration failover_after) {
+bool SnapshotFetch::beat(Instant now, const Timeouts& timeouts) {
   if (!fetch_ || complete()) return true;
   // What is on its way may take so long on a slow link, and as long when it was asked for again.
   // The first word comes sooner.
@@ -53,15 +53,16 @@ bool SnapshotFetch::beat(Instant now, Duration failover_after) {
   const StateReceiver& receiver = fetch_->receiver;
   const Duration patience =
       receiver.heard() == receiver.begun()
-          ? failover_after
+          ? timeouts.snapshot_answer
           : 2 * carried + std::clamp<Duration>(receiver.heard() - receiver.begun(),
-                                               4 * failover_after, 16 * failover_after);
+                                               timeouts.snapshot_stall_min,
+                                               timeouts.snapshot_stall_max);
   if (now - receiver.heard() >= patience) {
     log_.info("the snapshot from " + fetch_->source + " has stalled; asking another node");
     peers_.post(fetch_->source, NodeId(), StateRefusal{receiver.nonce(), "the transfer stalled"});
     return false;
   }
-  if (now - std::max(receiver.heard(), receiver.asked()) >= carried + failover_after) {
+  if (now - std::max(receiver.heard(), receiver.asked()) >= carried + timeouts.snapshot_answer) {
     fetch_->receiver.on_asked(now);
     peers_.post(fetch_->source, NodeId(), receiver.request(/*again=*/true));
   }

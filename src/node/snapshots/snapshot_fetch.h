@@ -15,6 +15,7 @@
 #include "base/clock.h"
 #include "base/ids.h"
 #include "base/log.h"
+#include "base/timeouts.h"
 #include "consensus/message.h"
 #include "machine/snapshot_codec.h"
 #include "node/peer/peers.h"
@@ -57,7 +58,7 @@ class SnapshotFetch {
   void on_word(Instant now, Nonce transfer);
   bool is(Nonce transfer) const { return fetch_ && fetch_->receiver.nonce() == transfer; }
   // With each heartbeat. False: it does not come, and is to be given up.
-  bool beat(Instant now, Duration failover_after);
+  bool beat(Instant now, const Timeouts& timeouts);
 
   // ---- its end ----
 

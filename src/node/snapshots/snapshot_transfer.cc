@@ -19,10 +19,10 @@ SnapshotTransfer::SnapshotTransfer(LocalNode& node, Remains& remains, Members me
       source_(source_rules()),
       fetch_({state_window_bytes(), node_.options().mistakes.machine}, node_.peers(), node_.slot(),
              remains, node_.log()),
-      backpressure_({node_.options().limits, node_.options().parameters.failover_after}) {}
+      backpressure_({node_.options().limits, node_.timeouts()}) {}
 
 void SnapshotTransfer::enter() {
-  backpressure_.enter({node_.options().limits, node_.failover_after(), state_window_bytes()});
+  backpressure_.enter({node_.options().limits, node_.timeouts(), state_window_bytes()});
   source_ = StateSource(source_rules());
 }
 
@@ -38,7 +38,7 @@ void SnapshotTransfer::abandon(const char* reason) {
 }
 
 StateSource::Rules SnapshotTransfer::source_rules() const {
-  return {.patience = 20 * node_.failover_after() + 4 * carried_in(state_window_bytes()),
+  return {.patience = node_.timeouts().snapshot_source + 4 * carried_in(state_window_bytes()),
           .kept_bytes_min = node_.options().limits.kept_bytes,
           .memory_bytes_max = node_.options().memory_bytes_max,
           .window_bytes = state_window_bytes()};
@@ -93,7 +93,7 @@ void SnapshotTransfer::turn_fetching(Instant now) {
 
 void SnapshotTransfer::ask_for_state(Instant now, const std::string& source, LogIndex at_least) {
   give_up_fetching();
-  if (node_.has_replica() && node_.silence(now) >= node_.failover_after())
+  if (node_.has_replica() && node_.silence(now) >= node_.timeouts().silence)
     tell_what_is_stable(at_least);
   using Order = machine::StateLoader::Order;
   fetch_.begin(now, Nonce(node_.draw_random() >> 1), source, at_least,
@@ -146,7 +146,7 @@ std::string SnapshotTransfer::next_source(Instant now) {
   }
   sources.insert(sources.end(), last.begin(), last.end());
   sources.insert(sources.end(), leaving.begin(), leaving.end());
-  if (node_.silence(now) >= node_.failover_after()) {
+  if (node_.silence(now) >= node_.timeouts().silence) {
     const std::vector<std::string> strangers = node_.peers().addresses_of_strangers();
     sources.insert(sources.end(), strangers.begin(), strangers.end());
   }
@@ -157,7 +157,7 @@ std::string SnapshotTransfer::next_source(Instant now) {
 // lets it go, and it may be the only one that has a state: those who wait for one cannot vote
 // before they have it.
 bool SnapshotTransfer::gives_out_states(Instant now) const {
-  return !members_.is_about_to_exit() || node_.silence(now) >= node_.failover_after();
+  return !members_.is_about_to_exit() || node_.silence(now) >= node_.timeouts().silence;
 }
 
 void SnapshotTransfer::keep_fetching(Instant now) {
@@ -169,7 +169,7 @@ void SnapshotTransfer::keep_fetching(Instant now) {
     }
     return;
   }
-  if (!fetch_.beat(now, node_.failover_after())) give_up_fetching();
+  if (!fetch_.beat(now, node_.timeouts())) give_up_fetching();
 }
 
 std::optional<SnapshotTransfer::Snapshot> SnapshotTransfer::take(bool wanted) {

@@ -22,10 +22,10 @@ size_t queue_length_allowed(uint32_t conflicts) {
 }
 
 // A holder that freezes delays all writes this long, so the first reservation is a short one.
-Duration reservation_length(const NodeCore::Reserve& call, Duration failover_after) {
-  const Duration longest = longest_reservation(failover_after);
+Duration reservation_length(const NodeCore::Reserve& call, const Timeouts& timeouts) {
+  const Duration longest = timeouts.reservation;
   if (call.conflicts > kConflictsBeforeReservation) return longest;
-  const Duration round_trips = longest - longest_reserved_run(failover_after);
+  const Duration round_trips = longest - timeouts.reserved_run;
   return std::min(2 * std::max(call.run_time, Duration::zero()) + round_trips, longest);
 }
 
@@ -40,8 +40,8 @@ Status too_long_to_reserve(Duration run_time, Duration longest) {
 
 }  // namespace
 
-void OwnReservations::add(NodeCore::Reserve call, Duration failover_after) {
-  if (const Duration longest = longest_reserved_run(failover_after); call.run_time > longest) {
+void OwnReservations::add(NodeCore::Reserve call, const Timeouts& timeouts) {
+  if (const Duration longest = timeouts.reserved_run; call.run_time > longest) {
     call.done(too_long_to_reserve(call.run_time, longest));
     return;
   }
@@ -49,7 +49,7 @@ void OwnReservations::add(NodeCore::Reserve call, Duration failover_after) {
     call.done(Status::overloaded("many other transactions wait for a reservation: try again"));
     return;
   }
-  const Duration length = reservation_length(call, failover_after);
+  const Duration length = reservation_length(call, timeouts);
   next_deadline_ = std::min(next_deadline_, call.deadline);
   queue_.push_back(
       {.id = call.id, .length = length, .deadline = call.deadline, .done = std::move(call.done)});

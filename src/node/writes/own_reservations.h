@@ -14,25 +14,17 @@
 
 #include "base/clock.h"
 #include "base/ids.h"
+#include "base/timeouts.h"
 #include "node/node_core.h"
 #include "node/peer/peer_message.h"
 #include "ram/status.h"
 
 namespace ram::node {
 
-// Well below the time after which origins resend the records that the leader holds.
-constexpr Duration longest_reservation(Duration failover_after) {
-  return failover_after / 2;
-}
-// The rest of a reservation is for its round trips.
-constexpr Duration longest_reserved_run(Duration failover_after) {
-  return failover_after / 3;
-}
-
 class OwnReservations {
  public:
   // Queues `call`, or refuses it at once.
-  void add(NodeCore::Reserve call, Duration failover_after);
+  void add(NodeCore::Reserve call, const Timeouts& timeouts);
   void release(Nonce id);
 
   // Returns the request to send, if it is new or was last sent `repeat_after` ago.

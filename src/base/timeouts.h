@@ -1,0 +1,127 @@
+// Every duration that follows from `--failover-after`. No other file does arithmetic on it
+// (scripts/tidy.py), so failure detection can be tuned without shortening the time that work gets.
+//
+// An immutable value.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+
+#include "base/clock.h"
+
+namespace ram {
+
+struct Timeouts {
+  constexpr explicit Timeouts(Duration setting = {}) : failover_after(setting) {}
+
+  Duration failover_after;  // first, because all other fields are initialised from it
+
+  // ---- Failure detection ----
+
+  // Between heartbeats. A node also does its periodic work this often.
+  Duration heartbeat = failover_after / 10;
+  // The least time between two periodic messages or samples, so that jitter skips none.
+  Duration heartbeat_gap_min = heartbeat / 2;
+  // A follower starts an election after a random silence between these two.
+  Duration election = failover_after;
+  Duration election_max = 2 * election;
+  // A node or link that has been silent for this long counts as down.
+  Duration silence = failover_after;
+  // An election can end a little before this node's own timeout, so a replaced leader is reported
+  // as unreachable sooner.
+  Duration replaced_leader_silence = failover_after * 7 / 10;
+  // Without a leader, a live voter is heard only when it asks for votes.
+  Duration leaderless_silence = 3 * failover_after;
+  // A member that has missed a few heartbeats is not relied on for a majority.
+  Duration missed_heartbeats = 3 * heartbeat;
+  // Without a leader for this long, a node fails calls at once. It allows for a split vote.
+  Duration no_quorum = 4 * failover_after;
+  // A longer gap between two passes of a node's loop is its own pause, not another's silence.
+  Duration own_pause = 2 * heartbeat;
+  // The longest read lease, D. It ends before a new leader can be elected.
+  Duration lease = failover_after * 3 / 5;
+  // A lease holder that takes longer for an entry lags, and loses its lease.
+  Duration lag = failover_after * 3 / 10;
+  // It must keep up for this long to get another. The back-off doubles with each lag, and halves
+  // for each period without one.
+  Duration lag_backoff_min = 2 * failover_after;
+  Duration lag_backoff_max = 60 * failover_after;
+  Duration lag_backoff_halving = 20 * failover_after;
+  // How far a node lets cluster time run ahead of the leader's last word on it.
+  Duration time_extrapolation = 2 * heartbeat;
+  // Ephemeral keys must outlast an election.
+  Duration owner_timeout_min = 2 * failover_after;
+  // An owner is told this long before its keys may be removed.
+  Duration owner_notice = 2 * heartbeat;
+  // Between status reports, and between probes of members.
+  Duration report_interval = 4 * heartbeat;
+  // Unchanged subscriber counts are repeated every 8 heartbeats. They expire after three repeats.
+  Duration subscriber_counts_lifetime = 24 * heartbeat;
+  // A member's report that it has its own key order expires unless it is repeated.
+  Duration key_order_report_lifetime = 2 * failover_after;
+  // A bootstrap counts an address as dead after this long, or after kAddressDeadAfter if longer.
+  Duration dead_address = 4 * failover_after;
+  // A standby that never caught up, and is silent for this long, will not return under its id.
+  Duration lost_joiner = 60 * failover_after;
+  // A voter loses its vote after `elections` election timeouts of silence. The cap moves a vote
+  // within ten seconds of a leader's crash, even with a long timeout.
+  constexpr Duration demotion(int elections) const {
+    return std::max(election, std::min<Duration>(elections * election, std::chrono::seconds(4)));
+  }
+
+  // ---- Patience for work ----
+
+  // An unanswered read barrier or log entry is sent again.
+  Duration resend_message = failover_after * 2 / 5;
+  // An origin sends its unapplied records again. Their transfer time is added.
+  Duration resend_records = failover_after;
+  // The default timeout of a Redis command outlasts a failover.
+  Duration client_request = 3 * failover_after;
+  // A subscription is confirmed after this long, even if a member has not counted it.
+  Duration subscription = failover_after;
+  // The longest reservation. It is well below resend_records, because the leader holds records.
+  Duration reservation = failover_after / 2;
+  // The longest transaction that fits into it. The rest is for round trips.
+  Duration reserved_run = failover_after / 3;
+  // The leader forgets a request for a reservation that is not repeated.
+  Duration reservation_request_lifetime = failover_after * 2 / 5;
+  // A leadership transfer accepts a less current successor, gives up, and is tried again.
+  Duration handover_hurry = failover_after / 4;
+  Duration handover = failover_after / 2;
+  Duration handover_retry = failover_after;
+  // Between a new node's questions to the addresses that it joins.
+  Duration bootstrap_interval = failover_after / 5;
+  // Between log lines that say what a joining node waits for.
+  Duration waiting_log_interval = 10 * failover_after;
+  // A request to join or leave, or its refusal, is forgotten unless it is repeated.
+  Duration membership_request_lifetime = 4 * failover_after;
+  // A leaving voter waits this long for a standby that can take its vote.
+  Duration successor = 2 * failover_after;
+  // A node that stops while joining tells the cluster so for this long.
+  Duration withdrawal = std::min<Duration>(2 * failover_after, std::chrono::seconds(1));
+  // The remaining members must confirm a removal within this time, or they are asked again.
+  Duration removal = 4 * failover_after;
+  // A recovery collects answers for this long. Its deadline allows for two delegates' surveys.
+  Duration recovery_survey = 2 * failover_after;
+  Duration recovery = 8 * failover_after;
+  // Between the messages by which a node without a quorum makes itself known.
+  Duration recovery_greeting_interval = failover_after / 2;
+  // The leader offers a snapshot again.
+  Duration snapshot_offer = 2 * failover_after;
+  // A snapshot's receiver waits this long for an answer before it asks again, or asks another.
+  Duration snapshot_answer = failover_after;
+  // It waits for a stalled transfer as long as the transfer has taken, within these bounds.
+  Duration snapshot_stall_min = 4 * failover_after;
+  Duration snapshot_stall_max = 16 * failover_after;
+  // The source waits longer than any receiver.
+  Duration snapshot_source = 20 * failover_after;
+  // A receiver must get what the slowest link carries in one step, within the second time.
+  // Otherwise writes are not slowed down for it.
+  Duration snapshot_step = failover_after;
+  Duration snapshot_stuck = 2 * failover_after;
+  // The log is kept for a receiver, and writes are slowed, this long after the last request.
+  Duration log_claim_lifetime = 4 * failover_after;
+  Duration backpressure_lifetime = failover_after * 2 / 5;
+};
+
+}  // namespace ram

@@ -1,0 +1,55 @@
+#include "base/timeouts.h"
+
+#include <chrono>
+#include <fstream>
+#include <sstream>
+#include <string>
+
+#include <gtest/gtest.h>
+
+namespace ram {
+namespace {
+
+std::string derived_times_as_markdown() {
+  const Timeouts timeouts(std::chrono::milliseconds(500));
+  std::ostringstream table;
+  const auto row = [&](const char* what, Duration time) {
+    table << "| " << what << " | " << std::chrono::duration<double>(time) / timeouts.failover_after
+          << " | " << time / std::chrono::milliseconds(1) << " |\n";
+  };
+  table << "| time | times `--failover-after` | default, ms |\n|---|---|---|\n";
+  row("heartbeat interval", timeouts.heartbeat);
+  row("read lease", timeouts.lease);
+  row("shortest wait before an election", timeouts.election);
+  row("longest wait before an election", timeouts.election_max);
+  row("time without a leader before `no-quorum`", timeouts.no_quorum);
+  row("how long a member may take for an entry before it loses its lease", timeouts.lag);
+  row("how long it must then keep up to get another", timeouts.lag_backoff_min);
+  row("the limit of that back-off, which doubles each time", timeouts.lag_backoff_max);
+  return table.str() + "\n";
+}
+
+TEST(Timeouts, TheManualHasTheDerivedTimes) {
+  std::stringstream page;
+  page << std::ifstream(RAM_SOURCE_DIR "/docs/reference/options.md").rdbuf();
+  const std::string table = derived_times_as_markdown();
+  EXPECT_NE(page.str().find(table), std::string::npos)
+      << "put this into docs/reference/options.md, \"Derived times\":\n"
+      << table;
+}
+
+TEST(Timeouts, KeepTheOrderThatTheProtocolsNeed) {
+  for (const int milliseconds : {20, 500, 60'000}) {
+    const Timeouts timeouts{std::chrono::milliseconds(milliseconds)};
+    EXPECT_LT(timeouts.lag, timeouts.lease);
+    EXPECT_LT(timeouts.lease, timeouts.election);
+    EXPECT_LT(timeouts.election_max, timeouts.leaderless_silence);
+    EXPECT_LT(timeouts.election_max, timeouts.no_quorum);
+    EXPECT_LT(timeouts.reserved_run, timeouts.reservation);
+    EXPECT_LT(timeouts.reservation, timeouts.resend_records);
+    EXPECT_LT(timeouts.snapshot_stall_max, timeouts.snapshot_source);
+  }
+}
+
+}  // namespace
+}  // namespace ram
