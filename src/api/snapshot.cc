@@ -15,6 +15,7 @@
 #include "api/table_inside.h"
 #include "base/check.h"
 #include "base/home_process.h"
+#include "base/named_thread.h"
 
 namespace ram {
 
@@ -170,7 +171,8 @@ Result<SnapshotWatch> TableAccess::follow(const Table& table, Followed followed,
     if (status.ok()) status = watch.load_and_watch();
   }
   if (!status.ok()) return status;
-  watch.thread = std::jthread([&watch](const std::stop_token& stop) { watch.run(stop); });
+  watch.thread = named_thread<std::jthread>(
+      "ram-snapshot", [&watch](const std::stop_token& stop) { watch.run(stop); });
   return result;
 }
 

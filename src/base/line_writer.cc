@@ -7,6 +7,8 @@
 #include <cerrno>
 #include <utility>
 
+#include "base/named_thread.h"
+
 namespace ram {
 namespace {
 
@@ -35,7 +37,7 @@ std::thread without_signals(std::function<void()> run) {
   sigset_t before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);
-  std::thread thread(std::move(run));
+  std::thread thread = named_thread("ram-log", std::move(run));
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
   return thread;
 }

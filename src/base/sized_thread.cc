@@ -3,12 +3,16 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/named_thread.h"
 
 namespace ram {
 
-SizedThread::SizedThread(size_t stack_bytes, std::function<void()> body) : body_(std::move(body)) {
+SizedThread::SizedThread(std::string name, size_t stack_bytes, std::function<void()> body)
+    : name_(std::move(name)), body_(std::move(body)) {
   const auto run = [](void* self) noexcept -> void* {
-    static_cast<SizedThread*>(self)->body_();
+    const SizedThread& thread = *static_cast<SizedThread*>(self);
+    name_this_thread(thread.name_);
+    thread.body_();
     return nullptr;
   };
   pthread_attr_t attributes;

@@ -7,17 +7,20 @@
 
 #include <cstddef>
 #include <functional>
+#include <string>
 
 namespace ram {
 
 class SizedThread {
  public:
-  SizedThread(size_t stack_bytes, std::function<void()> body);
+  // `name` is as for name_this_thread().
+  SizedThread(std::string name, size_t stack_bytes, std::function<void()> body);
   ~SizedThread();
   SizedThread(const SizedThread&) = delete;
   SizedThread& operator=(const SizedThread&) = delete;
 
  private:
+  std::string name_;
   std::function<void()> body_;
   pthread_t thread_{};
 };

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/named_thread.h"
 #include "net/loop.h"
 #include "net/text.h"
 
@@ -100,6 +101,7 @@ void Resolver::ask(const Address& address, Answer answer) {
     return;
   }
   in.request.data = &in;
+  const InheritedThreadName name("ram-resolve");  // libuv starts its pool with the first lookup
   const int error = uv_getaddrinfo(
       in.loop.uv(), &in.request,
       [](uv_getaddrinfo_t* request, int status, addrinfo* found) {

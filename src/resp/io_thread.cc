@@ -1,12 +1,11 @@
 #include "resp/io_thread.h"
 
-#include <pthread.h>
-
 #include <algorithm>
 #include <string>
 #include <utility>
 
 #include "base/c_locale.h"
+#include "base/named_thread.h"
 #include "net/stream.h"
 #include "resp/session/front.h"
 
@@ -124,8 +123,7 @@ void IoThread::start(ServerState& server) {
   front_ = std::make_unique<Front>(server, [this] { loop_.wake(); });
   loop_.on_pass([this] { pass(); });
   sweep_timer_.start(kSweepEvery, [this] { sweep(); });
-  thread_ = std::thread([this] {
-    (void)pthread_setname_np(pthread_self(), ("ram-io-" + std::to_string(number_)).c_str());
+  thread_ = named_thread("ram-io-" + std::to_string(number_), [this] {
     const CLocale locale;
     loop_.run();
   });

@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/host.h"
 #include "base/limits.h"
+#include "base/named_thread.h"
 #include "base/timeouts.h"
 #include "net/address.h"
 #include "net/clock_boot.h"
@@ -104,7 +105,7 @@ Result<std::unique_ptr<Runtime>> Runtime::start(NodeOptions options, ReadClocks 
   if (Status status = net::Loop::check_room(); !status.ok()) return status;
   std::unique_ptr<Runtime> runtime(new Runtime(std::move(options), std::move(read_clocks)));
   if (Status status = runtime->listen(); !status.ok()) return status;
-  runtime->thread_ = std::thread([&self = *runtime] { self.run(); });
+  runtime->thread_ = named_thread("ram-node", [&self = *runtime] { self.run(); });
   return runtime;
 }
 
@@ -620,7 +621,7 @@ Result<Watch> Runtime::watch(changes::Topic topic, const std::optional<Place>& a
   if (tells_no_more_) return Status::unavailable("the node has stopped");
   Result<Watch> made = watches_->watch(std::move(topic), after, std::move(listener));
   if (made.ok() && !teller_.joinable()) {
-    teller_ = std::thread([this] {
+    teller_ = named_thread("ram-watch", [this] {
       teller_id_.store(std::this_thread::get_id());
       watches_->tell_until_stopped();
       teller_id_.store(std::thread::id());

@@ -8,6 +8,7 @@ import collections
 import concurrent.futures
 import contextlib
 import os
+import pathlib
 import random
 import signal
 import socket
@@ -110,6 +111,26 @@ class Option(unittest.TestCase):
             self.assertIn("io-threads", error)
         self.assertIn("leave the option out", nodes.run("serve", "--io-threads", "auto")[2])
         self.assertIn("takes no value", nodes.run("serve", "--redis-cluster", "yes")[2])
+
+
+class Names(Threaded):
+    def test_no_thread_inherits_the_name_of_another(self):
+        for client in self.start():
+            client.call("EVAL", "return redis.call('INCR', 'n')", 0)
+            client.call("EVAL_RO", "return 1", 0)
+            client.call("RAM.WATCH", "k")
+
+        def names(prefix):
+            tasks = pathlib.Path(f"/proc/{self.node.process.pid}/task")
+            found = (path.read_text("utf-8").strip() for path in tasks.glob("*/comm"))
+            return sorted(name for name in found if name.startswith(prefix))
+
+        # A thread names itself when it first runs.
+        expected = [f"ram-io-{number}" for number in range(THREADS)]
+        nodes.wait_until(lambda: names("ram-io") == expected, "each I/O thread is listed once")
+        nodes.wait_until(lambda: names("ram-node") == ["ram-node"], "one thread is the node's")
+        nodes.wait_until(lambda: names("ram-watch") == ["ram-watch"], "one thread serves watches")
+        self.assertTrue(names("ram-lua"))
 
 
 class Connections(Threaded):

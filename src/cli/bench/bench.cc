@@ -8,6 +8,7 @@
 #include <thread>
 #include <utility>
 
+#include "base/named_thread.h"
 #include "cli/bench/server_usage.h"
 #include "cli/client/resp_client.h"
 #include "cli/common/interrupt.h"
@@ -78,11 +79,11 @@ Result<Tally> carry(Load& load, Members& members, uint64_t seed,
   load.end = load.begin + std::min<std::chrono::nanoseconds>(load.duration, 24h * 365);
   std::vector<std::thread> threads;
   for (size_t i = 0; i < crews.size(); ++i) {
-    threads.emplace_back([&, i] {
+    threads.push_back(named_thread("ram-bench", [&, i] {
       ended[i] = crews[i]->run();
       if (!ended[i].ok()) load.stop = true;
       --at_work;
-    });
+    }));
   }
   for (size_t left = at_work; left > 0; left = at_work) {
     if (interrupt_signal() != 0) load.stop = true;

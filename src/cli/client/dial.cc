@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "base/host.h"
+#include "base/named_thread.h"
 #include "cli/client/client_address.h"
 
 namespace ram::cli {
@@ -48,7 +49,7 @@ Result<AddressList> resolve(const std::string& address, steady_clock::time_point
   std::packaged_task<Answer()> question([host, port] { return ask(host, port, 0); });
   std::future<Answer> answer = question.get_future();
   // tidy: detach: the resolver cannot be stopped, and may take longer than we wait
-  std::thread(std::move(question)).detach();
+  named_thread("ram-resolve", std::move(question)).detach();
   if (answer.wait_until(until) != std::future_status::ready) {
     return Status::unavailable("cannot resolve " + address +
                                ": the DNS lookup timed out; check the name and the network");

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "access/users.h"
+#include "base/named_thread.h"
 #include "base/table_name.h"
 #include "cli/serve/bootstrap_sink.h"
 #include "resp/protocol/numbers.h"
@@ -75,7 +76,9 @@ std::optional<BootstrapState> decode_bootstrap_state(std::string_view text) {
 // ---- who loads ----
 
 DumpBootstrap::DumpBootstrap(Node& node, Options options)
-    : node_(node), options_(std::move(options)), thread_([this] { run(); }) {}
+    : node_(node),
+      options_(std::move(options)),
+      thread_(named_thread("ram-restore", [this] { run(); })) {}
 
 DumpBootstrap::~DumpBootstrap() {
   {

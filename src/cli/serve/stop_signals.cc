@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "base/named_thread.h"
 #include "base/stderr_log.h"
 
 namespace ram::cli {
@@ -46,7 +47,7 @@ StopSignals::StopSignals(std::function<void(Severity, std::string_view)> log)
   sigemptyset(&set_);
   for (const int number : {SIGTERM, SIGINT, SIGHUP}) sigaddset(&set_, number);
   RAM_CHECK(pthread_sigmask(SIG_BLOCK, &set_, nullptr) == 0);
-  thread_ = std::thread([this] { run(); });
+  thread_ = named_thread("ram-signals", [this] { run(); });
 }
 
 StopSignals::~StopSignals() {

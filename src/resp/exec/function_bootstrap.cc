@@ -55,7 +55,7 @@ void change_libraries(const Command& command, UpdateCall& call, Reply& reply) {
                         std::vector<script::RegisteredFunction>& functions) {
     script::Ending ending = script::Ending::kDone;
     {
-      const SizedThread thread(script::kStackBytes, [&] {
+      const SizedThread thread("ram-lua-load", script::kStackBytes, [&] {
         ending = function_bootstrap::load(*call.context.clock, source, functions, reply.output());
       });
     }

@@ -197,7 +197,7 @@ void ScriptRunner::add_threads(Pool& pool) {
     ScriptWorker& worker = *pool.workers.emplace_back(std::make_unique<ScriptWorker>(
         node_, clock_, log_, sources_,
         [this](ScriptJob passed, ScriptPool to) { pass_on(std::move(passed), to); }));
-    threads_.emplace_back(script::kStackBytes, [this, &pool, &worker] {
+    threads_.emplace_back("ram-worker", script::kStackBytes, [this, &pool, &worker] {
       const CLocale locale;
       work(pool, worker);
     });
