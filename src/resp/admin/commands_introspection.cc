@@ -186,7 +186,7 @@ void write_docs(const Command& command, Reply& reply) {
   reply.map(5 + size_t{!arguments.empty()} + size_t{subcommands > 0});
   reply.field("summary", command.summary);
   reply.field("since", command.since);
-  reply.field("group", group_name(command.group));
+  reply.field("group", group_info(command.group).name);
   reply.field("complexity", command.complexity);
   reply.field("syntax", command.syntax);
   if (!arguments.empty()) {

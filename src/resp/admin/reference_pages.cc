@@ -5,7 +5,6 @@
 #include <string_view>
 
 #include "base/ascii.h"
-#include "base/check.h"
 #include "resp/admin/metrics.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/missing_commands.h"
@@ -117,47 +116,11 @@ All of this also applies to [functions](../../concepts/functions.md). `FUNCTION 
 `FLUSH` and `RESTORE` apply to all nodes.
 )";
 
-struct GroupPage {
-  std::string_view title;
-  std::string_view intro = {};
-};
-
-GroupPage page_of(Group group) {
-  switch (group) {
-    case Group::kConnection:
-      return {"Connections and clients"};
-    case Group::kString:
-      return {"Strings and counters"};
-    case Group::kBitmap:
-      return {"Bitmaps"};
-    case Group::kHash:
-      return {"Hashes"};
-    case Group::kList:
-      return {"Lists"};
-    case Group::kSet:
-      return {"Sets"};
-    case Group::kSortedSet:
-      return {"Sorted sets"};
-    case Group::kStream:
-      return {"Streams"};
-    case Group::kHyperLogLog:
-      return {"HyperLogLog"};
-    case Group::kGeneric:
-      return {"Keys and TTLs"};
-    case Group::kTransactions:
-      return {"Transactions", kTransactionsIntro};
-    case Group::kPubsub:
-      return {"Pub/sub", kPubsubIntro};
-    case Group::kScripting:
-      return {"Lua scripts and functions", kScriptingIntro};
-    case Group::kServer:
-      return {"Server, ACL and Sentinel"};
-    case Group::kRam:
-      return {"Revisions, locks, watches and status"};
-    case Group::kCluster:
-      return {"Cluster administration"};
-  }
-  RAM_CHECK(false);
+// Most pages have none.
+std::string_view intro_of(Group group) {
+  if (group == Group::kTransactions) return kTransactionsIntro;
+  if (group == Group::kPubsub) return kPubsubIntro;
+  return group == Group::kScripting ? kScriptingIntro : "";
 }
 
 // "client|list" becomes "CLIENT LIST".
@@ -207,12 +170,12 @@ void append_command(const Command& command, std::string& out) {
 // Returns the group's page, and appends its row to the index.
 ReferencePage group_page(std::span<const Command> commands, std::string& index) {
   const Group group = commands.front().group;
-  const GroupPage about = page_of(group);
-  const std::string file = std::string(group_name(group)) + ".md";
+  const GroupInfo& about = group_info(group);
+  const std::string file = std::string(about.name) + ".md";
   std::string text(kGenerated);
   text.append("# ").append(about.title).append("\n\n");
   text.append("Part of the [command reference](README.md).\n");
-  text.append(about.intro);
+  text.append(intro_of(group));
   index.append("| [").append(about.title).append("](").append(file).append(") |");
   for (const Command& command : commands) {
     append_command(command, text);

@@ -1,4 +1,4 @@
-// What COMMAND and ACL derive from a row: its flags, its categories and the name of its group.
+// What COMMAND and ACL derive from a row: its flags and its categories.
 #include <algorithm>
 
 #include "access/catalogue.h"
@@ -8,59 +8,12 @@
 namespace ram::resp {
 namespace {
 
-struct GroupNames {
-  std::string_view name;
-  std::string_view category;  // that its commands are in; empty: none
-};
-
-GroupNames names_of(Group group) {
-  switch (group) {
-    case Group::kConnection:
-      return {"connection", "connection"};
-    case Group::kString:
-      return {"string", "string"};
-    case Group::kBitmap:
-      return {"bitmap", "bitmap"};
-    case Group::kHash:
-      return {"hash", "hash"};
-    case Group::kList:
-      return {"list", "list"};
-    case Group::kSet:
-      return {"set", "set"};
-    case Group::kSortedSet:
-      return {"sorted-set", "sortedset"};
-    case Group::kStream:
-      return {"stream", "stream"};
-    case Group::kHyperLogLog:
-      return {"hyperloglog", "hyperloglog"};
-    case Group::kGeneric:
-      return {"generic", "keyspace"};
-    case Group::kTransactions:
-      return {"transactions", "transaction"};
-    case Group::kPubsub:
-      return {"pubsub", ""};  // as in Redis, the flag kPubsub decides
-    case Group::kScripting:
-      return {"scripting", "scripting"};
-    case Group::kServer:
-      return {"server", ""};
-    case Group::kRam:
-      return {"ram", ""};
-    case Group::kCluster:
-      return {"cluster", ""};
-  }
-  RAM_CHECK(false);
-}
-
 bool is_refused_in_scripts(const Command& command) {
   if (command.is<std::monostate>()) return false;  // its subcommands decide
   return command.is_data_command() ? command.has(kRepliesRevision) : !command.has(kInScripts);
 }
 
 }  // namespace
-
-std::string_view group_name(Group group) {
-  return names_of(group).name;
-}
 
 std::vector<std::string_view> flags_of(const Command& command) {
   std::vector<std::string_view> flags;
@@ -87,7 +40,7 @@ std::vector<std::string_view> categories_of(const Command& command) {
   const auto add = [&set](std::string_view category, bool is_in) {
     if (is_in) set |= access::category_of(category);
   };
-  add(names_of(command.group).category, !command.is<std::monostate>());
+  add(group_info(command.group).category, !command.is<std::monostate>());
   // As in Redis, +@read grants neither scripts nor commands for administrators.
   add("read", command.has(kReadonly) && command.group != Group::kScripting && !command.has(kAdmin));
   add("write", command.has(kWrite));

@@ -47,7 +47,14 @@ std::string wrong_arity(const Command& command);
 // What COMMAND shows, in Redis' order: "write", "fast", ...; and "write", "string", "fast", ...
 std::vector<std::string_view> flags_of(const Command& command);
 std::vector<std::string_view> categories_of(const Command& command);
-std::string_view group_name(Group group);
+
+struct GroupInfo {
+  Group group;
+  std::string_view name;      // in COMMAND DOCS, and of its page in the command reference
+  std::string_view category;  // the ACL category of its commands; empty: none
+  std::string_view title;     // of that page
+};
+const GroupInfo& group_info(Group group);
 
 // The rows of one source file.
 struct Family {

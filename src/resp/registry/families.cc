@@ -1,7 +1,9 @@
-// The list of command families. A family is a source file with handlers and their rows.
+// The groups and families of commands. A family is a source file with handlers and their rows.
+#include <algorithm>
 #include <span>
 #include <vector>
 
+#include "base/check.h"
 #include "resp/registry/command_table.h"
 
 // Declares the function that returns a family's rows, and registers them.
@@ -12,6 +14,30 @@
 // NOLINTEND(bugprone-macro-parentheses)
 
 namespace ram::resp {
+
+const GroupInfo& group_info(Group group) {
+  static constexpr GroupInfo kGroups[] = {
+      {Group::kConnection, "connection", "connection", "Connections and clients"},
+      {Group::kString, "string", "string", "Strings and counters"},
+      {Group::kBitmap, "bitmap", "bitmap", "Bitmaps"},
+      {Group::kHash, "hash", "hash", "Hashes"},
+      {Group::kList, "list", "list", "Lists"},
+      {Group::kSet, "set", "set", "Sets"},
+      {Group::kSortedSet, "sorted-set", "sortedset", "Sorted sets"},
+      {Group::kStream, "stream", "stream", "Streams"},
+      {Group::kHyperLogLog, "hyperloglog", "hyperloglog", "HyperLogLog"},
+      {Group::kGeneric, "generic", "keyspace", "Keys and TTLs"},
+      {Group::kTransactions, "transactions", "transaction", "Transactions"},
+      {Group::kPubsub, "pubsub", "", "Pub/sub"},  // as in Redis, the flag kPubsub gives @pubsub
+      {Group::kScripting, "scripting", "scripting", "Lua scripts and functions"},
+      {Group::kServer, "server", "", "Server, ACL and Sentinel"},
+      {Group::kRam, "ram", "", "Revisions, locks, watches and status"},
+      {Group::kCluster, "cluster", "", "Cluster administration"},
+  };
+  const GroupInfo* const found = std::ranges::find(kGroups, group, &GroupInfo::group);
+  RAM_CHECK(found != std::end(kGroups));
+  return *found;
+}
 
 std::vector<Family> all_families() {
   std::vector<Family> families;
