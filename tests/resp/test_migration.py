@@ -233,7 +233,7 @@ class Migration(unittest.TestCase):
             b"*1\r\n$5\r\nMULTI\r\n*3\r\n$3\r\nSET\r\n$1\r\nn\r\n$1\r\n9\r\n*3\r\n$3\r\nSE")
         self.ram().set("mine", "stays")
         told = self.load(file, code=1)
-        self.assertIn("1 VADD (unknown)", told)
+        self.assertIn("1 VADD (not supported by ram: there are no vector sets)", told)
         self.assertEqual(sorted(self.ram().keys()), [b"mine", b"n"])
         self.assertEqual(self.ram().get("n"), b"2")
         self.assertEqual(self.ram().pexpiretime("n"), 4_102_444_800_123)

@@ -181,13 +181,6 @@ TEST(CommandTable, WhatRamHasNotIsSaidAtTheEndOfTheLineThatClientsKnow) {
             "ERR unknown command 'NOSUCH', with args beginning with: ");
 }
 
-TEST(CommandTable, ARegisteredCommandIsNotMissing) {
-  std::string names;
-  MissingCommands{.names = "GET NOSUCH CLIENT|ID"}.for_each_name(
-      [&names](std::string_view name) { names += name; });
-  EXPECT_EQ(names, "NOSUCH");
-}
-
 TEST(CommandTable, DocumentsEveryCommand) {
   std::string text;
   for (const ReferencePage& page : reference_pages()) text += page.text;

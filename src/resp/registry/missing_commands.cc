@@ -3,34 +3,56 @@
 #include <algorithm>
 
 #include "base/ascii.h"
-#include "resp/registry/command_table.h"
 
 namespace ram::resp {
 namespace {
 
 using std::string_view;
 
-constexpr string_view kNotYet = "(not supported by ram yet)";
-
+// With the command table, this covers COMMAND LIST of Redis 7.0, Redis 8.8 and Valkey 9.1.
 constexpr MissingCommands kMissing[] = {
-    {.why = kNotYet,
-     .names = "SADD SCARD SDIFF SDIFFSTORE SINTER SINTERCARD SINTERSTORE SISMEMBER SMEMBERS "
-              "SMISMEMBER SMOVE SPOP SRANDMEMBER SREM SSCAN SUNION SUNIONSTORE "
-              "ZADD ZCARD ZCOUNT ZDIFF ZDIFFSTORE ZINCRBY ZINTER ZINTERCARD ZINTERSTORE "
-              "ZLEXCOUNT ZMPOP ZMSCORE ZPOPMAX ZPOPMIN ZRANDMEMBER ZRANGE ZRANGEBYLEX "
-              "ZRANGEBYSCORE ZRANGESTORE ZRANK ZREM ZREMRANGEBYLEX ZREMRANGEBYRANK "
-              "ZREMRANGEBYSCORE ZREVRANGE ZREVRANGEBYLEX ZREVRANGEBYSCORE ZREVRANK ZSCAN ZSCORE "
-              "ZUNION ZUNIONSTORE "
-              "PFDEBUG PFSELFTEST "
-              "GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO "
-              "GEORADIUS_RO GEOSEARCH GEOSEARCHSTORE"},
-    {.why = "(not supported by ram yet)", .names = "DEBUG LOLWUT MONITOR"},
+    {.why = "(not supported by ram yet)",
+     .names = "GEOADD GEODIST GEOHASH GEOPOS GEORADIUS GEORADIUSBYMEMBER GEORADIUSBYMEMBER_RO "
+              "GEORADIUS_RO GEOSEARCH GEOSEARCHSTORE DEBUG HOTKEYS LOLWUT MONITOR PFDEBUG "
+              "PFSELFTEST SCRIPT|SHOW"},
+    {.why = "(not supported by ram yet: hash fields have no TTLs)",
+     .names = "HEXPIRE HEXPIREAT HEXPIRETIME HGETEX HPERSIST HPEXPIRE HPEXPIREAT HPEXPIRETIME "
+              "HPTTL HSETEX HTTL"},
+    {.why = "(not supported by ram yet: use INCRBY and EXPIRE in MULTI or a script)",
+     .names = "INCREX"},
+    {.why = "(not supported by ram yet: use XACK, XDEL and XCLAIM)",
+     .names = "XACKDEL XDELEX XNACK"},
+    {.why = "(not supported by ram: RAM.ONCE makes an XADD idempotent)",
+     .names = "XCFGSET XIDMPRECORD"},
+    {.why = "(not supported by ram: use SLOWLOG)", .names = "COMMANDLOG"},
+    {.why = "(not supported by ram: there is no array type)",
+     .names = "ARCOUNT ARDEL ARDELRANGE ARGET ARGETRANGE ARGREP ARINFO ARINSERT ARLASTITEMS ARLEN "
+              "ARMGET ARMSET ARNEXT AROP ARRING ARSCAN ARSEEK ARSET"},
+    {.why = "(not supported by ram: there are no vector sets)",
+     .names = "VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VRANGE VREM "
+              "VSETATTR VSIM"},
+    {.why = "(not supported by ram: there is no AOF; an acknowledged write is on a quorum)",
+     .names = "WAITAOF"},
+    {.why = "(not supported by ram: every node accepts writes, so clients need no redirects)",
+     .names = "CLIENT|CAPA"},
+    {.why = "(not supported by ram: keys are not indexed by slot; use SCAN and DBSIZE)",
+     .names = "CLUSTER|COUNTKEYSINSLOT CLUSTER|FLUSHSLOT CLUSTER|GETKEYSINSLOT CLUSTER|SLOT-STATS "
+              "CLUSTERSCAN"},
+    {.why = "(not supported by ram: one shard has all slots)",
+     .names = "CLUSTER|ADDSLOTS CLUSTER|ADDSLOTSRANGE CLUSTER|CANCELSLOTMIGRATIONS "
+              "CLUSTER|DELSLOTS CLUSTER|DELSLOTSRANGE CLUSTER|FLUSHSLOTS CLUSTER|GETSLOTMIGRATIONS "
+              "CLUSTER|MIGRATESLOTS CLUSTER|MIGRATION CLUSTER|MYSHARDID CLUSTER|SETSLOT "
+              "CLUSTER|SYNCSLOTS TRIMSLOTS"},
+    {.why = "(not supported by ram: manage nodes with ram serve --join, ram leave and ram evict)",
+     .names = "CLUSTER|BUMPEPOCH CLUSTER|COUNT-FAILURE-REPORTS CLUSTER|FORGET CLUSTER|MEET "
+              "CLUSTER|REPLICATE CLUSTER|RESET CLUSTER|SAVECONFIG CLUSTER|SET-CONFIG-EPOCH"},
     {.why = "(not supported by ram: nodes can leave and leadership can move while clients write)",
      .names = "CLIENT|PAUSE CLIENT|UNPAUSE"},
     {.why = "(not supported by ram: users are replicated with the data)",
      .names = "ACL|LOAD ACL|SAVE"},
     {.why = "(not supported by ram: there are no modules)",
-     .names = "MODULE|LOAD MODULE|LOADEX MODULE|UNLOAD"},
+     .names = "MODULE|LOAD MODULE|LOADEX MODULE|UNLOAD BF.* CF.* CMS.* FT.* GRAPH.* JSON.* "
+              "TDIGEST.* TOPK.* TS.*"},
     {.why = "(not supported by ram: the data is in memory only; back it up with ram dump)",
      .names = "BGREWRITEAOF BGSAVE LASTSAVE SAVE",
      .for_scripts = false},
@@ -38,35 +60,33 @@ constexpr MissingCommands kMissing[] = {
      .names = "SHUTDOWN",
      .for_scripts = false},
     {.why = "(not supported by ram: move the leadership with ram transfer)",
-     .names = "FAILOVER",
+     .names = "CLUSTER|FAILOVER FAILOVER",
      .for_scripts = false},
     {.why = "(not supported by ram: add a node with ram serve --join; copy data with ram dump and "
             "ram load)",
-     .names = "MIGRATE PSYNC REPLCONF REPLICAOF SLAVEOF SYNC",
+     .names = "CLIENT|IMPORT-SOURCE MIGRATE PSYNC REPLCONF REPLICAOF SLAVEOF SYNC",
      .for_scripts = false},
-    {.why = "(not supported by ram)",
-     .names = "ASKING RESTORE-ASKING SWAPDB",
+    {.why = "(not supported by ram: slots never migrate)",
+     .names = "ASKING RESTORE-ASKING",
+     .for_scripts = false},
+    {.why = "(not supported by ram: tables cannot be renamed)",
+     .names = "SWAPDB",
      .for_scripts = false},
 };
 
-// Further names from COMMAND LIST of Redis 7.0, Redis 8.8 and Valkey 9.1, for ACL rules alone.
-constexpr MissingCommands kOnlyInRules = {
-    .why = {},
-    .names =
-        "ARCOUNT ARDEL ARDELRANGE ARGET ARGETRANGE ARGREP ARINFO ARINSERT ARLASTITEMS ARLEN ARMGET "
-        "ARMSET ARNEXT AROP ARRING ARSCAN ARSEEK ARSET CLIENT|CAPA CLIENT|IMPORT-SOURCE "
-        "CLUSTERSCAN COMMANDLOG HEXPIRE HEXPIREAT HEXPIRETIME HGETEX "
-        "HOTKEYS HPERSIST HPEXPIRE HPEXPIREAT HPEXPIRETIME HPTTL HSETEX HTTL INCREX "
-        "SCRIPT|SHOW TRIMSLOTS VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER "
-        "VRANGE VREM VSETATTR VSIM WAITAOF XACKDEL XCFGSET XDELEX XIDMPRECORD XNACK"};
+// `listed` is a name, or a prefix followed by "*".
+bool is_listed_as(string_view name, string_view listed) {
+  if (!listed.ends_with('*')) return is_word(name, listed);
+  listed.remove_suffix(1);
+  return name.size() > listed.size() && is_word(name.substr(0, listed.size()), listed);
+}
 
 }  // namespace
 
 void MissingCommands::for_each_name(FunctionRef<void(string_view)> each) const {
   for (size_t end = 0, begin = 0; begin < names.size(); begin = end + 1) {
     end = std::min(names.find(' ', begin), names.size());
-    const string_view name = names.substr(begin, end - begin);
-    if (find_command(name) == nullptr) each(name);
+    each(names.substr(begin, end - begin));
   }
 }
 
@@ -77,7 +97,7 @@ std::span<const MissingCommands> missing_commands() {
 const MissingCommands* find_missing(string_view name) {
   for (const MissingCommands& missing : kMissing) {
     bool found = false;
-    missing.for_each_name([&](string_view each) { found |= is_word(name, each); });
+    missing.for_each_name([&](string_view each) { found |= is_listed_as(name, each); });
     if (found) return &missing;
   }
   return nullptr;
@@ -89,12 +109,8 @@ string_view why_missing(string_view name) {
 }
 
 bool exists_elsewhere(string_view name) {
-  // Redis has many more subcommands of CLUSTER than ram.
-  constexpr string_view kOfCluster = "CLUSTER|";
-  bool found =
-      name.size() > kOfCluster.size() && is_word(name.substr(0, kOfCluster.size()), kOfCluster);
-  kOnlyInRules.for_each_name([&](string_view each) { found |= is_word(name, each); });
-  return found || find_missing(name) != nullptr;
+  // Each version of Redis adds subcommands of CLUSTER.
+  return is_listed_as(name, "CLUSTER|*") || find_missing(name) != nullptr;
 }
 
 }  // namespace ram::resp

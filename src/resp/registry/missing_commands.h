@@ -12,11 +12,11 @@ namespace ram::resp {
 
 struct MissingCommands {
   std::string_view why;  // in parentheses, for the end of an error line
-  // In upper case, a blank between them; of a subcommand "CONTAINER|SUBCOMMAND".
+  // In upper case, separated by blanks. A subcommand is "CONTAINER|SUBCOMMAND", and the commands of
+  // a module are "PREFIX.*".
   std::string_view names;
   bool for_scripts = true;  // Redis allows them there
 
-  // Skips the names that the command table has.
   void for_each_name(FunctionRef<void(std::string_view)> each) const;
 };
 
