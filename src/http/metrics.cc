@@ -11,9 +11,12 @@
 
 #include "base/text.h"
 #include "resp/admin/health.h"
+#include "resp/admin/metric_families.h"
 
 namespace ram::http {
 namespace {
+
+namespace families = resp::metric_families;
 
 using Label = std::pair<std::string_view, std::string_view>;
 using Labels = std::initializer_list<Label>;
@@ -56,6 +59,7 @@ class Writer {
     out_.append("# HELP ").append(name).append(" ").append(escaped(help, false)).append("\n");
     out_.append("# TYPE ").append(name).append(" ").append(type).append("\n");
   }
+  void family(const resp::MetricFamily& of) { family(of.name, of.type, of.help); }
   void sample(Labels labels, std::string_view value, std::string_view suffix = "") {
     out_.append(name_).append(suffix);
     char before = '{';
@@ -83,22 +87,22 @@ class Writer {
 void write_node(const NodeStatus& node, Writer& out) {
   char id[17];
   std::snprintf(id, sizeof id, "%016llx", static_cast<unsigned long long>(node.id));
-  out.family("ram_info", "gauge", "Always 1; the labels identify this node.");
+  out.family(families::kInfo);
   out.sample(
       {{"name", node.name}, {"id", id}, {"cluster", node.cluster}, {"version", node.version}},
       uint64_t{1});
-  out.family("ram_state", "gauge", "1 for the state that this node is in.");
+  out.family(families::kState);
   for (const NodeState state :
        {NodeState::kOk, NodeState::kJoining, NodeState::kNoQuorum, NodeState::kLeaving}) {
     out.sample({{"state", state_name(state)}}, uint64_t{node.state == state});
   }
-  out.family("ram_health", "gauge", "1 for the cluster's health as this node sees it.");
+  out.family(families::kHealth);
   for (const resp::ClusterHealth health :
        {resp::ClusterHealth::kOk, resp::ClusterHealth::kDegraded, resp::ClusterHealth::kDown}) {
     out.sample({{"health", resp::cluster_health_name(health)}},
                uint64_t{resp::cluster_health_of(node) == health});
   }
-  out.family("ram_role", "gauge", "1 for the role that this node has.");
+  out.family(families::kRole);
   for (const NodeRole role :
        {NodeRole::kLeader, NodeRole::kFollower, NodeRole::kStandby, NodeRole::kJoining}) {
     out.sample({{"role", role_name(role)}}, uint64_t{node.role == role});
@@ -121,39 +125,32 @@ void write_metric(const StatusSnapshot::Sample& sample, Writer& out) {
 // Only the leader exports these, so that a sum over a cluster counts each member once.
 void write_members(const StatusSnapshot& snapshot, Writer& out) {
   if (snapshot.node.role != NodeRole::kLeader) return;
-  const auto each = [&](std::string_view name, std::string_view type, std::string_view help,
-                        auto value) {
-    out.family(name, type, help);
+  const auto each = [&](const resp::MetricFamily& family, auto value) {
+    out.family(family);
     for (const Member& member : snapshot.members) {
       if (member.state == MemberState::kJoining) continue;
       out.sample({{"member", member.name}, {"role", member.voter ? "voter" : "standby"}},
                  value(member));
     }
   };
-  each("ram_member_up", "gauge", "On the leader: 0 if this member is unreachable, otherwise 1.",
+  each(families::kMemberUp,
        [](const Member& member) { return uint64_t{member.state != MemberState::kSilent}; });
-  each("ram_member_lag_entries", "gauge",
-       "On the leader: how many log entries this member is behind.",
-       [](const Member& member) { return member.lag; });
-  each("ram_member_delayed_seconds_total", "counter",
-       "On the leader: how long writes have waited for this member's read lease.",
+  each(families::kMemberLag, [](const Member& member) { return member.lag; });
+  each(families::kMemberDelay,
        [](const Member& member) { return static_cast<double>(member.delayed_ms) / 1000; });
 }
 
 void write_commands(const StatusSnapshot& snapshot, Writer& out) {
-  const auto each = [&](std::string_view name, std::string_view help, auto value) {
-    out.family(name, "counter", help);
+  const auto each = [&](const resp::MetricFamily& family, auto value) {
+    out.family(family);
     for (const auto& [command, counts] : snapshot.commands) {
       out.sample({{"command", command->name}}, value(counts));
     }
   };
-  each("ram_command_failures_total", "Commands that ran and failed.",
-       [](const resp::CommandCounts& counts) { return counts.failed; });
-  each("ram_command_rejections_total", "Commands that were refused before they ran.",
-       [](const resp::CommandCounts& counts) { return counts.rejected; });
+  each(families::kFailures, [](const resp::CommandCounts& counts) { return counts.failed; });
+  each(families::kRejections, [](const resp::CommandCounts& counts) { return counts.rejected; });
 
-  out.family("ram_command_duration_seconds", "histogram",
-             "Latency from reading a command to sending its reply; a write waits for a quorum.");
+  out.family(families::kDuration);
   for (const auto& [command, counts] : snapshot.commands) {
     const std::string_view name = command->name;
     for (size_t power = kFirstPower; power <= kLastPower; ++power) {
@@ -173,9 +170,9 @@ std::string metrics_text(const StatusSnapshot& snapshot) {
   Writer out(text);
   write_node(snapshot.node, out);
   for (const StatusSnapshot::Sample& sample : snapshot.metrics) write_metric(sample, out);
-  out.family("ram_keys", "gauge", "Keys in all tables.");
+  out.family(families::kKeys);
   out.sample({}, snapshot.keys);
-  out.family("ram_tables", "gauge", "Tables that have keys.");
+  out.family(families::kTables);
   out.sample({}, snapshot.tables);
   write_members(snapshot, out);
   write_commands(snapshot, out);

@@ -5,6 +5,9 @@ endif()
 ram_script_test(NAME docs_links
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_links.py
   LABELS quick TIMEOUT 60)
+ram_script_test(NAME docs_error_codes
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_error_codes.py
+  LABELS quick TIMEOUT 60)
 ram_script_test(NAME docs_cpp_guide
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_cpp_guide.py
           ${CMAKE_CXX_COMPILER}

@@ -60,6 +60,18 @@ class Metrics(unittest.TestCase):
                 self.assertIn(family.type, ("counter", "gauge", "histogram"), family.name)
                 self.assertTrue(family.samples or "command" in family.name, family.name)
 
+    def test_the_reference_has_every_metric_with_its_labels(self):
+        page = (MONITORING.parent / "docs/reference/metrics.md").read_text("utf-8")
+        plain, labelled = page.split("## Only in /metrics")
+        listed = dict.fromkeys(re.findall(r"^\|[^|]*\|[^|]*\| `(\w+)` ", plain, re.M), "")
+        listed.update(re.findall(r"^\| `(\w+)` \| \w+ \| (?:`(.*?)` )?\|", labelled, re.M))
+        nodes.wait_until(lambda: value(port_of(self.leader), "ram_command_duration_seconds_count"),
+                         "a command is counted")
+        served = {family.name + ("_total" if family.type == "counter" else ""):
+                  " ".join(family.samples[-1].labels)
+                  for family in families(port_of(self.leader)).values()}
+        self.assertEqual(served, listed)
+
     def test_count(self):
         port = port_of(self.leader)
         name = "ram_command_duration_seconds_count"

@@ -5,6 +5,8 @@
 #include <string_view>
 
 #include "base/ascii.h"
+#include "resp/admin/error_reference.h"
+#include "resp/admin/metric_families.h"
 #include "resp/admin/metrics.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/missing_commands.h"
@@ -230,6 +232,18 @@ process runs. `INFO` also has the other fields that Redis clients look for.
     text.append(metric.measure == Measure::kCount ? "| Counter. " : "| ");
     text.append(metric.help).append(" |\n");
   }
+  text += R"(
+## Only in /metrics
+
+| name | type | labels | meaning |
+|---|---|---|---|
+)";
+  for (const MetricFamily& family : metric_families::kAll) {
+    cell(family.name);
+    text.append("| ").append(family.type).append(" ");
+    cell(family.labels);
+    text.append("| ").append(family.help).append(" |\n");
+  }
   return {"metrics.md", text};
 }
 
@@ -248,6 +262,7 @@ std::vector<ReferencePage> reference_pages() {
   all.push_back({"commands/README.md", index.append(pages::kIndexTail)});
   all.push_back(pages::unsupported_page());
   all.push_back(pages::metrics_page());
+  all.push_back({"errors.md", std::string(pages::kGenerated) + error_reference()});
   return all;
 }
 

@@ -1,4 +1,4 @@
-// The generated pages of the manual: the command reference, and the list of metrics.
+// The generated pages of the manual: the command reference, the metrics and the errors.
 //
 // A pure function.
 #pragma once

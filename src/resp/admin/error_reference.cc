@@ -1,0 +1,150 @@
+#include "resp/admin/error_reference.h"
+
+#include <string_view>
+
+namespace ram::resp {
+namespace {
+namespace error_page {
+
+// An error that the C++ API has too.
+struct Failure {
+  std::string_view code;
+  std::string_view enumerator;
+  std::string_view applied;
+  std::string_view cause;
+  std::string_view advice;
+};
+
+constexpr Failure kFailures[] = {
+    {"ERR", "kInvalid", "no, [unless it says so](#err-after-a-write-was-applied)",
+     "the call is wrong, or exceeds a [limit](limits.md)", "correct it; the same call fails again"},
+    {"CLUSTERDOWN", "kUnavailable", "no",
+     "there is no quorum, the node is leaving, or the write could not be sent before its deadline",
+     "retry later, or on another node"},
+    {"LOADING", "kJoining", "no", "the node is not part of a cluster yet",
+     "retry later, or on another node"},
+    {"TRYAGAIN", "kOverloaded", "no", "a queue is full", "retry after a pause"},
+    {"TRYAGAIN", "kUnavailable", "no",
+     "an [optimistic "
+     "transaction](../concepts/transactions.md#optimistic-transactions-and-conflicts) kept "
+     "conflicting until its deadline",
+     "see [TRYAGAIN](../concepts/transactions.md#tryagain); the message has the cause"},
+    {"OOM", "kOutOfMemory", "no",
+     "the [memory limit](../operating/memory.md#when-memory-is-full) is reached",
+     "delete keys, or raise the limit"},
+    {"INDOUBT", "kUnknownOutcome", "**perhaps**",
+     "the write was sent, but its outcome did not become known in time", "see below"},
+};
+
+struct ProtocolError {
+  std::string_view code;
+  std::string_view cause;
+};
+
+constexpr ProtocolError kProtocolErrors[] = {
+    {"BUSYGROUP", "the consumer group exists already"},
+    {"BUSYKEY", "the key of a `RESTORE` exists already"},
+    {"DENIED", "the node has no password, so it serves only its own machine, at 127.0.0.1 or ::1"},
+    {"EXECABORT", "a command was refused between `MULTI` and `EXEC`"},
+    {"GONE",
+     "the position given to `RAM.WATCH` is too old, or from another cluster; watch without it"},
+    {"INVALIDOBJ", "the key holds a corrupt HyperLogLog"},
+    {"MOVED",
+     "the node is leaving, and has "
+     "[`--redis-cluster`](../operating/clients.md#redis-cluster-clients); retry on the named node, "
+     "as cluster clients do"},
+    {"NOAUTH", "the connection must authenticate first (`AUTH`)"},
+    {"NOGROUP", "the stream or its [consumer group](../concepts/streams.md) does not exist"},
+    {"NOPERM",
+     "the user lacks the [right](../operating/users.md) to the command, table, key or channel"},
+    {"NOPROTO", "`HELLO` named a protocol version other than 2 or 3"},
+    {"NOQUORUM", "`SENTINEL CKQUORUM` found that this node cannot reach a majority"},
+    {"NOSCRIPT",
+     "the script of an `EVALSHA` is not [cached](limits.md#scripts); send it with `EVAL`"},
+    {"NOTBUSY", "`SCRIPT KILL` or `FUNCTION KILL` found nothing to stop on this node"},
+    {"UNBLOCKED",
+     "`CLIENT UNBLOCK ... ERROR` ended a [blocked command](../concepts/lists.md#blocking-pops), "
+     "the stream of a blocked `XREADGROUP` is gone, or the client closed its sending side during "
+     "`WAIT`"},
+    {"WRONGPASS", "the user or password is wrong, or the user is disabled"},
+    {"WRONGTYPE",
+     "the key holds another [data type](../concepts/data-types.md) than the command needs"},
+};
+
+constexpr std::string_view kHead = R"(# Errors
+
+The first word of an error is its code, which is for programs. The rest is for people. The code says
+whether the write was **not applied** or **perhaps applied**.
+
+| Redis error | C++ `Code` | applied | cause | what to do |
+|---|---|---|---|---|
+)";
+
+constexpr std::string_view kMiddle = R"(
+An error that says `needs ram X on all nodes` has applied nothing:
+[finish the upgrade](../operating/upgrade.md).
+
+A script that fails with an error of its own, and a `MULTI` in which one command fails,
+[keep their other writes](../concepts/transactions.md). A script can also invent error codes.
+
+## Errors of the Redis protocol only
+
+A command that fails with one of these has applied nothing.
+
+| error | cause |
+|---|---|
+)";
+
+constexpr std::string_view kTail = R"(
+After `ERR Protocol error: ...` the server closes the connection, because it cannot parse what
+follows.
+
+## `ERR` after a write was applied
+
+In these cases only a reply is lost. Do not repeat the write.
+
+- `ERR the command took effect`: a retry with `RAM.ONCE` found that the first reply was
+  [too large to keep](limits.md).
+- `ERR the transaction was applied`, for a read in the reply to `EXEC`: the replies exceed
+  [their limit](limits.md), or the node was catching up and could not keep a large value.
+
+## `INDOUBT`: perhaps applied
+
+Such a write may have taken effect, may take effect later, or may never do so. It takes effect at
+most once: inside the cluster a write is resent as often as needed, and duplicates are filtered out.
+A connection that breaks before the reply leaves the same doubt.
+
+A retry by the caller is a new write. Do not let a client retry automatically unless the write is
+idempotent. Use [`RAM.ONCE`](../concepts/transactions.md#idempotent-retries-ramonce) or a
+compare-and-set to make it so.
+
+## Timeouts
+
+A call waits for at most [`--request-timeout`](options.md#defaults). The default is long enough to
+wait out a usual failover. A write that times out is in doubt only if it had been sent. [Blocking
+commands](../concepts/lists.md#blocking-pops) wait for their own timeout instead.
+
+A node that has not heard from its leader for an election timeout stops sending writes to it. Those
+writes go to the next leader. They fail as not applied once the node knows that there is no quorum.
+)";
+
+}  // namespace error_page
+}  // namespace
+
+std::string error_reference() {
+  std::string text(error_page::kHead);
+  for (const error_page::Failure& row : error_page::kFailures) {
+    text.append("| `").append(row.code).append("` | `").append(row.enumerator).append("` |");
+    for (const std::string_view cell : {row.applied, row.cause, row.advice}) {
+      text.append(" ").append(cell).append(" |");
+    }
+    text += "\n";
+  }
+  text += error_page::kMiddle;
+  for (const error_page::ProtocolError& row : error_page::kProtocolErrors) {
+    text.append("| `").append(row.code).append("` | ").append(row.cause).append(" |\n");
+  }
+  return text.append(error_page::kTail);
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,13 @@
+// The text of docs/reference/errors.md. tests/docs/test_error_codes.py checks that it has every
+// error code in the source.
+//
+// A pure function.
+#pragma once
+
+#include <string>
+
+namespace ram::resp {
+
+std::string error_reference();
+
+}  // namespace ram::resp

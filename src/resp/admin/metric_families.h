@@ -1,0 +1,53 @@
+// The families of /metrics that are not rows of the metric table (metrics.h), because they have
+// labels or are computed from the list of tables.
+//
+// Immutable.
+#pragma once
+
+#include <array>
+#include <string_view>
+
+namespace ram::resp {
+
+struct MetricFamily {
+  std::string_view name;
+  std::string_view type;
+  std::string_view labels;  // separated by blanks
+  std::string_view help;
+};
+
+namespace metric_families {
+
+inline constexpr MetricFamily kInfo{"ram_info", "gauge", "name id cluster version",
+                                    "Always 1; the labels identify this node."};
+inline constexpr MetricFamily kState{"ram_state", "gauge", "state",
+                                     "1 for the state that this node is in."};
+inline constexpr MetricFamily kHealth{"ram_health", "gauge", "health",
+                                      "1 for the cluster's health as this node sees it."};
+inline constexpr MetricFamily kRole{"ram_role", "gauge", "role",
+                                    "1 for the role that this node has."};
+inline constexpr MetricFamily kKeys{"ram_keys", "gauge", "", "Keys in all tables."};
+inline constexpr MetricFamily kTables{"ram_tables", "gauge", "", "Tables that have keys."};
+inline constexpr MetricFamily kMemberUp{
+    "ram_member_up", "gauge", "member role",
+    "On the leader: 0 if this member is unreachable, otherwise 1."};
+inline constexpr MetricFamily kMemberLag{
+    "ram_member_lag_entries", "gauge", "member role",
+    "On the leader: how many log entries this member is behind."};
+inline constexpr MetricFamily kMemberDelay{
+    "ram_member_delayed_seconds_total", "counter", "member role",
+    "On the leader: how long writes have waited for this member's read lease."};
+inline constexpr MetricFamily kFailures{"ram_command_failures_total", "counter", "command",
+                                        "Commands that ran and failed."};
+inline constexpr MetricFamily kRejections{"ram_command_rejections_total", "counter", "command",
+                                          "Commands that were refused before they ran."};
+inline constexpr MetricFamily kDuration{
+    "ram_command_duration_seconds", "histogram", "command",
+    "Latency from reading a command to sending its reply; a write waits for a quorum."};
+
+inline constexpr std::array kAll{kInfo,        kState,    kHealth,     kRole,
+                                 kKeys,        kTables,   kMemberUp,   kMemberLag,
+                                 kMemberDelay, kFailures, kRejections, kDuration};
+
+}  // namespace metric_families
+}  // namespace ram::resp
