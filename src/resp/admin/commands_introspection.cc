@@ -120,7 +120,9 @@ void write_info(const Command& command, const FrontOptions& options, Reply& repl
   write_names(flags_of(command), "", reply);
   write_key_range(keys, reply);
   write_names(categories_of(command), "@", reply);
-  reply.set(0);  // tips
+  const std::vector<std::string_view> tips = tips_of(command);
+  reply.set(tips.size());
+  for (const std::string_view tip : tips) reply.bulk(tip);
   reply.set(keys.size());
   for (const KeySpec& spec : keys) write_key_spec(spec, reply);
   // In RESP3, Redis sends an array of subcommands, but an empty set for none.

@@ -47,6 +47,7 @@ The pages give replies in RESP3 terms. In RESP2 a map is a flat array. The flags
 | `admin` | is for administrators |
 | `pubsub` | is about messages |
 | `noscript` | cannot be called from a script |
+| `blocking` | may wait for data |
 | `loading` | works while the cluster is bootstrapped from a dump |
 | `stale` | as in Redis, needs no current data |
 | `fast` | is in the ACL category `@fast` |

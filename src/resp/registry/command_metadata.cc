@@ -26,12 +26,15 @@ std::vector<std::string_view> flags_of(const Command& command) {
   add("admin", command.has(kAdmin));
   add("pubsub", command.has(kPubsub));
   add("noscript", is_refused_in_scripts(command));
+  add("blocking", command.blocks != nullptr);
   add("loading", command.has(kLoading));
   add("stale", command.has(kStale));
   add("fast", command.has(kFast));
   add("no_auth", command.has(kNoAuth));
   add("no_mandatory_keys", runs_script(command));
-  add("movablekeys", command.keys.are_scattered || runs_script(command));
+  // An Update that only reads, such as SORT_RO, reads keys that its words do not name.
+  const bool reads_unnamed_keys = command.is<UpdateHandler>() && command.has(kReadonly);
+  add("movablekeys", command.keys.are_scattered || reads_unnamed_keys || runs_script(command));
   return flags;
 }
 

@@ -47,6 +47,8 @@ std::string wrong_arity(const Command& command);
 // What COMMAND shows, in Redis' order: "write", "fast", ...; and "write", "string", "fast", ...
 std::vector<std::string_view> flags_of(const Command& command);
 std::vector<std::string_view> categories_of(const Command& command);
+// Hints for cluster clients and proxies, such as "request_policy:all_shards".
+std::vector<std::string_view> tips_of(const Command& command);
 
 struct GroupInfo {
   Group group;
