@@ -40,6 +40,7 @@ class Budget {
   // Skips the first deadline check. Call it after begin() if the deadline has not passed.
   void note_in_time() { left_ = kWorkBetweenLooks; }
   End end() const { return end_; }
+  Instant now() const { return clock_.now(); }
   Instant deadline() const { return deadline_; }
   void set_deadline(Instant deadline) { deadline_ = deadline; }
 

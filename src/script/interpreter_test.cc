@@ -156,12 +156,13 @@ TEST_F(Interpreting, WhatIsNotTheScriptsOwnIsReadOnly) {
 }
 
 TEST_F(Interpreting, TheGlobalsAreThoseOfRedis) {
-  EXPECT_EQ(run("local t = {} for k in pairs(_G) do t[#t + 1] = k end table.sort(t) "
-                "return table.concat(t, ' ')"),
-            "$249 ARGV KEYS _G _VERSION assert bit cjson cmsgpack collectgarbage coroutine error "
-            "gcinfo getmetatable ipairs load loadstring math next pairs pcall rawequal rawget "
-            "rawset redis select setmetatable string struct table tonumber tostring type unpack "
-            "xpcall");
+  EXPECT_EQ(
+      run("local t = {} for k in pairs(_G) do t[#t + 1] = k end table.sort(t) "
+          "return table.concat(t, ' ')"),
+      "$259 ARGV KEYS _G _VERSION assert bit cjson cmsgpack collectgarbage coroutine error "
+      "gcinfo getmetatable ipairs load loadstring math next os pairs pcall rawequal rawget "
+      "rawset redis select server setmetatable string struct table tonumber tostring type unpack "
+      "xpcall");
 }
 
 TEST_F(Interpreting, NothingIsLeftForTheNextScript) {

@@ -219,17 +219,26 @@ void push_redis(lua_State* lua) {
     lua_pushinteger(lua, value);
     lua_setfield(lua, -2, name);
   }
-  lua_pushlstring(lua, version.data(), version.size());
-  lua_setfield(lua, -2, "REDIS_VERSION");
-  lua_pushinteger(lua, number_of(version));
-  lua_setfield(lua, -2, "REDIS_VERSION_NUM");
+  // Valkey continues Redis' version numbers, so a script's check for a newer feature works with
+  // both.
+  for (const char* const name : {"REDIS_VERSION", "VALKEY_VERSION"}) {
+    lua_pushlstring(lua, version.data(), version.size());
+    lua_setfield(lua, -2, name);
+  }
+  for (const char* const name : {"REDIS_VERSION_NUM", "VALKEY_VERSION_NUM"}) {
+    lua_pushinteger(lua, number_of(version));
+    lua_setfield(lua, -2, name);
+  }
+  lua_pushliteral(lua, "ram");
+  lua_setfield(lua, -2, "SERVER_NAME");
 }
 
 void push_redis_for_loading(lua_State* lua) {
   push_functions(lua, {{"register_function", register_function}});
   push_redis(lua);
-  for (const char* const name : {"log", "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING",
-                                 "REDIS_VERSION", "REDIS_VERSION_NUM"}) {
+  for (const char* const name :
+       {"log", "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING", "REDIS_VERSION",
+        "REDIS_VERSION_NUM", "SERVER_NAME", "VALKEY_VERSION", "VALKEY_VERSION_NUM"}) {
     lua_getfield(lua, -1, name);
     lua_setfield(lua, -3, name);
   }

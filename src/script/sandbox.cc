@@ -1,6 +1,7 @@
 #include "script/sandbox.h"
 
 #include <array>
+#include <chrono>
 #include <cmath>
 #include <cstddef>
 #include <lua.hpp>
@@ -235,6 +236,23 @@ int randomseed(lua_State* lua) {
   return 0;
 }
 
+// Seconds since an arbitrary start. Lua's own counts the CPU time of the process, which here would
+// include the work of other threads.
+int os_clock(lua_State* lua) {
+  const std::chrono::duration<double> time = inside_of(lua).budget.now() - Instant();
+  lua_pushnumber(lua, time.count());
+  return 1;
+}
+void push_os(lua_State* lua) {
+  push_functions(lua, {{"clock", os_clock}});
+}
+
+// In the globals on the stack, adds Valkey's name for the table `redis`.
+void alias_server(lua_State* lua) {
+  lua_getfield(lua, -1, "redis");
+  lua_setfield(lua, -2, "server");
+}
+
 // ---- limits ----
 
 // The compiler takes the square of the time for some texts, as a long row of `elseif`.
@@ -393,16 +411,14 @@ void open_sandbox(lua_State* lua) {
     show(lua);
     lua_setfield(lua, -2, library.name);
   }
-  const Library ours[] = {{"bit", push_bit},
-                          {"cjson", push_cjson},
-                          {"cmsgpack", push_cmsgpack},
-                          {"redis", push_redis},
-                          {"struct", push_struct}};
+  const Library ours[] = {{"bit", push_bit}, {"cjson", push_cjson}, {"cmsgpack", push_cmsgpack},
+                          {"os", push_os},   {"redis", push_redis}, {"struct", push_struct}};
   for (const Library& library : ours) {
     library.finish(lua);
     show(lua);
     lua_setfield(lua, -2, library.name);
   }
+  alias_server(lua);
 
   // What methods of strings are looked up in, as a script sees it.
   lua_pushliteral(lua, "");
@@ -419,6 +435,7 @@ void open_sandbox(lua_State* lua) {
   refuse_other_names(lua);
   show(lua);
   lua_setfield(lua, -2, "redis");
+  alias_server(lua);
   refuse_other_names(lua);
   lua_setfield(lua, LUA_REGISTRYINDEX, registry_key(Globals::kForLoading));
 

@@ -94,6 +94,7 @@ send `PING`, `QUIT` and `RESET`.
 
 constexpr std::string_view kScriptingIntro = R"(
 Scripts are Lua 5.1 with the libraries of Redis 7: `redis`, `cjson`, `cmsgpack`, `bit` and `struct`.
+As in Valkey, `server` is another name for `redis`, and `os.clock()` measures elapsed seconds.
 A script runs on the node that was asked, as one [transaction](../../concepts/transactions.md). It
 may use any key, declared or not. Clients that run no scripts never wait for one.
 
