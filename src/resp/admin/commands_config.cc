@@ -12,6 +12,7 @@
 #include "base/glob.h"
 #include "base/limits.h"
 #include "base/redis_size.h"
+#include "resp/admin/encoding_settings.h"
 #include "resp/admin/server_info.h"
 #include "resp/protocol/numbers.h"
 #include "resp/protocol/words.h"
@@ -150,6 +151,13 @@ std::vector<std::pair<std::string, std::string>> all_settings(Front& front) {
                                          ? kept->second
                                          : parameter.value(front));
   }
+  for (const EncodingSetting& setting : encoding_settings()) {
+    const auto kept = front.options().settings.find(setting.name);
+    const std::string value =
+        kept != front.options().settings.end() ? kept->second : std::to_string(setting.initial);
+    all.emplace_back(setting.name, value);
+    if (!setting.alias.empty()) all.emplace_back(setting.alias, value);
+  }
   const bool has_new_limit =
       front.server().memory()->own_limit() != front.options().memory_bytes_max;
   for (auto& option : front.server().program_options()) {
@@ -209,8 +217,10 @@ void keep(const std::map<std::string, std::string>& kept, SlowLog& slow_log,
       options.output_limits = *options.output_limits.with(value);
       continue;
     }
-    const Parameter& parameter = *std::ranges::find(kParameters, name, &Parameter::name);
-    if (parameter.apply != nullptr) parameter.apply(slow_log, options, *parse_i64(value));
+    const auto* const parameter = std::ranges::find(kParameters, name, &Parameter::name);
+    if (parameter != std::end(kParameters) && parameter->apply != nullptr) {
+      parameter->apply(slow_log, options, *parse_i64(value));
+    }
     options.settings[name] = value;
   }
 }
@@ -284,6 +294,12 @@ void config_set(ControlCall& call, Reply& reply) {
     if (!named.insert(option.empty() ? name : option).second) {
       return refuse(reply, typed, "duplicate parameter");
     }
+    if (const EncodingSetting* const encoding = find_encoding_setting(name)) {
+      const Result<int64_t> number = encoding->parse(value);
+      if (!number.ok()) return refuse(reply, typed, number.status().message());
+      kept[std::string(encoding->name)] = std::to_string(*number);
+      continue;
+    }
     if (option == kMemoryOption) {
       shared.memory_limit = parse_redis_size(value);
       const std::string why = why_no_memory_limit(shared.memory_limit);
@@ -353,7 +369,9 @@ const Command kRows[] = {
         "`request-timeout`, `client-output-buffer-limit`, `slowlog-*` and "
         "`tracking-table-max-keys`. The lowest `maxmemory` of all nodes limits the data on every "
         "node. `notify-keyspace-events` takes Redis' letters, and applies to the tables 0 to 15 on "
-        "all nodes. Setting `maxmemory` or `notify-keyspace-events` needs a quorum. Any other "
+        "all nodes. Setting `maxmemory` or `notify-keyspace-events` needs a quorum. Redis' "
+        "encoding thresholds, such as `hash-max-listpack-entries`, are remembered but have no "
+        "effect. Any other "
         "setting accepts only its current value. If one value is invalid, nothing changes.",
         "OK", config_set),
 };
