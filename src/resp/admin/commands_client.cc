@@ -208,6 +208,8 @@ struct KillFilter {
   std::optional<std::string> local_address;
   std::string type;
   std::optional<std::string> user;
+  int64_t age_seconds_min = 0;
+  Instant now;  // that ages are measured at
   bool skip_me = true;
 
   bool matches(const Connection& connection) const {
@@ -217,6 +219,8 @@ struct KillFilter {
     if (address && client.address != *address) return false;
     if (local_address && client.local_address != *local_address) return false;
     if (user && connection.login().claimed().name != *user) return false;
+    const auto age = std::chrono::floor<std::chrono::seconds>(now - client.connected_at);
+    if (age_seconds_min > 0 && age.count() < age_seconds_min) return false;
     return is_of_type(client, type);
   }
 };
@@ -240,6 +244,11 @@ std::optional<std::string> parse_kill(Words options, KillFilter& filter) {
       filter.type = value;
     } else if (is_word(options[i], "USER")) {
       filter.user = value;
+    } else if (is_word(options[i], "MAXAGE")) {
+      const std::optional<int64_t> seconds = parse_i64(value);
+      if (!seconds) return "ERR maxage is not an integer or out of range";
+      if (*seconds <= 0) return "ERR maxage should be greater than 0";
+      filter.age_seconds_min = *seconds;
     } else if (is_word(options[i], "SKIPME")) {
       if (!is_word(value, "YES") && !is_word(value, "NO")) return std::string(kSyntaxError);
       filter.skip_me = is_word(value, "YES");
@@ -250,14 +259,32 @@ std::optional<std::string> parse_kill(Words options, KillFilter& filter) {
   return std::nullopt;
 }
 
+// A user that this node does not know has no clients here. It may have just been created at another
+// node, so only a read barrier shows whether the name is wrong.
+void reply_to_unknown_user(ControlCall& call, const std::string& name) {
+  Front* const front = &call.front();  // outlives the reply, which is made on its thread
+  call.node().fence(call.read_options(),
+                    [front, name, finish = call.later()](const Status& status) {
+                      finish([front, name, status](Reply& reply) {
+                        if (!status.ok()) return reply.error(status);
+                        if (front->acl().find(name) != nullptr) return reply.integer(uint64_t{0});
+                        reply.error("ERR No such user '" + one_word(name.substr(0, 64)) + "'");
+                      });
+                    });
+}
+
 void client_kill(ControlCall& call, Reply& reply) {
   KillFilter filter;
+  filter.now = call.front().clock().now();
   const bool by_address = call.words.size() == 3;
   if (by_address) {
     filter.address = call.words[2];
     filter.skip_me = false;
   } else if (const auto error = parse_kill(call.words.subspan(2), filter)) {
     return reply.error(*error);
+  }
+  if (filter.user && call.front().acl().find(*filter.user) == nullptr) {
+    return reply_to_unknown_user(call, *filter.user);
   }
   Connection* const self = &call.connection();  // exists when its reply is written
   const bool kills_self = !filter.skip_me && filter.matches(*self);
@@ -318,9 +345,10 @@ const Command kRows[] = {
         client_info),
     row("client|kill",
         "address:port | [ID id] [ADDR address:port] [LADDR address:port] "
-        "[TYPE type] [USER name] [SKIPME yes|no]",
+        "[TYPE type] [USER name] [SKIPME yes|no] [MAXAGE seconds]",
         -3, kAboutUs | kAdmin, "O(n), n: connections",
-        "Closes the connections of this node that match all filters.",
+        "Closes the connections of this node that match all filters. MAXAGE matches those that are "
+        "at least that old.",
         "OK or an error for the first form, otherwise an integer: how many were closed",
         client_kill),
     row("client|list", "[TYPE type] [ID id [id ...]]", -2, kAboutUs | kAdmin,
