@@ -1,6 +1,10 @@
 # Alerts for Prometheus: name this file under `rule_files`. A job is a cluster: its nodes are the
 # targets (docs/operating/monitoring.md). A job counts as ram's if it has `ram` as a word in its
 # name, or has had a node that answered within the last day.
+#
+# If a target has a label that ram also exports, Prometheus renames ram's to exported_NAME. So the
+# rules select by ram_cluster and ram_role, and by both forms of other labels. Nodes before version
+# 0.4 have only cluster and role.
 groups:
   - name: ram
     rules:
@@ -31,7 +35,9 @@ groups:
 
       - alert: RamClusterReplaced
         expr: >-
-          count by (job) (count by (job, cluster) (last_over_time(ram_info{cluster!=""}[30m]))) > 1
+          count by (job) (count by (job, ram_cluster) (last_over_time(ram_info{ram_cluster!=""}[30m])
+          or label_replace(last_over_time(ram_info{ram_cluster="", cluster=~"[0-9a-f]{32}"}[30m]),
+          "ram_cluster", "$1", "cluster", "(.*)"))) > 1
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has a new cluster id: its data may be lost"
@@ -42,7 +48,8 @@ groups:
 
       - alert: RamNoMajority
         expr: >-
-          max by (job) (ram_state{state="no-quorum"}) - max by (job) (ram_state{state="ok"}) == 1
+          max by (job) (ram_state{state="no-quorum"} or ram_state{exported_state="no-quorum"})
+          - max by (job) (ram_state{state="ok"} or ram_state{exported_state="ok"}) == 1
         for: 10s
         labels: {severity: critical}
         annotations:
@@ -54,9 +61,10 @@ groups:
       # Not for a cluster that is meant to have one node: one voter, and one target.
       - alert: RamNoneMayFail
         expr: >-
-          ((sum by (job) (ram_member_up{role="voter"})
-          - floor(count by (job) (ram_member_up{role="voter"}) / 2) - 1)
-          and (count by (job) (ram_member_up{role="voter"}) > 1 or count by (job) (up) > 1)) < 1
+          ((sum by (job) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"})
+          - floor(count by (job) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"}) / 2) - 1)
+          and (count by (job) (ram_member_up{ram_role="voter"} or ram_member_up{ram_role="", role="voter"}) > 1
+          or count by (job) (up) > 1)) < 1
         for: 2m
         labels: {severity: critical}
         annotations:
@@ -65,7 +73,9 @@ groups:
 
       # The two reasons for the health `degraded` that last.
       - alert: RamVoterUnreachable
-        expr: max by (job) (ram_unreachable_voters and on (job, instance) ram_state{state="ok"} == 1) > 0
+        expr: >-
+          max by (job) (ram_unreachable_voters
+          and on (job, instance) (ram_state{state="ok"} or ram_state{exported_state="ok"}) == 1) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -81,7 +91,7 @@ groups:
           description: "Delete keys, or raise the memory limit (docs/operating/memory.md)."
 
       - alert: RamNodeNotServing
-        expr: ram_state{state="ok"} == 0
+        expr: (ram_state{state="ok"} or ram_state{exported_state="ok"}) == 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -103,7 +113,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Writes wait for {{ $labels.member }}, {{ $value | humanizePercentage }} of the time"
+          summary: "Writes wait for {{ or $labels.exported_member $labels.member }}, {{ $value | humanizePercentage }} of the time"
           description: "Its machine or its network is slower than the others'."
 
       - alert: RamManyElections

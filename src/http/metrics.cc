@@ -84,13 +84,18 @@ class Writer {
   std::string name_;
 };
 
+// Scrape targets often have labels named `cluster` and `role`, and Prometheus then renames ours.
+// `ram_cluster` and `ram_role` repeat them under names that rules can rely on.
 void write_node(const NodeStatus& node, Writer& out) {
   char id[17];
   std::snprintf(id, sizeof id, "%016llx", static_cast<unsigned long long>(node.id));
   out.family(families::kInfo);
-  out.sample(
-      {{"name", node.name}, {"id", id}, {"cluster", node.cluster}, {"version", node.version}},
-      uint64_t{1});
+  out.sample({{"name", node.name},
+              {"id", id},
+              {"cluster", node.cluster},
+              {"version", node.version},
+              {"ram_cluster", node.cluster}},
+             uint64_t{1});
   out.family(families::kState);
   for (const NodeState state :
        {NodeState::kOk, NodeState::kJoining, NodeState::kNoQuorum, NodeState::kLeaving}) {
@@ -105,7 +110,8 @@ void write_node(const NodeStatus& node, Writer& out) {
   out.family(families::kRole);
   for (const NodeRole role :
        {NodeRole::kLeader, NodeRole::kFollower, NodeRole::kStandby, NodeRole::kJoining}) {
-    out.sample({{"role", role_name(role)}}, uint64_t{node.role == role});
+    out.sample({{"role", role_name(role)}, {"ram_role", role_name(role)}},
+               uint64_t{node.role == role});
   }
 }
 
@@ -129,8 +135,8 @@ void write_members(const StatusSnapshot& snapshot, Writer& out) {
     out.family(family);
     for (const Member& member : snapshot.members) {
       if (member.state == MemberState::kJoining) continue;
-      out.sample({{"member", member.name}, {"role", member.voter ? "voter" : "standby"}},
-                 value(member));
+      const std::string_view role = member.voter ? "voter" : "standby";
+      out.sample({{"member", member.name}, {"role", role}, {"ram_role", role}}, value(member));
     }
   };
   each(families::kMemberUp,

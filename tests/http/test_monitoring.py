@@ -79,11 +79,27 @@ class Rules(unittest.TestCase):
 
     def test_a_new_cluster_in_the_place_of_the_old_one_is_critical(self):
         def restarted_into(cluster):
-            return [series("up", "1x5"), series("ram_info", "1 1 stale", id=1, cluster="a"),
+            return [series("up", "1x5"), series("ram_info", "1 1 stale", id=1, cluster="a" * 32),
                     series("ram_info", "_ _ 1 stale", id=2, cluster=""),
-                    series("ram_info", "_ _ _ 1 1 1", id=2, cluster=cluster)]
+                    series("ram_info", "_ _ _ 1 1 1", id=2, cluster=cluster * 32)]
         self.assert_fires(restarted_into("a"))
         self.assert_fires(restarted_into("b"), RamClusterReplaced="critical")
+
+    def test_a_target_label_does_not_hide_a_new_cluster(self):
+        def restarted_into(cluster):
+            return [series("ram_info", values, id=i, cluster="prod", exported_cluster=its,
+                           ram_cluster=its)
+                    for i, (values, its) in enumerate((("1 1 stale", "a"), ("_ _ 1 stale", ""),
+                                                       ("_ _ _ 1 1 1", cluster)))]
+        self.assert_fires([series("up", "1x5"), *restarted_into("a")])
+        self.assert_fires([series("up", "1x5"), *restarted_into("b")],
+                          RamClusterReplaced="critical")
+
+    def test_an_upgrade_that_adds_the_label_ram_cluster_is_no_new_cluster(self):
+        old = [series("up", "1x5"), series("ram_info", "1 1 stale", cluster="a" * 32)]
+        self.assert_fires([*old, series("ram_info", "_ _ 1x3", ram_cluster="a" * 32)])
+        self.assert_fires([*old, series("ram_info", "_ _ 1x3", ram_cluster="b" * 32)],
+                          RamClusterReplaced="critical")
 
     def test_only_jobs_of_ram_count(self):
         down = {"RamNodeDown": "warning", "RamClusterDown": "critical"}
@@ -136,7 +152,9 @@ class Monitoring(unittest.TestCase):
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
             "rule_files": [str(MONITORING / "alerts.yml")],
             "scrape_configs": [{"job_name": "ram", "static_configs": [
-                {"targets": [f"127.0.0.1:{port_of(node)}" for node in self.cluster]}]}]}
+                {"targets": [f"127.0.0.1:{port_of(node)}" for node in self.cluster],
+                 # These clash with ram's own labels.
+                 "labels": dict.fromkeys(("cluster", "role", "state", "health"), "other")}]}]}
         (place / "prometheus.yml").write_text(json.dumps(settings), "utf-8")
         (self.port,) = nodes.free_ports(1)
         with open(place / "prometheus.log", "wb") as log:

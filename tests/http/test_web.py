@@ -94,7 +94,7 @@ class Metrics(unittest.TestCase):
         asked += [rule["expr"] for group in rules["groups"] for rule in group["rules"]]
         self.assertGreater(len(asked), 20)
         for expression in asked:
-            names = re.findall(r"\bram_\w+", expression)
+            names = re.findall(r"\bram_(?!cluster\b)\w+", expression)  # ram_cluster is a label
             self.assertTrue(names or "up{" in expression, expression)
             self.assertLessEqual(set(names), there, expression)
 

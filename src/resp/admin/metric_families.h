@@ -18,24 +18,24 @@ struct MetricFamily {
 
 namespace metric_families {
 
-inline constexpr MetricFamily kInfo{"ram_info", "gauge", "name id cluster version",
+inline constexpr MetricFamily kInfo{"ram_info", "gauge", "name id cluster version ram_cluster",
                                     "Always 1; the labels identify this node."};
 inline constexpr MetricFamily kState{"ram_state", "gauge", "state",
                                      "1 for the state that this node is in."};
 inline constexpr MetricFamily kHealth{"ram_health", "gauge", "health",
                                       "1 for the cluster's health as this node sees it."};
-inline constexpr MetricFamily kRole{"ram_role", "gauge", "role",
+inline constexpr MetricFamily kRole{"ram_role", "gauge", "role ram_role",
                                     "1 for the role that this node has."};
 inline constexpr MetricFamily kKeys{"ram_keys", "gauge", "", "Keys in all tables."};
 inline constexpr MetricFamily kTables{"ram_tables", "gauge", "", "Tables that have keys."};
 inline constexpr MetricFamily kMemberUp{
-    "ram_member_up", "gauge", "member role",
+    "ram_member_up", "gauge", "member role ram_role",
     "On the leader: 0 if this member is unreachable, otherwise 1."};
 inline constexpr MetricFamily kMemberLag{
-    "ram_member_lag_entries", "gauge", "member role",
+    "ram_member_lag_entries", "gauge", "member role ram_role",
     "On the leader: how many log entries this member is behind."};
 inline constexpr MetricFamily kMemberDelay{
-    "ram_member_delayed_seconds_total", "counter", "member role",
+    "ram_member_delayed_seconds_total", "counter", "member role ram_role",
     "On the leader: how long writes have waited for this member's read lease."};
 inline constexpr MetricFamily kFailures{"ram_command_failures_total", "counter", "command",
                                         "Commands that ran and failed."};

@@ -237,6 +237,9 @@ process runs. `INFO` also has the other fields that Redis clients look for.
   text += R"(
 ## Only in /metrics
 
+In rules, select by `ram_cluster` and `ram_role`. They repeat `cluster` and `role`, which Prometheus
+renames if the scrape target has labels of the same names.
+
 | name | type | labels | meaning |
 |---|---|---|---|
 )";
