@@ -41,8 +41,8 @@ spec:
   template:
     metadata: {labels: {app: ram}}
     spec:
-      # Longer than --leave-timeout, which is longer than --evict-after.
-      terminationGracePeriodSeconds: 200
+      # Longer than the preStop hook plus --leave-timeout, which is longer than --evict-after.
+      terminationGracePeriodSeconds: 205
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext:
@@ -81,6 +81,9 @@ spec:
             httpGet: {path: /ready, port: http}
             periodSeconds: 2
             timeoutSeconds: 5
+          # The node keeps serving until the Service's proxies have stopped sending it new clients.
+          lifecycle:
+            preStop: {sleep: {seconds: 5}}
           # Twice --max-memory plus 2 GiB: change them together.
           resources:
             requests: {cpu: 500m, memory: 3Gi}

@@ -238,7 +238,10 @@ class StatefulSet(unittest.TestCase):
         leave = seconds(flag(words, "--leave-timeout", "5s"))
         # A member that is down is evicted first: until then nobody else can leave three.
         self.assertGreater(leave, 2 * seconds(flag(words, "--evict-after", "5m")))
-        self.assertGreater(self.pod["terminationGracePeriodSeconds"], leave)
+        # Proxies learn late that a pod is terminating, so it must serve for a while longer.
+        delay = self.container["lifecycle"]["preStop"]["sleep"]["seconds"]
+        self.assertGreaterEqual(delay, 5)
+        self.assertGreater(self.pod["terminationGracePeriodSeconds"], delay + leave)
 
     def test_clients_and_peers_find_the_right_pods(self):
         services = {each["metadata"]["name"]: each["spec"] for each in self.manifests
