@@ -14,6 +14,8 @@
 #include "resp/protocol/dump_format.h"
 #include "resp/protocol/numbers.h"
 #include "resp/registry/bootstrap.h"
+#include "resp/registry/command_table.h"
+#include "resp/registry/key_words.h"
 
 namespace ram::cli {
 namespace {
@@ -25,41 +27,6 @@ constexpr int64_t kDeadlineOffsetMs = 5 * kPostponedMsMax;
 constexpr size_t kDeadlinesAtOnce = 1'000;
 constexpr size_t kRecentKeyBytesMax = size_t{1} << 20;
 constexpr size_t kSetNodeBytes = 64;
-
-// The keys of a command that sets a TTL.
-std::vector<std::string_view> keys_with_ttl(resp::Words words) {
-  if (!is_word(words[0], "MSETEX")) return {words[1]};
-  const uint64_t count = resp::parse_u64(words[1]).value_or(0);
-  std::vector<std::string_view> keys;
-  for (size_t i = 2; keys.size() < count && i + 1 < words.size(); i += 2) keys.push_back(words[i]);
-  return keys;
-}
-
-struct TimeArgument {
-  size_t index = 0;
-  int64_t unit_ms = 1;
-};
-
-// Which of `words` is a TTL or a deadline, if any.
-std::optional<TimeArgument> time_argument(resp::Words words) {
-  const auto is = [&words](std::string_view name) { return is_word(words[0], name); };
-  if (is("EXPIRE") || is("EXPIREAT") || is("SETEX")) return TimeArgument{2, 1'000};
-  if (is("PEXPIRE") || is("PEXPIREAT") || is("PSETEX") || is("RESTORE")) return TimeArgument{2, 1};
-  size_t option = words.size();
-  if (is("GETEX")) option = 2;
-  if (is("SET")) option = 3;
-  if (is("RAM.CAS")) option = 4;
-  if (is("MSETEX")) option = 2 + 2 * keys_with_ttl(words).size();
-  std::optional<TimeArgument> last;  // an option may be repeated
-  for (; option + 1 < words.size(); ++option) {
-    if (const std::optional<resp::TimeUnit> unit = resp::unit_of(words[option])) {
-      last = TimeArgument{++option, unit->in_seconds ? 1'000 : 1};
-    } else if (is_word(words[option], "IFEQ") || is_word(words[option], "IFNE")) {
-      ++option;  // a value, which may look like an option
-    }
-  }
-  return last;
-}
 
 Status apply_deadlines(LoadSink& target, const std::string& table,
                        const std::vector<std::string_view>& keys) {
@@ -79,7 +46,8 @@ Status apply_deadlines(LoadSink& target, const std::string& table,
 }  // namespace
 
 resp::Words PostponedDeadlines::postpone(std::string_view table, resp::Words words) {
-  const std::optional<TimeArgument> argument = time_argument(words);
+  const resp::Command& command = *resp::find_command(words);
+  const std::optional<resp::TtlArgument> argument = resp::find_ttl(command, words);
   if (!argument) {
     if (!empty()) follow(table, words);
     return words;
@@ -87,8 +55,8 @@ resp::Words PostponedDeadlines::postpone(std::string_view table, resp::Words wor
   // Zero and less keep their meaning: an error, no TTL, or deletion.
   const int64_t time = resp::parse_i64(words[argument->index]).value_or(0);
   if (time <= 0 || time >= kPostponedMsMax / argument->unit_ms) return words;
-  const std::vector<std::string_view> keys = keys_with_ttl(words);
-  if (keys.empty()) return words;
+  std::vector<std::string_view> storage;
+  const resp::Words keys = resp::keys_of(command, words, storage);
   if (!allowed_) {
     allowed_ = target_.may_change_deadline(table, keys.front());
     if (!*allowed_) {

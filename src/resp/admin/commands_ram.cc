@@ -201,7 +201,8 @@ const Command kRows[] = {
         -4, kWrite | kDenyOom | kFast | kRepliesRevision, one_key(use::kModify), "O(1)",
         "Compare-and-set: sets a key if its revision is `revision`, or with 0 if it is absent. The "
         "TTL options are those of SET.",
-        "integer: the revision of the write, or null if the key has another revision", cas),
+        "integer: the revision of the write, or null if the key has another revision", cas)
+        .with_ttl(TtlForm::kOption, 2),
     row("ram.digest", "", 1, kAlways, {}, "O(1)",
         "A hash of the whole state. Two nodes with the same `applied` have the same `digest`.",
         "map: applied revision digest", digest),

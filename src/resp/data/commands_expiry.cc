@@ -110,10 +110,12 @@ const Command kRows[] = {
         "Sets the TTL of a key in seconds: with NX only if the key has no TTL, with XX only if it "
         "has one, with GT only if the new expiry is later, and with LT only if it is earlier. A "
         "key without a TTL counts as expiring last. A TTL of 0 or less deletes the key.",
-        kDone, expire, "0.2.0"),
+        kDone, expire, "0.2.0")
+        .with_ttl(TtlForm::kSeconds),
     row("expireat", "key unix-time-seconds [NX|XX|GT|LT]", -3, kWrite | kFast,
         one_key(use::kChange), "O(1)", "Like EXPIRE, but takes a Unix time in seconds.", kDone,
-        expireat, "0.2.0"),
+        expireat, "0.2.0")
+        .with_ttl(TtlForm::kSeconds),
     row("expiretime", "key", 2, kReadonly | kFast, one_key(use::kRead), "O(1)",
         "The Unix time in seconds at which a key expires.", kAsked, expiretime, "0.2.0")
         .capturing(Capture::kExpireTime),
@@ -121,10 +123,11 @@ const Command kRows[] = {
         "O(n), n: bytes of the value, which is hashed", "Removes the TTL of a key.",
         "integer: 1 if the key had a TTL, otherwise 0", persist, "0.2.0"),
     row("pexpire", "key milliseconds [NX|XX|GT|LT]", -3, kWrite | kFast, one_key(use::kChange),
-        "O(1)", "Like EXPIRE, in milliseconds.", kDone, pexpire, "0.2.0"),
+        "O(1)", "Like EXPIRE, in milliseconds.", kDone, pexpire, "0.2.0")
+        .with_ttl(TtlForm::kMilliseconds),
     row("pexpireat", "key unix-time-milliseconds [NX|XX|GT|LT]", -3, kWrite | kFast,
-        one_key(use::kChange), "O(1)", "Like EXPIREAT, in milliseconds.", kDone, pexpireat,
-        "0.2.0"),
+        one_key(use::kChange), "O(1)", "Like EXPIREAT, in milliseconds.", kDone, pexpireat, "0.2.0")
+        .with_ttl(TtlForm::kMilliseconds),
     row("pexpiretime", "key", 2, kReadonly | kFast, one_key(use::kRead), "O(1)",
         "Like EXPIRETIME, in milliseconds.", kAsked, pexpiretime, "0.2.0")
         .capturing(Capture::kExpireTime),

@@ -204,7 +204,8 @@ const Command kRows[] = {
         "with ABSTTL a Unix time in milliseconds; 0 means no TTL. Unlike Redis, ram reports "
         "invalid arguments before `BUSYKEY`.",
         "OK; `BUSYKEY` if the key exists and REPLACE is not given", restore, "0.2.0")
-        .also_in("dangerous"),
+        .also_in("dangerous")
+        .with_ttl(TtlForm::kMilliseconds),
 };
 
 }  // namespace restore_family

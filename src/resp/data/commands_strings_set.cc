@@ -170,16 +170,19 @@ const Command kRows[] = {
         "| PERSIST]",
         -2, kWrite | kFast, one_key(use::kModify), "O(1)",
         "Returns a value and sets its TTL. PERSIST removes the TTL.",
-        "bulk; null if the key is absent", getex, "0.2.0"),
+        "bulk; null if the key is absent", getex, "0.2.0")
+        .with_ttl(TtlForm::kOption),
     row("msetex",
         "numkeys key value [key value ...] [NX|XX] [EX seconds | PX milliseconds | EXAT "
         "unix-time-seconds | PXAT unix-time-milliseconds | KEEPTTL]",
         -4, kGrows, {counted_keys(1, use::kOverwrite, NumkeysErrors::kAsMsetex)}, "O(n), n: keys",
         "Sets several keys atomically, with the same TTL: with NX only if all are absent, with XX "
         "only if all exist.",
-        "integer: 1 if they were set, else 0", msetex, "0.3.0"),
+        "integer: 1 if they were set, else 0", msetex, "0.3.0")
+        .with_ttl(TtlForm::kOption),
     row("psetex", "key milliseconds value", 4, kGrows, one_key(use::kOverwrite), "O(1)",
-        "Sets a key with a TTL in milliseconds.", "OK", setex<false>, "0.2.0"),
+        "Sets a key with a TTL in milliseconds.", "OK", setex<false>, "0.2.0")
+        .with_ttl(TtlForm::kMilliseconds),
     row("set",
         "key value [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest] [GET] [EX "
         "seconds | PX milliseconds | EXAT unix-time-seconds | PXAT "
@@ -194,9 +197,11 @@ const Command kRows[] = {
         "if "
         "the key was absent",
         set)
-        .inspected_by(needs_of_set),
+        .inspected_by(needs_of_set)
+        .with_ttl(TtlForm::kOption, 1),
     row("setex", "key seconds value", 4, kGrows, one_key(use::kOverwrite), "O(1)",
-        "Sets a key with a TTL in seconds.", "OK", setex<true>, "0.2.0"),
+        "Sets a key with a TTL in seconds.", "OK", setex<true>, "0.2.0")
+        .with_ttl(TtlForm::kSeconds),
 };
 
 }  // namespace string_set_family

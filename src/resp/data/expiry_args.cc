@@ -18,6 +18,25 @@ std::optional<TimeUnit> unit_of(std::string_view word) {
   return std::nullopt;
 }
 
+std::optional<TtlArgument> find_ttl(const Command& command, Words words) {
+  if (command.ttl.form == TtlForm::kNone) return std::nullopt;
+  const KeySpec::Positions keys = command.keys.begin()->find(words);
+  if (keys.begin == keys.end) return std::nullopt;
+  size_t at = keys.end + command.ttl.skipped;
+  if (command.ttl.form != TtlForm::kOption) {
+    return TtlArgument{at, command.ttl.form == TtlForm::kSeconds ? 1'000 : 1};
+  }
+  std::optional<TtlArgument> last;  // an option may be repeated
+  for (; at + 1 < words.size(); ++at) {
+    if (const std::optional<TimeUnit> unit = unit_of(words[at])) {
+      last = TtlArgument{++at, unit->in_seconds ? 1'000 : 1};
+    } else if (is_word(words[at], "IFEQ") || is_word(words[at], "IFNE")) {
+      ++at;  // a value, which may look like an option
+    }
+  }
+  return last;
+}
+
 std::optional<Until> until(int64_t time, TimeUnit unit, WallMs now) {
   int64_t ms = time;
   if (unit.in_seconds && __builtin_mul_overflow(time, 1000, &ms)) return std::nullopt;

@@ -24,6 +24,13 @@ struct TimeUnit {
 // Parses "EX", "PX", "EXAT" or "PXAT", ignoring case. Returns nullopt for any other word.
 std::optional<TimeUnit> unit_of(std::string_view word);
 
+struct TtlArgument {
+  size_t index = 0;
+  int64_t unit_ms = 1;
+};
+// Which of `words` is a TTL or a deadline, by the row's TtlSpec. Requires: they fit its arity.
+std::optional<TtlArgument> find_ttl(const Command& command, Words words);
+
 // Converts `time` to an Until. Returns nullopt if the expiry time in milliseconds overflows
 // int64_t.
 std::optional<Until> until(int64_t time, TimeUnit unit, WallMs now);

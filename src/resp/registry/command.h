@@ -108,6 +108,18 @@ struct AccessNeeds {
 // Requires: the words fit the command's arity.
 using Inspector = AccessNeeds (*)(Words words);
 
+// How a write gives its keys a TTL or a deadline.
+enum class TtlForm : uint8_t {
+  kNone,
+  kSeconds,
+  kMilliseconds,
+  kOption,  // EX, PX, EXAT or PXAT, among other options
+};
+struct TtlSpec {
+  TtlForm form = TtlForm::kNone;
+  uint8_t skipped = 0;  // the words between the keys and the time, or the first option
+};
+
 // Make it with row() (command_table.h).
 struct Command {
   std::string_view name;  // lower case; "container|subcommand" for a subcommand
@@ -127,6 +139,7 @@ struct Command {
   // Optional; set by the functions below.
   std::string_view extra_categories;
   Capture capture = Capture::kValue;
+  TtlSpec ttl;
   Inspector inspect = nullptr;
   ControlHandler shortcut = nullptr;
   bool (*blocks)(Words words) = nullptr;
@@ -138,6 +151,10 @@ struct Command {
   }
   // Says what a Read needs of its keys.
   constexpr Command capturing(Capture what) const { return with(&Command::capture, what); }
+  // Says where the TTL is, so that `ram load` can keep keys from expiring while it replays a log.
+  constexpr Command with_ttl(TtlForm form, uint8_t skipped = 0) const {
+    return with(&Command::ttl, TtlSpec{form, skipped});
+  }
   constexpr Command inspected_by(Inspector how) const { return with(&Command::inspect, how); }
   // For a Read with kSolo that the node can answer faster, outside transactions and scripts.
   constexpr Command with_shortcut(ControlHandler how) const {

@@ -8,6 +8,7 @@
 
 #include "base/ascii.h"
 #include "resp/admin/reference_pages.h"
+#include "resp/data/expiry_args.h"
 #include "resp/registry/missing_commands.h"
 
 namespace ram::resp {
@@ -179,6 +180,30 @@ TEST(CommandTable, WhatRamHasNotIsSaidAtTheEndOfTheLineThatClientsKnow) {
   const std::string_view nobody[] = {"NOSUCH"};
   EXPECT_EQ(unknown_command(Words(nobody)),
             "ERR unknown command 'NOSUCH', with args beginning with: ");
+}
+
+TEST(CommandTable, EveryWriteWithATtlSaysWhereItIs) {
+  for (const Command& row : command_table()) {
+    // The times in stream commands are timeouts and idle times.
+    const bool takes_time = row.has(kWrite) && row.group != Group::kStream &&
+                            row.syntax.find("seconds") != std::string_view::npos;
+    EXPECT_EQ(row.ttl.form != TtlForm::kNone, takes_time) << row.name;
+  }
+}
+
+TEST(CommandTable, FindsTheTtlAmongValuesThatLookLikeOptions) {
+  const auto ttl_of = [](const std::vector<std::string_view>& words) -> std::string {
+    const std::optional<TtlArgument> found = find_ttl(*find_command(Words(words)), words);
+    return found ? std::string(words[found->index]) + "*" + std::to_string(found->unit_ms) : "none";
+  };
+  EXPECT_EQ(ttl_of({"EXPIREAT", "k", "5", "NX"}), "5*1000");
+  EXPECT_EQ(ttl_of({"RESTORE", "k", "5", "payload"}), "5*1");
+  EXPECT_EQ(ttl_of({"GETEX", "k", "PX", "4", "PX", "5"}), "5*1");
+  EXPECT_EQ(ttl_of({"SET", "k", "EX", "IFEQ", "EX", "PX", "5"}), "5*1");
+  EXPECT_EQ(ttl_of({"SET", "k", "EX", "NX"}), "none");
+  EXPECT_EQ(ttl_of({"RAM.CAS", "k", "0", "PX", "EX", "5"}), "5*1000");
+  EXPECT_EQ(ttl_of({"MSETEX", "2", "a", "1", "b", "PX", "EXAT", "5"}), "5*1000");
+  EXPECT_EQ(ttl_of({"MSETEX", "9", "a", "1", "EX", "5"}), "none");
 }
 
 TEST(CommandTable, DocumentsEveryCommand) {
