@@ -4,11 +4,13 @@
 #include <chrono>
 #include <cstdio>
 
+#include "ram/attempt.h"
 #include "resp/admin/health.h"
 #include "resp/admin/server_info.h"
 #include "resp/protocol/words.h"
 #include "resp/session/front.h"
 #include "resp/stats/process_memory.h"
+#include "value/tables/function_tables.h"
 
 namespace ram::resp {
 namespace {
@@ -62,6 +64,22 @@ Value topics(const MetricSource& source) {
   return uint64_t{source.front.server().topic_counts().count(kind)};
 }
 
+std::string with_two_decimals(double number) {
+  char text[32];
+  std::snprintf(text, sizeof text, "%.2f", number);
+  return text;
+}
+
+template <auto kField>
+Value in_kibibytes(const MetricSource& source) {
+  return with_two_decimals(static_cast<double>(source.clients.stats.*kField) / 1024);
+}
+
+template <const std::string_view& kTable>
+Value table_size(const MetricSource& source) {
+  return source.front.node().attempt().size(kTable);
+}
+
 Value leave_timeout(const MetricSource& source) {
   const auto timeout =
       std::chrono::ceil<std::chrono::milliseconds>(source.front.options().leave_timeout);
@@ -77,11 +95,9 @@ Value memory_peak(const MetricSource& source) {
 // beyond all measure.
 Value fragmentation(const MetricSource& source) {
   const uint64_t used = source.node.memory_bytes + source.front.server().resident_at_start();
-  char text[32];
   const double ratio =
       used == 0 ? 0 : static_cast<double>(resident_bytes()) / static_cast<double>(used);
-  std::snprintf(text, sizeof text, "%.2f", ratio);
-  return text;
+  return with_two_decimals(ratio);
 }
 
 Value cluster_health(const MetricSource& source) {
@@ -228,6 +244,10 @@ constexpr Metric kMetrics[] = {
     {.name = "scripts_loaded", .section = Section::kMemory, .prometheus = "scripts_loaded",
      .help = "Those from `SCRIPT LOAD`, which are never evicted.",
      .of_node = field<&NodeStatus::scripts_loaded>},
+    {.section = Section::kMemory, .redis = "number_of_functions",
+     .help = "Functions from `FUNCTION LOAD`.", .of_server = table_size<value::kFunctionsTable>},
+    {.section = Section::kMemory, .redis = "number_of_libraries",
+     .help = "The libraries of those functions.", .of_server = table_size<value::kLibrariesTable>},
     {.section = Section::kMemory, .redis = "maxmemory_policy",
      .measure = Measure::kText, .help = "The eviction policy (`--when-full`).",
      .of_server =
@@ -362,6 +382,15 @@ constexpr Metric kMetrics[] = {
      .prometheus = "output_bytes", .measure = Measure::kCount,
      .help = "Bytes sent to clients.",
      .of_server = counted<&FrontStats::output_bytes>},
+    {.section = Section::kStats, .redis = "instantaneous_input_kbps",
+     .measure = Measure::kText, .help = "KiB received from clients in the last second.",
+     .of_server = in_kibibytes<&FrontStats::input_bytes_per_second>},
+    {.section = Section::kStats, .redis = "instantaneous_output_kbps",
+     .measure = Measure::kText, .help = "KiB sent to clients in the last second.",
+     .of_server = in_kibibytes<&FrontStats::output_bytes_per_second>},
+    {.section = Section::kStats, .redis = "total_reads_processed",
+     .measure = Measure::kCount, .help = "Reads from the sockets of clients.",
+     .of_server = counted<&FrontStats::socket_reads>},
     {.section = Section::kStats, .redis = "tracking_total_keys",
      .help = "Keys tracked for client-side caching.",
      .of_server = reported<&FrontReport::tracked_keys>},

@@ -1,6 +1,7 @@
 #include "resp/admin/server_info.h"
 
 #include <sys/resource.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -42,16 +43,24 @@ struct Told {
   const std::vector<TableInfo>& tables;
 };
 
+std::string operating_system() {
+  utsname names{};
+  uname(&names);
+  return std::string(names.sysname) + " " + names.release + " " + names.machine;
+}
+
 void server(const Told& told, Lines lines) {
   const NodeStatus& node = told.source.node;
   const uint64_t up_seconds = node.uptime_ms / 1000;
   lines.add("redis_mode", told.source.front.options().redis_cluster ? "cluster" : "standalone")
+      .add("os", operating_system())
       .add("arch_bits", 8 * sizeof(void*))
       .add("multiplexing_api", "libuv")
       .add("io_threads_active", uint64_t{told.source.front.server().front_count() > 1})
       .add("process_id", static_cast<uint64_t>(getpid()))
       .add("run_id", redis_node_id(node.id))
       .add("tcp_port", uint64_t{told.source.front.options().port})
+      .add("server_time_usec", static_cast<uint64_t>(told.source.front.clock().wall_us()))
       .add("uptime_in_seconds", up_seconds)
       .add("uptime_in_days", up_seconds / 86'400);
 }

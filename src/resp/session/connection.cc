@@ -65,6 +65,7 @@ void Connection::filled(size_t bytes) {
   input_.filled(bytes);
   client_.active_at = front_.arrival();
   front_.stats().input_bytes += bytes;
+  ++front_.stats().socket_reads;
   front_.mark(*this);
 }
 

@@ -310,10 +310,17 @@ void Front::sweep() {
 void Front::sample_rate(Instant now) {
   if (now > last_sample_.at) {
     const std::chrono::duration<double> since = now - last_sample_.at;
-    const auto commands = static_cast<double>(stats_.commands_processed - last_sample_.commands);
-    stats_.commands_per_second = static_cast<uint64_t>(commands / since.count());
+    const auto rate = [since](uint64_t count) {
+      return static_cast<uint64_t>(static_cast<double>(count) / since.count());
+    };
+    stats_.commands_per_second = rate(stats_.commands_processed - last_sample_.commands);
+    stats_.input_bytes_per_second = rate(stats_.input_bytes - last_sample_.input_bytes);
+    stats_.output_bytes_per_second = rate(stats_.output_bytes - last_sample_.output_bytes);
   }
-  last_sample_ = {.at = now, .commands = stats_.commands_processed};
+  last_sample_ = {.at = now,
+                  .commands = stats_.commands_processed,
+                  .input_bytes = stats_.input_bytes,
+                  .output_bytes = stats_.output_bytes};
   command_rate_.publish(stats_.commands_per_second);
 }
 
@@ -345,7 +352,7 @@ void Front::reset_stats() {
   stats_ = {};
   command_stats_.reset();
   counted_ = {};
-  last_sample_.commands = 0;
+  last_sample_ = {.at = last_sample_.at};
 }
 
 FrontReport Front::report(FrontReport::Detail detail) const {

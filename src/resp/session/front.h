@@ -181,6 +181,8 @@ class Front {
   struct Sample {
     Instant at;
     uint64_t commands = 0;
+    uint64_t input_bytes = 0;
+    uint64_t output_bytes = 0;
   } last_sample_;
   SharedTotal::Part command_rate_;
 };

@@ -34,6 +34,9 @@ FrontStats& FrontStats::operator+=(const FrontStats& more) {
   input_bytes += more.input_bytes;
   output_bytes += more.output_bytes;
   commands_per_second += more.commands_per_second;
+  input_bytes_per_second += more.input_bytes_per_second;
+  output_bytes_per_second += more.output_bytes_per_second;
+  socket_reads += more.socket_reads;
   for (const auto& [code, count] : more.errors) errors[code] += count;
   return *this;
 }

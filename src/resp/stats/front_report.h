@@ -27,7 +27,11 @@ struct FrontStats {
   uint64_t errors_replied = 0;
   uint64_t input_bytes = 0;
   uint64_t output_bytes = 0;
-  uint64_t commands_per_second = 0;  // in the last second
+  uint64_t socket_reads = 0;
+  // In the last second.
+  uint64_t commands_per_second = 0;
+  uint64_t input_bytes_per_second = 0;
+  uint64_t output_bytes_per_second = 0;
   // By error code. Scripts can invent codes, so beyond some number they count as "other".
   std::map<std::string, uint64_t, std::less<>> errors;
 
