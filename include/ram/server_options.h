@@ -4,12 +4,19 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 
 #include "ram/options.h"
 
 namespace ram {
+
+// The role that INFO, ROLE and HELLO report. Every node accepts writes in either case.
+enum class RedisRoles : uint8_t {
+  kMaster,  // every node that serves is a master without replicas
+  kLeader,  // the leader is the master, and the other nodes are its replicas
+};
 
 // Some inherited options apply to the ports for clients, too:
 // - tls_cert, tls_key and tls_ca are used at tls_listen.
@@ -56,6 +63,10 @@ struct ServerOptions : NodeOptions {
   // The threads that serve Redis clients, 1 to 64. With 0 it is one less than the CPUs that the
   // process may use, but at least 1 and at most 8.
   size_t io_threads = 0;
+
+  // Use kLeader for clients that expect one master. Set it on every node that has a port for
+  // clients.
+  RedisRoles redis_roles = RedisRoles::kMaster;
 };
 
 }  // namespace ram

@@ -7,6 +7,7 @@
 #include "ram/version.h"
 #include "resp/admin/health.h"
 #include "resp/admin/server_info.h"
+#include "resp/admin/topology.h"
 #include "resp/protocol/numbers.h"
 #include "resp/protocol/words.h"
 #include "resp/push/completions.h"
@@ -146,18 +147,24 @@ void hello(ControlCall& call, Reply& reply) {
   }
   if (name) client.name = *name;
   client.version = version;
-  reply.set_version(version);
-
-  reply.map(8);
-  reply.field("server", "redis");
-  reply.field("version", call.front().options().redis_version);
-  reply.field("proto", static_cast<uint64_t>(version));
-  reply.field("id", client.id);
-  reply.field("mode", call.front().options().redis_cluster ? "cluster" : "standalone");
-  reply.field("role", "master");
-  reply.bulk("modules");
-  reply.array(0);
-  reply.field("ram", ram::kVersion);
+  // The front outlives the reply, which is made on its thread.
+  const auto greet = [front = &call.front(), version, id = client.id](bool is_master, Reply& to) {
+    to.set_version(version);
+    to.map(8);
+    to.field("server", "redis");
+    to.field("version", front->options().redis_version);
+    to.field("proto", static_cast<uint64_t>(version));
+    to.field("id", id);
+    to.field("mode", front->options().redis_cluster ? "cluster" : "standalone");
+    to.field("role", is_master ? "master" : "replica");
+    to.bulk("modules");
+    to.array(0);
+    to.field("ram", ram::kVersion);
+  };
+  if (!call.front().options().roles_follow_leader) return greet(true, reply);
+  TopologyQuery::for_roles(call).reply(call.later(), [greet](const Topology& topology, Reply& to) {
+    greet(health_of(topology.status) == Health::kServes && topology.other_master() == nullptr, to);
+  });
 }
 
 AccessNeeds needs_of_auth(Words words) {

@@ -7,50 +7,20 @@
 
 #include "resp/admin/health.h"
 #include "resp/admin/shard.h"
+#include "resp/admin/topology.h"
 #include "resp/protocol/hash_slot.h"
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
-#include "resp/session/connection.h"
-#include "resp/session/redirect.h"
 #include "resp/session/server_state.h"
 
 namespace ram::resp {
 namespace {
 namespace redis_cluster_family {
 
-struct Topology {
-  NodeStatus status;
-  std::vector<ShardNode> nodes;  // the master first; empty if this node does not serve
-};
-
 // Replies with `write`, once the node has reported its status and members.
 template <void (*write)(const Topology&, Reply&)>
 void with_topology(ControlCall& call, Reply&) {
-  ReachedAt reached;
-  if (!call.in_script()) {
-    const Client& client = call.connection().client();
-    reached = {client.local_address, client.unadvertised_address};
-  }
-  const ServerState* const server = &call.server();  // outlives the reply
-  Node* const node = &call.node();
-  node->status([server, node, reached, finish = call.later()](const Result<NodeStatus>& status) {
-    if (!status.ok()) {
-      return finish([why = status.status()](Reply& reply) { reply.error(why); });
-    }
-    node->members(answer_with(finish, [server, reached, own = *status](
-                                          const std::vector<Member>& members, Reply& reply) {
-      Topology topology{.status = server->as_served(own), .nodes = {}};
-      if (health_of(topology.status) == Health::kServes) {
-        topology.nodes = shard_of(own.id, members, reached);
-      }
-      // After MOVED, clients ask this node first, perhaps before it has handed over. If it was
-      // the master, the target of the redirect takes that place.
-      if (server->redirect()->has_begun()) {
-        std::erase_if(topology.nodes, [&own](const ShardNode& one) { return one.id == own.id; });
-      }
-      write(topology, reply);
-    }));
-  });
+  TopologyQuery::for_cluster(call).reply(call.later(), write);
 }
 
 // After an error clients ask the next node. They would believe an empty list.
@@ -91,7 +61,6 @@ void write_shards(const Topology& topology, Reply& reply) {
   reply.integer(kSlotCount - 1);
   reply.bulk("nodes");
   reply.array(topology.nodes.size());
-  const uint64_t applied = topology.status.applied;
   for (const ShardNode& node : topology.nodes) {
     const bool is_master = &node == &topology.nodes.front();
     const std::string_view trouble = node.state == MemberState::kCatchingUp ? "loading" : "fail";
@@ -101,7 +70,7 @@ void write_shards(const Topology& topology, Reply& reply) {
     reply.field("ip", node.host);
     reply.field("endpoint", node.host);
     reply.field("role", is_master ? "master" : "replica");
-    reply.field("replication-offset", applied - std::min(applied, node.lag));
+    reply.field("replication-offset", topology.offset_of(node));
     reply.field("health", is_master || node.takes_clients() ? "online" : trouble);
   }
 }

@@ -20,6 +20,7 @@
 #include "base/ascii.h"
 #include "base/host.h"
 #include "resp/admin/health.h"
+#include "resp/admin/shard.h"
 #include "resp/protocol/words.h"
 #include "resp/push/completions.h"
 #include "resp/push/sentinel_events.h"
@@ -59,6 +60,14 @@ class WatchedCluster {
   }
   WatchedCluster(const WatchedCluster&) = delete;
 
+  // Sentinel clients check the master with ROLE. If that follows the shard, so must this; the two
+  // differ when the leader has no port for clients.
+  void take_master_of(const std::vector<ShardNode>& shard) {
+    if (master_ == nullptr || shard.empty()) return;
+    const auto found = std::ranges::find(members_, shard.front().id, &Member::id);
+    if (found != members_.end()) master_ = &*found;
+  }
+
   // Null: this node can say none.
   const Member* master() const { return master_; }
   const std::vector<Member>& members() const { return members_; }
@@ -81,14 +90,17 @@ void look(ControlCall& call, Write write) {
   const Finish finish = call.later();
   Node& node = call.node();
   node.status([&node, finish, write = std::move(write),
+               follows_shard = call.front().options().roles_follow_leader,
                unadvertised_address = call.connection().client().unadvertised_address](
                   const Result<NodeStatus>& status) {
     if (!status.ok()) {
       return finish([why = status.status()](Reply& reply) { reply.error(why); });
     }
-    node.members(answer_with(finish, [status = *status, write, unadvertised_address](
+    node.members(answer_with(finish, [status = *status, write, follows_shard, unadvertised_address](
                                          const std::vector<Member>& members, Reply& reply) {
-      write(WatchedCluster(status, members, unadvertised_address), reply);
+      WatchedCluster watched(status, members, unadvertised_address);
+      if (follows_shard) watched.take_master_of(shard_of(status.id, members, {}));
+      write(watched, reply);
     }));
   });
 }

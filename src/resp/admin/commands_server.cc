@@ -9,6 +9,7 @@
 #include "resp/admin/health.h"
 #include "resp/admin/replica_wait.h"
 #include "resp/admin/server_info.h"
+#include "resp/admin/topology.h"
 #include "resp/protocol/words.h"
 #include "resp/push/completions.h"
 #include "resp/registry/command_help.h"
@@ -36,38 +37,51 @@ void info(ControlCall& call, Reply&) {
   Node* const node = &call.node();
   const std::vector<std::string> names(call.words.begin() + 1, call.words.end());
   const Finish finish = call.later();
+  const TopologyQuery query = TopologyQuery::for_roles(call);
   collect_reports(call, info_detail(names), [=](const ServerReport& report) {
-    node->status([=](const Result<NodeStatus>& status) {
-      if (!status.ok()) {
-        return finish([why = status.status()](Reply& reply) { reply.error(why); });
-      }
-      node->tables(answer_with(
-          finish, [=, status = *status](const std::vector<TableInfo>& tables, Reply& reply) {
-            reply.text(info_text({*front, report(), front->server().as_served(status)},
-                                 tables_for(user, tables), names));
-          }));
+    node->tables([=](Result<std::vector<TableInfo>> all) {
+      if (!all.ok()) return finish([why = all.status()](Reply& reply) { reply.error(why); });
+      // Shared, because callbacks are copied and there may be many tables.
+      const auto tables = std::make_shared<const std::vector<TableInfo>>(*std::move(all));
+      query.reply(finish, [=](const Topology& topology, Reply& reply) {
+        reply.text(info_text({*front, report(), topology.status}, topology,
+                             tables_for(user, *tables), names));
+      });
     });
   });
 }
 
-void role(ControlCall& call, Reply&) {
-  call.node().status(answer_with(call.later(), [](const NodeStatus& status, Reply& reply) {
-    const Health health = health_of(status);
-    if (health == Health::kServes) {
-      reply.array(3);
-      reply.bulk("master");
-      reply.integer(status.applied);
-      reply.array(0);
-      return;
-    }
-    // As a replica that has lost its master (server_info.cc).
+void write_role(const Topology& topology, Reply& reply) {
+  const auto as_replica = [&](std::string_view host, uint64_t port, std::string_view link) {
     reply.array(5);
     reply.bulk("slave");
-    reply.bulk(kNoMaster);
-    reply.integer(int64_t{0});
-    reply.bulk(health == Health::kLoads ? "sync" : "connect");
-    reply.integer(status.applied);
-  }));
+    reply.bulk(host);
+    reply.integer(port);
+    reply.bulk(link);
+    reply.integer(topology.status.applied);
+  };
+  if (const ShardNode* const master = topology.other_master()) {
+    return as_replica(master->host, master->port, "connected");
+  }
+  // As a replica that has lost its master (server_info.cc).
+  if (const Health health = health_of(topology.status); health != Health::kServes) {
+    return as_replica(kNoMaster, 0, health == Health::kLoads ? "sync" : "connect");
+  }
+  const std::vector<ShardNode> replicas = topology.own_replicas();
+  reply.array(3);
+  reply.bulk("master");
+  reply.integer(topology.status.applied);
+  reply.array(replicas.size());
+  for (const ShardNode& replica : replicas) {
+    reply.array(3);
+    reply.bulk(replica.host);
+    reply.bulk(std::to_string(replica.port));
+    reply.bulk(std::to_string(topology.offset_of(replica)));
+  }
+}
+
+void role(ControlCall& call, Reply&) {
+  TopologyQuery::for_roles(call).reply(call.later(), write_role);
 }
 
 void time(ControlCall& call, Reply& reply) {
@@ -123,11 +137,12 @@ const Command kRows[] = {
     row("module|list", "", 2, kAdmin, "O(1)", "Ram has no modules.", "empty array", module_list,
         "0.2.0"),
     row("role", "", 1, kAlways | kFast, "O(1)",
-        "Replies `master`, because every node accepts writes. A node that is joining, leaving or "
+        "Replies `master`, because every node accepts writes. With `--redis-roles leader`, only "
+        "the leader does, and the others are its replicas. A node that is joining, leaving or "
         "without a quorum looks like a replica that has lost its master. RAM.STATUS has the node's "
         "role in the cluster.",
-        "array: `master`, the applied index, an empty array; or `slave`, `?`, 0, `sync` or "
-        "`connect`, the applied index",
+        "array: `master`, the applied index, the replicas; or `slave`, the master's host and port "
+        "(`?` and 0 if there is none), `connected`, `sync` or `connect`, the applied index",
         role)
         .also_in("admin dangerous"),
     row("time", "", 1, kAlways | kFast | kInScripts, "O(1)", "The wall clock of this node.",

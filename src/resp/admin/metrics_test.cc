@@ -151,7 +151,7 @@ TEST_F(MetricTable, KeyspaceListsTheLargestNamedTablesAndSumsTheRest) {
   for (int i = 0; i < 1'001; ++i) tables.push_back({"t" + std::to_string(i), 2, 1});
   const std::vector<std::string> section = {"keyspace"};
   const std::string info =
-      info_text({*front_, front_->report(), fake_node().status}, tables, section);
+      info_text({*front_, front_->report(), fake_node().status}, {}, tables, section);
   EXPECT_TRUE(
       info.starts_with("# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\n"
                        "table_a%3Ab%2Cc%3D%0D%0A%25%FF:keys=9,expires=2,avg_ttl=0\r\n"

@@ -40,6 +40,7 @@ class Lines {
 
 struct Told {
   MetricSource source;
+  const Topology& topology;
   const std::vector<TableInfo>& tables;
 };
 
@@ -82,7 +83,17 @@ void persistence(const Told& told, Lines lines) {
 void replication(const Told& told, Lines lines) {
   const NodeStatus& node = told.source.node;
   const Health health = health_of(node);
-  if (health == Health::kServes) {
+  if (const ShardNode* const master = told.topology.other_master()) {  // --redis-roles leader
+    lines.add("role", "slave")
+        .add("master_host", master->host)
+        .add("master_port", master->port)
+        .add("master_link_status", "up")
+        .add("master_last_io_seconds_ago", std::to_string(node.age_ms / 1000))
+        .add("master_sync_in_progress", 0)
+        .add("slave_repl_offset", node.applied)
+        .add("slave_priority", 100)
+        .add("slave_read_only", 0);
+  } else if (health == Health::kServes) {
     lines.add("role", "master");
   } else {
     const int64_t age_ms = node.age_ms;
@@ -96,7 +107,15 @@ void replication(const Told& told, Lines lines) {
         .add("slave_repl_offset", node.applied)
         .add("slave_read_only", 1);
   }
-  lines.add("connected_slaves", 0)
+  const std::vector<ShardNode> replicas = told.topology.own_replicas();
+  lines.add("connected_slaves", replicas.size());
+  for (size_t i = 0; i < replicas.size(); ++i) {
+    lines.add("slave" + std::to_string(i),
+              "ip=" + replicas[i].host + ",port=" + std::to_string(replicas[i].port) +
+                  ",state=online,offset=" + std::to_string(told.topology.offset_of(replicas[i])) +
+                  ",lag=0");
+  }
+  lines
       .add("master_replid", node.cluster.empty() ? std::string(40, '0') : "00000000" + node.cluster)
       .add("master_repl_offset", node.applied);
 }
@@ -256,9 +275,9 @@ FrontReport::Detail info_detail(std::span<const std::string> names) {
   return has_commands ? FrontReport::Detail::kWithCommands : FrontReport::Detail::kTotals;
 }
 
-std::string info_text(const MetricSource& source, const std::vector<TableInfo>& tables,
-                      std::span<const std::string> names) {
-  const Told told{source, tables};
+std::string info_text(const MetricSource& source, const Topology& topology,
+                      const std::vector<TableInfo>& tables, std::span<const std::string> names) {
+  const Told told{source, topology, tables};
   std::string text;
   for (const Part& part : kParts) {
     if (!is_wanted(part, names)) continue;

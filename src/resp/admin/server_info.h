@@ -10,6 +10,7 @@
 
 #include "ram/node.h"
 #include "resp/admin/metrics.h"
+#include "resp/admin/topology.h"
 #include "resp/registry/command.h"
 #include "resp/session/options.h"
 #include "resp/stats/front_report.h"
@@ -21,8 +22,8 @@ inline constexpr std::string_view kNoMaster = "?";
 
 // The sections that `names` ask for (none: all), as "# Section\r\nfield:value\r\n...".
 // Requires: the source has the info_detail() of `names`.
-std::string info_text(const MetricSource& source, const std::vector<TableInfo>& tables,
-                      std::span<const std::string> names);
+std::string info_text(const MetricSource& source, const Topology& topology,
+                      const std::vector<TableInfo>& tables, std::span<const std::string> names);
 FrontReport::Detail info_detail(std::span<const std::string> names);
 
 // The eviction policy under its Redis name: "noeviction", "volatile-ttl".

@@ -106,6 +106,8 @@ struct FrontOptions {
   std::string master_name = "mymaster";
   // Whether clients of Redis Cluster are answered (admin/shard.h).
   bool redis_cluster = false;
+  // Whether INFO, ROLE and HELLO report one master and its replicas (admin/topology.h).
+  bool roles_follow_leader = false;
   // The version of Redis that INFO and HELLO report.
   std::string redis_version = std::string(kRedisVersion);
 

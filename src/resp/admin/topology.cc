@@ -1,0 +1,56 @@
+#include "resp/admin/topology.h"
+
+#include "resp/admin/health.h"
+#include "resp/session/connection.h"
+#include "resp/session/redirect.h"
+#include "resp/session/server_state.h"
+
+namespace ram::resp {
+
+std::vector<ShardNode> Topology::own_replicas() const {
+  if (other_master() != nullptr) return {};
+  std::vector<ShardNode> replicas = nodes;
+  std::erase_if(replicas, [this](const ShardNode& node) {
+    return node.id == status.id || !node.takes_clients();
+  });
+  return replicas;
+}
+
+TopologyQuery TopologyQuery::for_roles(const ControlCall& call) {
+  return {call, call.server().options()->roles_follow_leader};
+}
+
+TopologyQuery::TopologyQuery(const ControlCall& call, bool lists_nodes)
+    : node_(&call.node()), server_(&call.server()), lists_nodes_(lists_nodes) {
+  if (call.in_script()) return;
+  const Client& client = call.connection().client();
+  reached_ = {client.local_address, client.unadvertised_address};
+}
+
+void TopologyQuery::reply(Finish finish, const Write& write) const {
+  node_->status([query = *this, finish, write](const Result<NodeStatus>& status) {
+    if (!status.ok()) return finish([why = status.status()](Reply& to) { to.error(why); });
+    const auto with_members = [query, write, own = *status](const std::vector<Member>& members,
+                                                            Reply& to) {
+      write(query.topology_of(own, members), to);
+    };
+    if (query.lists_nodes_) return query.node_->members(answer_with(finish, with_members));
+    finish([with_members](Reply& to) { with_members({}, to); });
+  });
+}
+
+Topology TopologyQuery::topology_of(const NodeStatus& status,
+                                    const std::vector<Member>& members) const {
+  Topology topology{.status = server_->as_served(status), .nodes = {}};
+  if (health_of(topology.status) == Health::kServes) {
+    topology.nodes = shard_of(status.id, members, reached_);
+  }
+  // After MOVED, clients ask this node first, perhaps before it has handed over. If it was the
+  // master, the target of the redirect takes that place.
+  if (server_->redirect()->has_begun()) {
+    std::erase_if(topology.nodes, [&status](const ShardNode& one) { return one.id == status.id; });
+  }
+  return topology;
+}
+
+}  // namespace ram::resp

@@ -1,0 +1,56 @@
+// The shard (shard.h) as one client is told of it. CLUSTER, INFO, ROLE and HELLO all answer from
+// it, so with `--redis-roles leader` they agree on which node is the master.
+//
+// Values; call the functions on the thread of the call.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+#include "ram/node.h"
+#include "resp/admin/shard.h"
+#include "resp/registry/calls.h"
+
+namespace ram::resp {
+
+struct Topology {
+  NodeStatus status;
+  std::vector<ShardNode> nodes;  // the master first; empty if this node does not serve
+
+  // The master, if that is another node.
+  const ShardNode* other_master() const {
+    return nodes.empty() || nodes.front().id == status.id ? nullptr : &nodes.front();
+  }
+  // The replicas that take clients, if this node is the master.
+  std::vector<ShardNode> own_replicas() const;
+  // The replication offset of a node: the last log entry that it is known to have.
+  uint64_t offset_of(const ShardNode& node) const {
+    return status.applied - std::min(status.applied, node.lag);
+  }
+};
+
+class TopologyQuery {
+ public:
+  using Write = std::function<void(const Topology&, Reply&)>;
+
+  static TopologyQuery for_cluster(const ControlCall& call) { return {call, true}; }
+  // Finds no nodes unless roles follow the leader, so a node that serves is a master by default.
+  static TopologyQuery for_roles(const ControlCall& call);
+
+  // Asks the node, and then finishes the call with `write` or the node's error. Thread-safe.
+  void reply(Finish finish, const Write& write) const;
+
+ private:
+  TopologyQuery(const ControlCall& call, bool lists_nodes);
+  Topology topology_of(const NodeStatus& status, const std::vector<Member>& members) const;
+
+  // Both outlive the reply.
+  Node* node_;
+  const ServerState* server_;
+  bool lists_nodes_;
+  ReachedAt reached_;
+};
+
+}  // namespace ram::resp
