@@ -1,6 +1,7 @@
 // CLUSTER: with --redis-cluster, clients of Redis Cluster discover the nodes here (shard.h). Every
 // node accepts every command until it leaves (redirect.h), so an old list does a client no harm.
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -9,6 +10,7 @@
 #include "resp/admin/shard.h"
 #include "resp/admin/topology.h"
 #include "resp/protocol/hash_slot.h"
+#include "resp/protocol/words.h"
 #include "resp/registry/command_help.h"
 #include "resp/registry/command_table.h"
 #include "resp/session/server_state.h"
@@ -24,15 +26,18 @@ void with_topology(ControlCall& call, Reply&) {
 }
 
 // After an error clients ask the next node. They would believe an empty list.
-template <void (*write)(const Topology&, Reply&)>
-void if_serving(const Topology& topology, Reply& reply) {
-  if (!topology.nodes.empty()) return write(topology, reply);
+void refuse_topology(const Topology& topology, Reply& reply) {
   const Status why = why_unwell(topology.status);
   if (health_of(topology.status) == Health::kLoads) return reply.error(why);
   // redis-py 4 strips the first word, and then looks for it in the rest.
   reply.error(Status::unavailable(
       (why.ok() ? "no node advertises an address for clients" : std::string(why.message())) +
       "; after CLUSTERDOWN, ask another node"));
+}
+
+template <void (*write)(const Topology&, Reply&)>
+void if_serving(const Topology& topology, Reply& reply) {
+  topology.nodes.empty() ? refuse_topology(topology, reply) : write(topology, reply);
 }
 
 void write_slots(const Topology& topology, Reply& reply) {
@@ -76,23 +81,66 @@ void write_shards(const Topology& topology, Reply& reply) {
 }
 
 // id host:port@peer-port flags master ping-sent pong-received epoch link [slots]
-void write_nodes(const Topology& topology, Reply& reply) {
+std::string node_line(const Topology& topology, const ShardNode& node) {
   const ShardNode& master = topology.nodes.front();
+  const bool is_master = &node == &master;
+  std::string text = redis_node_id(node.id) + " " + node.host + ":" + std::to_string(node.port) +
+                     "@" + std::to_string(node.peer_port) + " ";
+  if (node.id == topology.status.id) text += "myself,";
+  text += is_master ? "master" : "slave";
+  if (!is_master && !node.takes_clients()) text += ",fail";
+  text += " " + (is_master ? "-" : redis_node_id(master.id));
+  text += " 0 0 " + std::to_string(topology.status.term);
+  text += node.state == MemberState::kSilent ? " disconnected" : " connected";
+  if (is_master) text += " 0-" + std::to_string(kSlotCount - 1);
+  return text;
+}
+
+void write_nodes(const Topology& topology, Reply& reply) {
   std::string text;
-  for (const ShardNode& node : topology.nodes) {
-    const bool is_master = &node == &master;
-    text += redis_node_id(node.id) + " " + node.host + ":" + std::to_string(node.port) + "@" +
-            std::to_string(node.peer_port) + " ";
-    if (node.id == topology.status.id) text += "myself,";
-    text += is_master ? "master" : "slave";
-    if (!is_master && !node.takes_clients()) text += ",fail";
-    text += " " + (is_master ? "-" : redis_node_id(master.id));
-    text += " 0 0 " + std::to_string(topology.status.term);
-    text += node.state == MemberState::kSilent ? " disconnected" : " connected";
-    if (is_master) text += " 0-" + std::to_string(kSlotCount - 1);
-    text += "\n";
-  }
+  for (const ShardNode& node : topology.nodes) text += node_line(topology, node) + "\n";
   reply.text(text);
+}
+
+void write_replicas(const std::string& id, const Topology& topology, Reply& reply) {
+  const std::vector<ShardNode>& nodes = topology.nodes;
+  if (nodes.empty()) return refuse_topology(topology, reply);
+  const auto named = std::ranges::find_if(
+      nodes, [&id](const ShardNode& node) { return redis_node_id(node.id) == id; });
+  if (named == nodes.end()) return reply.error("ERR Unknown node " + id);
+  if (named != nodes.begin()) return reply.error("ERR The specified node is not a master");
+  reply.array(nodes.size() - 1);
+  for (size_t i = 1; i < nodes.size(); ++i) reply.bulk(node_line(topology, nodes[i]));
+}
+
+void replicas(ControlCall& call, Reply&) {
+  TopologyQuery::for_cluster(call).reply(
+      call.later(), std::bind_front(write_replicas, one_word(call.words[2].substr(0, 64))));
+}
+
+void write_links(int64_t now_ms, const Topology& topology, Reply& reply) {
+  if (topology.nodes.empty()) return refuse_topology(topology, reply);
+  std::vector<ShardNode> peers = topology.nodes;
+  std::erase_if(peers, [&topology](const ShardNode& node) {
+    return node.id == topology.status.id || node.state == MemberState::kSilent;
+  });
+  reply.array(2 * peers.size());
+  for (const ShardNode& peer : peers) {
+    for (const std::string_view direction : {"to", "from"}) {
+      reply.map(6);
+      reply.field("direction", direction);
+      reply.field("node", redis_node_id(peer.id));
+      reply.field("create-time", static_cast<uint64_t>(now_ms) - peer.since_ms);
+      reply.field("events", "r");
+      reply.field("send-buffer-allocated", uint64_t{0});
+      reply.field("send-buffer-used", uint64_t{0});
+    }
+  }
+}
+
+void links(ControlCall& call, Reply&) {
+  TopologyQuery::for_cluster(call).reply(call.later(),
+                                         std::bind_front(write_links, call.wall_us() / 1000));
 }
 
 void write_state(const Topology& topology, Reply& reply) {
@@ -147,6 +195,10 @@ const Command kRows[] = {
     row("cluster|keyslot", "name", 3, kAlways, "O(n), n: the length of the name",
         "The hash slot that clients compute for a key. Ram itself does not use slots.", "integer",
         if_enabled<key_slot>, "0.3.0"),
+    row("cluster|links", "", 2, kAlways, "O(n), n: members",
+        "A link to and from each other node that CLUSTER NODES shows as connected. `create-time` "
+        "is when that node last changed its state. Buffer sizes are not measured, and are 0.",
+        "array of maps; an error if this node cannot serve clients", if_enabled<links>, "0.4.0"),
     row("cluster|myid", "", 2, kAlways, "O(n), n: members",
         "The ID of this node, in 40 digits. It changes when the node restarts.", "bulk",
         if_enabled<with_topology<write_own_id>>, "0.3.0"),
@@ -155,10 +207,15 @@ const Command kRows[] = {
         "leaving has the flag `fail`.",
         "text; an error if this node cannot serve clients",
         if_enabled<with_topology<if_serving<write_nodes>>>, "0.3.0"),
+    row("cluster|replicas", "node-id", 3, kAlways | kAdmin, "O(n), n: members",
+        "The lines of CLUSTER NODES for the replicas of the master.",
+        "array of bulks; an error if the ID is not the master's", if_enabled<replicas>, "0.4.0"),
     row("cluster|shards", "", 2, kAlways, "O(n), n: members",
         "The one shard, with the address, role and health of each node that has a client port.",
         "array with one map; an error if this node cannot serve clients",
         if_enabled<with_topology<if_serving<write_shards>>>, "0.3.0"),
+    row("cluster|slaves", "node-id", 3, kAlways | kAdmin, "O(n), n: members",
+        "The same as CLUSTER REPLICAS.", "array of bulks", if_enabled<replicas>, "0.4.0"),
     row("cluster|slots", "", 2, kAlways, "O(n), n: members",
         "One range with all slots. Its master is the leader, or this node while there is no "
         "leader. Its replicas are the other nodes that are up.",

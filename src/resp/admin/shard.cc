@@ -65,7 +65,8 @@ std::vector<ShardNode> shard_of(uint64_t self, std::vector<Member> members,
                    .port = port_in_address(member.client),
                    .peer_port = port_in_address(member.address),
                    .state = member.state,
-                   .lag = member.lag};
+                   .lag = member.lag,
+                   .since_ms = member.since_ms};
     // A restarted node has the address of its old incarnation.
     const auto has_address = [&node](const ShardNode& other) {
       return other.host == node.host && other.port == node.port;

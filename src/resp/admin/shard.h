@@ -26,6 +26,7 @@ struct ShardNode {
   uint64_t peer_port = 0;
   MemberState state = MemberState::kUp;
   uint64_t lag = 0;
+  uint64_t since_ms = 0;  // how long it has been in its state
 
   bool takes_clients() const { return state == MemberState::kUp; }
 };
