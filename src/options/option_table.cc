@@ -27,6 +27,7 @@ constexpr std::array<std::string_view, 2> kLogFormats = {"text", "json"};
 constexpr std::array<std::string_view, 3> kReads = {"local", "leader", "quorum"};
 constexpr std::array<std::string_view, 2> kLeases = {"on", "off"};
 constexpr std::array<std::string_view, 3> kWhenFull = {"refuse", "expire-first", "evict-oldest"};
+constexpr std::array<std::string_view, 2> kRedisRoles = {"master", "leader"};
 constexpr std::array<std::string_view, 2> kRequired = {"optional", "required"};
 
 // An enumeration whose words stand in its own order.
@@ -89,6 +90,11 @@ constexpr OptionRow kRows[] = {
     {"redis-cluster", "", &ServeOptions::redis_cluster, "",
      "Answer clients of Redis Cluster, which then discover\n"
      "all nodes and can spread their reads over them",
+     ""},
+    {"redis-roles", "", choice<&ServeOptions::redis_roles>(kRedisRoles), "ROLES",
+     "What INFO, ROLE and HELLO report. master: every node is\n"
+     "one. leader: the others are replicas of the leader, and\n"
+     "still accept writes",
      ""},
     {"redis-version", "", &ServeOptions::redis_version, "X.Y.Z",
      "The version of Redis that INFO and HELLO report, for\n"

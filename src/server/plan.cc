@@ -105,6 +105,7 @@ resp::ServerOptions front_of(const ServerOptions& options) {
   front.limits.reads = options.reads;
   front.limits.master_name = options.master_name;
   front.limits.redis_cluster = options.redis_cluster;
+  front.limits.roles_follow_leader = options.redis_roles == RedisRoles::kLeader;
   front.limits.redis_version = options.redis_version;
   front.limits.request_timeout = client_timeout_of(options);
   front.limits.leave_timeout = options.leave_timeout;

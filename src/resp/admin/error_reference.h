@@ -1,4 +1,4 @@
-// The text of docs/reference/errors.md. tests/docs/test_error_codes.py checks that it has every
+// The text of docs/reference/errors.md. The test docs_error_codes checks that it has every
 // error code in the source.
 //
 // A pure function.
