@@ -5,9 +5,9 @@
 
 #include "api/batch_access.h"
 #include "api/node_inside.h"
-#include "api/waiter.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/waiter.h"
 #include "value/answer.h"
 #include "value/operation.h"
 

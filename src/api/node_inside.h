@@ -13,9 +13,9 @@
 #include <string_view>
 #include <utility>
 
-#include "api/waiter.h"
 #include "base/clock.h"
 #include "base/home_process.h"
+#include "base/waiter.h"
 #include "changes/index.h"
 #include "node/reads/read_path.h"
 #include "ram/node.h"
