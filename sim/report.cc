@@ -107,6 +107,7 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"ttl-drift", &mistakes.attempt.ttl_drifts, true},
       {"ttl-old-time", &mistakes.attempt.trusts_old_time, true},
       {"attempt-unguarded", &mistakes.attempt.drops_a_guard, true},
+      {"retry-no-barrier", &mistakes.retries_skip_barrier, true},
       {"attempt-unsure", &mistakes.attempt.stays_unsure, true},
       {"attempt-apart", &mistakes.attempt.reads_two_moments, true},
       {"reserved-leader-writes", &mistakes.leader_ignores_reservation, true},

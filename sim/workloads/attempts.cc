@@ -1,14 +1,14 @@
 // Programs that read lists in several tables, and append to them what they saw and a number of
-// their own, much as Node::transact() runs them (src/api/transact.cc): with guards on what they
-// saw, and again when one does not hold. What changed nothing is held against a read here, each
-// time; transact() does so once, and goes by a fence from then on. Some give a list another name,
-// or copy it, as RENAME and COPY do. Their history is checked as a whole (checkers/serializable.h).
+// their own. RetryPolicy decides what follows each attempt, as in Node::transact(). Some give a
+// list another name, or copy it, as RENAME and COPY do. Their history is checked as a whole
+// (checkers/serializable.h).
 #include <algorithm>
 #include <charconv>
 #include <memory>
 #include <string>
 #include <utility>
 
+#include "base/retry_policy.h"
 #include "machine/attempt.h"
 #include "sim/workloads/workload.h"
 
@@ -20,7 +20,7 @@ using Ending = StoreOperation::Ending;
 namespace {
 
 constexpr uint64_t kTables = 3;
-constexpr int kTriesMax = 5;
+constexpr Duration kProgramTimeout = std::chrono::milliseconds(100);
 
 Numbers numbers_in(std::string_view value) {
   Numbers numbers;
@@ -61,6 +61,7 @@ class Attempts final : public Workload {
   void act(Place& place, Random& random, Next next) override {
     auto program = std::make_shared<Program>();
     program->place = &place;
+    program->life = place.life();
     program->next = std::move(next);
     program->ran.begun = scene_.world.tick();
     for (uint64_t table = 0; table < kTables; ++table) {
@@ -74,6 +75,9 @@ class Attempts final : public Workload {
       program->reads.push_back(copies_[random.below(copies_.size())]);
     }
     program->counts = random.one_in(8);
+    program->deadline = scene_.world.now() + kProgramTimeout;
+    program->policy = RetryPolicy(
+        {.seed = program->ran.begun, .skips_read_barrier = place.mistakes().retries_skip_barrier});
     run(program);
   }
 
@@ -85,6 +89,8 @@ class Attempts final : public Workload {
   }
 
  private:
+  using Step = RetryPolicy::Step;
+
   struct Program {
     Place* place = nullptr;
     Next next;
@@ -94,7 +100,9 @@ class Attempts final : public Workload {
     std::vector<KeyName> copies;
     std::vector<KeyName> copied;  // what they are called
     bool counts = false;          // the keys of a table
-    int tries = 0;
+    RetryPolicy policy;
+    WorldTime deadline;
+    uint64_t life = 0;  // of the process: the next one knows nothing of this call
     ListTransaction ran;
     std::shared_ptr<machine::Attempt> attempt;  // what changed nothing, and may be old
 
@@ -131,10 +139,14 @@ class Attempts final : public Workload {
     end(program);
   }
 
-  void run(const Shared& program) {
+  TimeBudget budget(const Shared& program) const {
+    return {program->deadline - scene_.world.now(), kProgramTimeout};
+  }
+
+  void run(const Shared& program, Duration pause = {}) {
     // Later, and from a callback of none.
-    scene_.world.after(Duration(0), [this, program] {
-      if (!program->place->lives()) return end(program);
+    scene_.world.after(pause, [this, program] {
+      if (!program->place->lives() || program->place->life() != program->life) return end(program);
       if (!program->writes() && program->place->mistakes().attempt.reads_two_moments) {
         return read_apart(program);
       }
@@ -161,7 +173,16 @@ class Attempts final : public Workload {
 
     Transaction transaction = transaction_of(attempt);
     attempt.close();
-    transaction.edits.empty() ? make_sure(program) : commit(program, std::move(transaction));
+    const Step step =
+        program->policy.on_run({.changes = !transaction.edits.empty()}, budget(program));
+    if (step == Step::kCommit) return commit(program, std::move(transaction));
+    if (step == Step::kReadBarrier) return make_sure(program);
+    if (step == Step::kDone && !program->ran.read.empty()) {
+      program->ran.ended = scene_.world.tick();
+      program->ran.revision = reading.revision().value;
+      scene_.history.lists.push_back(std::move(program->ran));
+    }
+    end(program);
   }
 
   // The name that the list has, or would have.
@@ -218,14 +239,16 @@ class Attempts final : public Workload {
   }
 
   void commit(const Shared& program, Transaction transaction) {
-    scene_.calls.write(*program->place, {std::move(transaction), /*tracked=*/true}, {},
-                       [this, program](const StoreOperation& operation) {
-                         const bool conflicts =
-                             operation.ending == Ending::kDone &&
-                             operation.outcome == value::Outcome::kConditionFailed;
-                         if (!conflicts) return end(program, operation);
-                         ++program->tries < kTriesMax ? run(program) : end(program);
-                       });
+    scene_.calls.write(
+        *program->place, {std::move(transaction), /*tracked=*/true}, {},
+        [this, program, sent = scene_.world.now()](const StoreOperation& operation) {
+          const bool conflicts = operation.ending == Ending::kDone &&
+                                 operation.outcome == value::Outcome::kConditionFailed;
+          if (!conflicts) return end(program, operation);
+          RetryPolicy& policy = program->policy;
+          const Step step = policy.on_conflict(scene_.world.now() - sent, budget(program));
+          step == Step::kPause ? run(program, policy.pause()) : end(program);
+        });
   }
 
   // What only read is held against the state after a read that is not stale.
@@ -237,16 +260,19 @@ class Attempts final : public Workload {
       for (const KeyName& list : *lists) names.insert(names.end(), {list, other_name(list)});
     }
     if (names.empty()) return end(program);
-    scene_.calls.read(*program->place, std::move(names), /*tracked=*/true, {},
-                      [this, program](const StoreOperation& operation) {
-                        if (operation.ending != Ending::kDone) return end(program);
-                        Place& place = *program->place;
-                        const bool holds = program->attempt->holds(store::Reading(place.slot()));
-                        if (holds || place.mistakes().attempt.stays_unsure) {
-                          return end(program, operation);
-                        }
-                        ++program->tries < kTriesMax ? run(program) : end(program);
-                      });
+    scene_.calls.read(
+        *program->place, std::move(names), /*tracked=*/true, {},
+        [this, program](const StoreOperation& operation) {
+          if (operation.ending != Ending::kDone) return end(program);
+          Place& place = *program->place;
+          const bool holds = program->attempt->holds(store::Reading(place.slot()));
+          RetryPolicy& policy = program->policy;
+          if (policy.on_recheck(holds || place.mistakes().attempt.stays_unsure) == Step::kDone) {
+            return end(program, operation);
+          }
+          // That read has covered every key that the program can look at.
+          policy.on_barrier(budget(program)) == Step::kRun ? run(program) : end(program);
+        });
   }
 
   // By mistake: each list in a moment of its own, and taken for one.

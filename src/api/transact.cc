@@ -1,11 +1,8 @@
 // Node::transact: attempts, until one takes effect.
 //
-// No attempt needs a fence to begin: if what it saw was old, its guards do not hold, and when that
-// is known, what came between is here. Only one that changes nothing is never held against the log;
-// so what it looked at is looked at once more, when this node has all that was acknowledged of it
-// before. If that has changed, the next attempt may look at anything else: it has a fence.
-//
-// An attempt that keeps conflicting runs in a reservation (ram/reservation.h).
+// RetryPolicy decides what follows each step. An attempt that changes nothing waits only for the
+// keys that it has read, and then checks them again. If one has changed, the next attempt may read
+// any key, so it waits for all of them.
 
 #include <chrono>
 #include <functional>
@@ -18,8 +15,8 @@
 
 #include "api/attempt_inside.h"
 #include "api/node_inside.h"
-#include "base/pauses.h"
-#include "base/round_trips.h"
+#include "base/check.h"
+#include "base/retry_policy.h"
 #include "ram/node.h"
 #include "ram/reservation.h"
 #include "store/reading.h"
@@ -38,14 +35,14 @@ uint64_t seed_at(Instant now) {
   return static_cast<uint64_t>(now.time_since_epoch().count());
 }
 
-// The attempts of one call: says what is to be done next, and is told what came of it. Who does it
-// may block or not. `Inside` is Node::Inside.
+// The attempts of one call. It turns the steps of RetryPolicy into requests, which its caller may
+// wait for or not. `Inside` is Node::Inside.
 template <class Inside>
 class Trials {
  public:
   using End = Result<uint64_t>;
   using Passage = typename Inside::Passage;  // then on_passed()
-  // A Batch is to be committed: then on_committed(). A Duration is to pass: then run().
+  // A Batch is to be committed: then on_committed(). A Duration is to pass: then resume().
   // A reservation is to be requested: then on_reserved().
   using Next = std::variant<End, Passage, Batch, Duration, ReservationOptions>;
 
@@ -55,17 +52,14 @@ class Trials {
         program_(std::move(program)),
         deadline_(inside.deadline(options.timeout)),
         patience_(left()),
-        pauses_(seed_at(now())) {}
+        policy_({.seed = seed_at(now()), .needs_reservation = needs_reservation}) {}
 
   Node& node() const { return node_; }
   Duration left() const { return deadline_ - now(); }
 
+  Next resume() { return follow(policy_.after_pause(budget())); }
+
   Next run() {
-    if (std::exchange(wants_reservation_, false)) {
-      return ReservationOptions{.run_time = run_time_,
-                                .conflicts = pauses_.outrun(),
-                                .timeout = left() - round_trips_.needed(patience_)};
-    }
     const Instant began = now();
     // Not movable.
     std::unique_ptr<Attempt> attempt(new Attempt(node_.attempt()));
@@ -74,21 +68,17 @@ class Trials {
     } else {
       program_(*attempt);
     }
-    run_time_ = now() - began;
-    const bool skips_preparation = cannot_write_ && !attempt->changes();
-    if (std::optional<Batch> first = skips_preparation ? std::nullopt : attempt->prepare(time_)) {
-      is_preparing_ = true;
-      only_reads_ = !attempt->changes();
-      return *std::move(first);
-    }
-    if (attempt->changes()) {
-      if (pauses_.outrun() > 0 && !has_time()) return End(outrun());
+    const Duration took = now() - began;
+    std::optional<Batch> preparation = policy_.prepare(*attempt, time_);
+    step_ = policy_.on_run({attempt->changes(), preparation.has_value(), took}, budget());
+    if (step_ == Step::kPrepare) return *std::move(preparation);
+    if (step_ == Step::kCommit) {
       sent_ = now();
       wrong_kind_ = inside_.wrong_kind_of(*attempt);
       return attempt->batch();
     }
     reservation_.reset();
-    if (is_fresh_) return End(uint64_t{0});
+    if (step_ != Step::kReadBarrier) return follow(step_);
     inside_.let_go(*attempt);
     unsure_ = std::move(attempt);
     return inside_.passage(*unsure_);
@@ -97,7 +87,7 @@ class Trials {
   // Commits the Batch that run() has returned.
   void commit(Batch batch, Callback<Result<BatchResult>> callback) {
     if (!reservation_) return inside_.commit(std::move(batch), deadline_, std::move(callback));
-    if (is_preparing_) {
+    if (step_ == Step::kPrepare) {
       return reservation_->run(
           [&] { inside_.commit(std::move(batch), deadline_, std::move(callback)); });
     }
@@ -107,22 +97,23 @@ class Trials {
 
   Next on_reserved(Result<Reservation> reserved) {
     no_reservation_ = reserved.status();
-    if (!has_time()) return End(outrun());
-    if (reserved.ok()) reservation_.emplace(*std::move(reserved));
-    return run();
+    const Step step = policy_.on_reserved(budget());
+    if (step == Step::kRun && reserved.ok()) reservation_.emplace(*std::move(reserved));
+    return follow(step);
   }
 
   Next on_passed(const Status& passed) {
     const std::unique_ptr<Attempt> unsure = std::move(unsure_);
     if (!passed.ok()) return End(passed);
-    if (unsure == nullptr) return again();
-    if (inside_.still_holds(*unsure)) return End(uint64_t{0});
-    return inside_.passage_of_all(Reads::kLocal);
+    return follow(unsure == nullptr ? policy_.on_barrier(budget())
+                                    : policy_.on_recheck(inside_.still_holds(*unsure)));
   }
 
   Next on_committed(const Result<BatchResult>& done) {
-    time_.is_current |= done.ok();
-    if (std::exchange(is_preparing_, false)) return on_prepared(done.status());
+    if (step_ == Step::kPrepare) {
+      if (policy_.on_prepared(done.status(), budget()) == Step::kRun) return run();
+      return End(RetryPolicy::preparation_error(done.status()));
+    }
     if (!done.ok()) return End(done.status());
     if (done->outcome == Outcome::kApplied) return End(done->revision);
     if (done->outcome == Outcome::kWrongKind) return End(attempt_met_collection(wrong_kind_));
@@ -130,17 +121,14 @@ class Trials {
       return End(Status::invalid(
           "an expiry time is beyond 64 bits of milliseconds by the leader's clock"));
     }
-    round_trips_.note(now() - sent_);
-    if (!has_time()) return End(outrun());
-    Next pause = again();
-    wants_reservation_ = needs_reservation(pauses_.outrun(), run_time_, left());
-    return pause;
+    return follow(policy_.on_conflict(now() - sent_, budget()));
   }
 
  private:
+  using Step = RetryPolicy::Step;
+
   Instant now() const { return inside_.runtime->now(); }
-  // For one more commit.
-  bool has_time() const { return left() > round_trips_.needed(patience_); }
+  TimeBudget budget() const { return {left(), patience_}; }
 
   Status outrun() const {
     std::string message =
@@ -149,26 +137,25 @@ class Trials {
     return Status::unavailable(std::move(message));
   }
 
-  Next on_prepared(const Status& status) {
-    // A node that takes no writes, as while it leaves, still answers reads.
-    if (!status.ok() && only_reads_) {
-      cannot_write_ = true;
-      return Duration::zero();
+  // For the steps that need no attempt.
+  Next follow(Step step) {
+    switch (step) {
+      case Step::kRun:
+        return run();
+      case Step::kReadBarrier:
+        return inside_.passage_of_all(Reads::kLocal);
+      case Step::kPause:
+        return policy_.pause();
+      case Step::kReserve:
+        return ReservationOptions{.run_time = policy_.run_time(),
+                                  .conflicts = policy_.conflicts(),
+                                  .timeout = policy_.spare_time(budget())};
+      case Step::kDone:
+        return End(uint64_t{0});
+      default:
+        RAM_CHECK(step == Step::kGiveUp);
+        return End(outrun());
     }
-    if (status.perhaps_applied() || (status.ok() && left() <= Duration::zero())) {
-      return End(
-          Status::unavailable("no leader confirmed the time before the deadline; not applied; `ram "
-                              "status` shows the leader"));
-    }
-    if (!status.ok()) return End(status);
-    is_fresh_ = true;
-    return Duration::zero();
-  }
-
-  Next again() {
-    is_fresh_ = true;
-    if (left() <= Duration::zero()) return End(outrun());
-    return pauses_.next(left());
   }
 
   Node& node_;
@@ -176,20 +163,14 @@ class Trials {
   const Program program_;
   const Instant deadline_;
   const Duration patience_;
-  Pauses pauses_;
-  RoundTrips round_trips_;
-  Duration run_time_{};  // of the last attempt
-  bool wants_reservation_ = false;
+  RetryPolicy policy_;
+  Step step_ = Step::kRun;  // that followed the last run
   std::optional<Reservation> reservation_;
   std::optional<Kind> wrong_kind_;  // of the attempt that was sent last
   Status no_reservation_;           // why the last request failed
   CallTime time_;
-  bool is_preparing_ = false;        // the commit under way is not the program's
-  bool only_reads_ = false;          // the attempt that it prepares
-  bool cannot_write_ = false;        // such a commit has failed
   Instant sent_{};                   // the last commit
   std::unique_ptr<Attempt> unsure_;  // changed nothing, and may have seen an old moment
-  bool is_fresh_ = false;  // a Moment taken now shows what was acknowledged before the call
 };
 
 // Does what `trials` say is `next`, and all that follows. They are shared by the callbacks of their
@@ -215,10 +196,10 @@ void go_on(Inside& inside, const std::shared_ptr<Trials<Inside>>& trials,
       then(trials->on_reserved(std::move(reserved)));
     });
   } else if (const Duration pause = std::get<Duration>(next); pause == Duration::zero()) {
-    then(trials->run());
+    then(trials->resume());
   } else {
     inside.runtime->wake_at(inside.runtime->now() + pause, [then, trials](const Status& woken) {
-      then(woken.ok() ? trials->run() : Result<uint64_t>(woken));
+      then(woken.ok() ? trials->resume() : Result<uint64_t>(woken));
     });
   }
 }
@@ -261,7 +242,7 @@ Result<uint64_t> Node::transact(const Program& program, WriteOptions options) {
       next = trials.on_reserved(Reservation::request(*this, *wanted));
     } else {
       std::this_thread::sleep_for(std::get<Duration>(next));  // tidy: sleep: lets others get ahead
-      next = trials.run();
+      next = trials.resume();
     }
   }
 }

@@ -21,6 +21,10 @@ class Waiter {
     is_set_.notify_one();
   }
 
+  auto callback() {
+    return [this](T value) { set(std::move(value)); };
+  }
+
   T wait() {
     std::unique_lock lock(mutex_);
     is_set_.wait(lock, [this] { return value_.has_value(); });

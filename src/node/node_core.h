@@ -101,7 +101,8 @@ struct Mistakes {
   bool heeds_heirs = false;  // with a quorum, too, a word that others went on moves a node
   // Of votes:
   bool promotes_non_voting = false;
-  bool keeps_dead_voters = false;  // no standby takes over the vote of an unreachable voter
+  bool keeps_dead_voters = false;     // no standby takes over the vote of an unreachable voter
+  bool retries_skip_barrier = false;  // RetryPolicy trusts any snapshot of a read-only attempt
   // Of reservations:
   bool leader_ignores_reservation = false;  // it submits its own writes meanwhile
   bool holder_ignores_reservation = false;  // the holder's node sends its other writes meanwhile

@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <optional>
+#include <thread>
 #include <utility>
 
 #include "access/password.h"
@@ -9,6 +10,7 @@
 #include "base/ascii.h"
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/retry_policy.h"
 #include "cli/backup/load_survey.h"
 #include "cli/common/wall_clock.h"
 #include "resp/exec/function_bootstrap.h"
@@ -163,9 +165,11 @@ Status BootstrapSink::update(const resp::Command& command, std::string_view tabl
   if (Status flushed = flush(); !flushed.ok()) return flushed;
   const bootstrap_sink::SystemClock clock;
   CallTime time;
+  RetryPolicy policy;
   for (;;) {
     Batch batch;
     bool guards_hold = false;
+    RetryPolicy::Step step = RetryPolicy::Step::kRun;
     {
       Attempt attempt = node_.attempt();
       const Result<BatchResult> guards = attempt.apply(guarded());
@@ -177,16 +181,19 @@ Status BootstrapSink::update(const resp::Command& command, std::string_view tabl
             .context = context, .attempt = attempt, .table = table, .words = words};
         const std::string reply = bootstrap_sink::run_update(command, call);
         if (Status ran = bootstrap_sink::status_of(command, reply); !ran.ok()) return ran;
-        std::optional<Batch> removals = attempt.prepare(time);
+        std::optional<Batch> removals = policy.prepare(attempt, time);
+        step = policy.on_run({.changes = true, .needs_preparation = removals.has_value()});
         batch = removals ? std::move(*removals) : attempt.batch();
       }
     }
     if (guards_hold) {
       if (const Result<BatchResult> result = commit_(batch); !result.ok()) return result.status();
-      time.is_current = true;
     }
     const Result<bool> applied = advance();
     if (!applied.ok() || *applied) return applied.status();
+    step = step == RetryPolicy::Step::kPrepare ? policy.on_prepared({}) : policy.on_conflict({});
+    if (step != RetryPolicy::Step::kPause) continue;
+    std::this_thread::sleep_for(policy.pause());  // tidy: sleep: back-off after a conflict
   }
 }
 

@@ -198,9 +198,10 @@ bool Executor::answer_steps(BatchResult& result, Budget budget) {
 // ---- optimistic ----
 
 void Executor::start_optimistic(bool writes) {
-  is_fresh_ = context_.node->may_read_all({.reads = context_.reads, .timeout = std::nullopt});
+  policy_.set_fresh(
+      context_.node->may_read_all({.reads = context_.reads, .timeout = std::nullopt}));
   // A transaction that writes needs no read barrier: its commit fails if its snapshot was stale.
-  stage_ = is_fresh_ || writes ? Stage::kAttempt : Stage::kFence;
+  stage_ = policy_.is_fresh() || writes ? Stage::kAttempt : Stage::kFence;
   if (stage_ == Stage::kFence) port_.fence();
 }
 
@@ -212,7 +213,7 @@ bool Executor::await_fence() {
     return true;
   }
   port_.release();
-  is_fresh_ = true;
+  policy_.on_barrier();
   stage_ = Stage::kAttempt;
   return true;
 }
@@ -245,14 +246,17 @@ bool Executor::run_attempt(Budget budget) {
       return false;
   }
   const std::unique_ptr<Attempt> attempt = std::move(attempt_);
-  if (CallTime time; attempt->prepare(time)) {
+  CallTime time;
+  const bool needs_preparation = policy_.prepare(*attempt, time).has_value();
+  const RetryPolicy::Step next = policy_.on_run({attempt->changes(), needs_preparation});
+  if (next == RetryPolicy::Step::kPrepare) {
     start_worker();  // which commits what has to come first
-  } else if (attempt->changes()) {
+  } else if (next == RetryPolicy::Step::kCommit) {
     Batch batch = attempt->batch();
     transaction_->guard(batch);
     port_.commit(std::move(batch), transaction_->bytes);
     stage_ = Stage::kCommit;
-  } else if (is_fresh_) {
+  } else if (next == RetryPolicy::Step::kDone) {
     finish_attempt(/*revision=*/0);
   } else {
     // No commit confirms the snapshot, so it runs again after a read barrier.

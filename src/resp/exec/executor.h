@@ -29,6 +29,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/retry_policy.h"
 #include "ram/attempt.h"
 #include "ram/batch.h"
 #include "ram/node.h"
@@ -135,7 +136,7 @@ class Executor {
 
   std::unique_ptr<Attempt> attempt_;  // while commands run on it
   std::optional<AttemptRun> run_;
-  bool is_fresh_ = false;  // a snapshot taken now has every write that was acknowledged before
+  RetryPolicy policy_;  // whatever takes waiting or a second commit is left to a worker
   std::vector<Looked> looked_;
 
   size_t next_control_ = 0;

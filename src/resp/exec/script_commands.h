@@ -18,7 +18,6 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/pauses.h"
 #include "ram/attempt.h"
 #include "resp/exec/script_host.h"
 #include "resp/exec/script_job.h"
@@ -38,16 +37,11 @@ inline constexpr Duration kScriptSlice = std::chrono::milliseconds(1);
 struct ScriptTries {
   Duration slice;  // a job that takes longer counts as slow
   ScriptPool pool = ScriptPool::kWriting;
-  Pauses pauses;
-  // Whether a snapshot taken now has every write that was acknowledged before the jobs arrived.
-  bool is_fresh = false;
   // Whether the transaction may include bookkeeping writes that the client did not ask for, which
   // older members do not understand; and whether the last attempt included any.
   bool may_add = true;
   bool has_added = false;
   CallTime time = {};
-  // The node refused to remove expired keys. Scripts that only read then go on without that.
-  bool cannot_write = false;
   // Why the last request for a reservation was refused; empty if it was not.
   std::string why_not_reserved = {};
 };

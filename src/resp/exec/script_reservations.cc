@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/waiter.h"
 #include "resp/exec/await.h"
 #include "resp/registry/key_words.h"
 
@@ -41,7 +42,7 @@ bool ScriptReservations::is_needed(std::span<const ScriptJob> jobs, const Script
   if (unavailable_until_ && clock_.now() < *unavailable_until_) return false;
   if (tries.pool == ScriptPool::kContended) return asks_in_advance() || has_conflicted(jobs);
   return tries.pool == ScriptPool::kSlow &&
-         needs_reservation(tries.pauses.outrun(), run_time_, patience);
+         policy_.after_pause({.left = patience}) == RetryPolicy::Step::kReserve;
 }
 
 void ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& tries,
@@ -49,13 +50,12 @@ void ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& t
   if (!is_needed(jobs, tries, patience)) return;
   const bool is_contended = tries.pool == ScriptPool::kContended;
   // Jobs of the contended pool come with conflicts from another pool, or of earlier jobs.
-  const uint32_t conflicts =
-      tries.pauses.outrun() + (is_contended ? kConflictsBeforeReservation : 0);
-  auto reserved = answer_of<Result<Reservation>>([&](auto callback) {
-    Reservation::request(node_,
-                         {.run_time = run_time_, .conflicts = conflicts, .timeout = patience},
-                         std::move(callback));
-  });
+  const uint32_t conflicts = policy_.conflicts() + (is_contended ? kConflictsBeforeReservation : 0);
+  Waiter<Result<Reservation>> answer;
+  Reservation::request(
+      node_, {.run_time = policy_.run_time(), .conflicts = conflicts, .timeout = patience},
+      answer.callback());
+  Result<Reservation> reserved = answer.wait();
   const bool is_unavailable = reserved.status().code() == Code::kUnavailable;
   unavailable_until_.reset();
   tries.why_not_reserved.clear();
@@ -70,9 +70,19 @@ void ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& t
   }
 }
 
-void ScriptReservations::on_run(std::span<const ScriptJob> jobs, const Attempt& attempt,
-                                Duration run_time) {
-  run_time_ = run_time;
+void ScriptReservations::before_run(const ScriptTries& tries) {
+  if (tries.pool != ScriptPool::kReading && !held_) turns_.give_way();
+}
+
+void ScriptReservations::before_commit(Attempt& attempt, ScriptTries& tries) const {
+  if (tries.may_add) tries.has_added |= turns_.take(attempt);
+}
+
+void ScriptReservations::on_conflict() {
+  if (unavailable_until_) turns_.on_outrun(policy_.conflicts());
+}
+
+void ScriptReservations::on_run(std::span<const ScriptJob> jobs, const Attempt& attempt) {
   if (!held_ || !asks_in_advance()) return;
   const auto is_contended = [&](const ScriptJob& job) {
     return names_key_changed_after(job, attempt, last_revision_);
@@ -88,12 +98,15 @@ Status ScriptReservations::commit_preparation(Batch batch, Duration timeout) {
 }
 
 Result<BatchResult> ScriptReservations::commit(Batch batch, Duration timeout) {
-  const auto commit_reserved = [&](auto callback) {
+  const auto commit_reserved = [&] {
+    Waiter<Result<BatchResult>> answer;
     std::exchange(held_, std::nullopt)
-        ->commit(std::move(batch), {.timeout = timeout}, std::move(callback));
+        ->commit(std::move(batch), {.timeout = timeout}, answer.callback());
+    return answer.wait();
   };
-  Result<BatchResult> done = held_ ? answer_of<Result<BatchResult>>(commit_reserved)
-                                   : committed(node_, std::move(batch), timeout);
+  Result<BatchResult> done =
+      held_ ? commit_reserved() : committed(node_, std::move(batch), timeout);
+  if (done.ok() && done->outcome == ram::Outcome::kApplied) turns_.on_done();
   if (done.ok()) last_revision_ = std::max(last_revision_, done->revision);
   return done;
 }

@@ -5,6 +5,8 @@
 //   long as others go on writing the keys that its jobs name.
 // - The writing pool never asks, so unrelated scripts do not queue for reservations.
 //
+// A cluster below level 2 grants none. Workers then take turns instead (script_turns.h).
+//
 // Use it only on the thread of one worker. It blocks while it waits for the node.
 #pragma once
 
@@ -14,24 +16,30 @@
 #include <span>
 
 #include "base/clock.h"
+#include "base/retry_policy.h"
 #include "ram/attempt.h"
 #include "ram/node.h"
 #include "ram/reservation.h"
 #include "resp/exec/script_commands.h"
 #include "resp/exec/script_job.h"
+#include "resp/exec/script_turns.h"
 
 namespace ram::resp {
 
 class ScriptReservations {
  public:
-  // The references outlive this.
-  ScriptReservations(Node& node, const Clock& clock) : node_(node), clock_(clock) {}
+  // The references outlive this. `name` must be unique in the cluster.
+  ScriptReservations(Node& node, const Clock& clock, const RetryPolicy& policy, uint64_t name)
+      : node_(node), clock_(clock), policy_(policy), turns_(node, clock, name) {}
 
   // Waits for a reservation if `jobs` need one. If it is refused, `tries` gets the reason.
   void reserve(std::span<const ScriptJob> jobs, ScriptTries& tries, Duration patience);
   void release() { held_.reset(); }
-  // Call it after `jobs` have run on `attempt`.
-  void on_run(std::span<const ScriptJob> jobs, const Attempt& attempt, Duration run_time);
+  // Call these around each attempt. The third may add a write to it.
+  void before_run(const ScriptTries& tries);
+  void on_run(std::span<const ScriptJob> jobs, const Attempt& attempt);
+  void before_commit(Attempt& attempt, ScriptTries& tries) const;
+  void on_conflict();
 
   // As Reservation::run(), if there is one.
   void run(const std::function<void()>& function) const {
@@ -43,8 +51,6 @@ class ScriptReservations {
 
   bool is_held() const { return held_.has_value(); }
   bool asks_in_advance() const { return groups_in_advance_ > 0; }
-  // Whether the last request failed because the cluster grants none, as below level 2.
-  bool are_unavailable() const { return unavailable_until_.has_value(); }
 
  private:
   bool is_needed(std::span<const ScriptJob> jobs, const ScriptTries& tries,
@@ -52,8 +58,9 @@ class ScriptReservations {
 
   Node& node_;
   const Clock& clock_;
+  const RetryPolicy& policy_;
+  ScriptTurns turns_;
   std::optional<Reservation> held_;
-  Duration run_time_{};         // of the last attempt
   uint64_t last_revision_ = 0;  // of this worker's commits
   uint32_t groups_in_advance_ = 0;
   std::optional<Instant> unavailable_until_;

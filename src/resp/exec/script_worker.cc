@@ -2,15 +2,16 @@
 
 #include <algorithm>
 #include <chrono>
-#include <future>
+#include <deque>
 #include <iterator>
-#include <memory>
 #include <string>
 #include <thread>
 #include <utility>
 
 #include "base/ascii.h"
 #include "base/limits.h"
+#include "base/random.h"
+#include "base/waiter.h"
 #include "ram/detail.h"
 #include "resp/exec/await.h"
 #include "resp/protocol/numbers.h"
@@ -78,12 +79,13 @@ Reads reads_of(const ScriptWorker::Jobs& jobs) {
   return reads;
 }
 
-// As Attempt::prepare(). A stale read does not wait for anything.
-std::optional<Batch> prepare(Attempt& attempt, const ScriptWorker::Jobs& jobs, ScriptTries& tries) {
-  if (jobs.empty()) return std::nullopt;
-  if (!attempt.changes() && (tries.cannot_write || reads_of(jobs) == Reads::kStale))
-    return std::nullopt;
-  return attempt.prepare(tries.time);
+uint64_t seed_of(const ScriptWorker* worker, const Clock& clock) {
+  const auto time = static_cast<uint64_t>(clock.now().time_since_epoch().count());
+  return Random(reinterpret_cast<uintptr_t>(worker) ^ time).next();
+}
+
+TimeBudget budget_of(const ScriptJob& job, Instant now) {
+  return {job.deadline - now, job.deadline - job.asked};
 }
 
 }  // namespace
@@ -95,14 +97,13 @@ ScriptWorker::ScriptWorker(Node& node, const Clock& clock, Log& log, ScriptSourc
       sources_(sources),
       pass_on_(pass_on),
       group_(clock, log, sources, std::move(pass_on)),
-      random_(reinterpret_cast<uintptr_t>(this) ^
-              static_cast<uint64_t>(clock.now().time_since_epoch().count())),
-      reservations_(node, clock),
-      turns_(node, clock, random_.next()) {}
+      policy_({.seed = seed_of(this, clock), .needs_reservation = needs_reservation}),
+      reservations_(node, clock, policy_, seed_of(this, clock)) {}
 
 ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool,
                                       const TakeMore& take_more) {
-  ScriptTries tries{.slice = slice, .pool = pool, .pauses = Pauses(random_.next())};
+  ScriptTries tries{.slice = slice, .pool = pool};
+  policy_.restart();
   const bool only_reads = pool == ScriptPool::kReading;
   Jobs later;
   if (only_reads) {
@@ -116,34 +117,17 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
   drop_late(jobs, tries);
   // Its read barrier may need a write, which must not wait for the reservation.
   reservations_.run([&] { look_up(jobs); });
-  tries.is_fresh = node_.may_read_all({.reads = reads_of(jobs), .timeout = std::nullopt});
+  policy_.set_fresh(node_.may_read_all({.reads = reads_of(jobs), .timeout = std::nullopt}));
   while (!jobs.empty()) {
-    if (only_reads && !tries.is_fresh) {
+    if (only_reads && !policy_.is_fresh()) {
       read_named(jobs, tries, later);
-      if (jobs.empty() || !fence(jobs, tries)) break;
+      if (jobs.empty() || !fence(jobs)) break;
     }
-    if (!only_reads && !reservations_.is_held()) turns_.give_way();
-    tries.has_added = false;
-    std::optional<Batch> preparation;
     std::optional<Batch> batch;
-    bool writes = false;
-    {
-      const Instant began = clock_.now();
-      Attempt attempt = node_.attempt();
-      if (!only_reads) Detail::expect_edits(attempt, count_commands(jobs));
-      group_.run(jobs, attempt, tries, later);
-      writes = attempt.changes();
-      preparation = prepare(attempt, jobs, tries);
-      if (writes && !preparation) {
-        if (tries.may_add) tries.has_added |= turns_.take(attempt);
-        table_guards_.choose(attempt, may_guard_tables(jobs, pool, clock_.now()));
-        batch = batch_of(attempt, jobs);
-      }
-      reservations_.on_run(jobs, attempt, clock_.now() - began);
-    }
-    if (preparation) {
-      commit_preparation(jobs, *std::move(preparation), writes, tries, later);
-    } else if (batch) {
+    const Step step = run(jobs, batch, tries, later);
+    if (step == Step::kPrepare) {
+      commit_preparation(jobs, *std::move(batch), tries, later);
+    } else if (step == Step::kCommit) {
       const Instant now = clock_.now();
       const auto is_late = [&](const ScriptJob& job) { return has_no_time_to_commit(job, now); };
       if (!std::ranges::all_of(jobs, is_late) && take_effect(jobs, *std::move(batch), tries, later))
@@ -152,10 +136,10 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
       reservations_.reserve(jobs, tries, patience_of(jobs));
     } else {
       reservations_.release();
-      if (jobs.empty() || tries.is_fresh || !fence(jobs, tries)) break;
+      if (jobs.empty() || step == Step::kDone || !fence(jobs)) break;
     }
     drop_late(jobs, tries);
-    if (pool == ScriptPool::kWriting && tries.pauses.outrun() >= kOutrunsTogether) {
+    if (pool == ScriptPool::kWriting && policy_.conflicts() >= kOutrunsTogether) {
       sort_out(jobs, tries, later);
     }
   }
@@ -164,8 +148,36 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
   return later;
 }
 
+// Makes one attempt, and sets `batch` if the next step commits one. Each job has a deadline of its
+// own, so drop_late() gives up, and the policy gets no time limit here.
+RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, ScriptTries& tries,
+                                    Jobs& later) {
+  reservations_.before_run(tries);
+  tries.has_added = false;
+  const Instant began = clock_.now();
+  Attempt attempt = node_.attempt();
+  if (tries.pool != ScriptPool::kReading) Detail::expect_edits(attempt, count_commands(jobs));
+  group_.run(jobs, attempt, tries, later);
+  batch = prepare(attempt, jobs, tries);
+  const bool needs_preparation = batch.has_value();
+  if (attempt.changes() && !needs_preparation) {
+    reservations_.before_commit(attempt, tries);
+    table_guards_.choose(attempt, may_guard_tables(jobs, tries.pool, clock_.now()));
+    batch = batch_of(attempt, jobs);
+  }
+  reservations_.on_run(jobs, attempt);
+  return policy_.on_run({attempt.changes(), needs_preparation, clock_.now() - began});
+}
+
+// As Attempt::prepare(). A stale read does not wait for anything.
+std::optional<Batch> ScriptWorker::prepare(Attempt& attempt, const Jobs& jobs,
+                                           ScriptTries& tries) const {
+  if (jobs.empty() || (!attempt.changes() && reads_of(jobs) == Reads::kStale)) return std::nullopt;
+  return policy_.prepare(attempt, tries.time);
+}
+
 // Each is a transaction of its own, all in one round trip. None of them is left.
-// Requires: tries.is_fresh.
+// Requires: policy_.is_fresh().
 void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
   if (jobs.size() == 1) {
     pass_on_(std::move(jobs[0]), ScriptPool::kContended);
@@ -174,7 +186,7 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
   }
   const Duration patience = patience_of(jobs);
   std::vector<Node::Call> calls;
-  std::vector<std::pair<Jobs, std::future<Result<BatchResult>>>> sent;
+  std::deque<std::pair<Jobs, Waiter<Result<BatchResult>>>> sent;
   for (ScriptJob& job : std::exchange(jobs, {})) {
     Jobs alone;
     alone.push_back(std::move(job));
@@ -189,15 +201,13 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
       alone[0].answer();
       continue;
     }
-    const auto promise = std::make_shared<std::promise<Result<BatchResult>>>();
-    calls.push_back({batch_of(attempt, alone),
-                     [promise](Result<BatchResult> done) { promise->set_value(std::move(done)); }});
-    sent.emplace_back(std::move(alone), promise->get_future());
+    calls.push_back({batch_of(attempt, alone), sent.emplace_back().second.callback()});
+    sent.back().first = std::move(alone);
   }
   if (calls.empty()) return;
   node_.commit(std::move(calls), {.timeout = patience});
-  for (auto& [alone, future] : sent) {
-    const Result<BatchResult> done = future.get();
+  for (auto& [alone, answer] : sent) {
+    const Result<BatchResult> done = answer.wait();
     if (done.ok() && done->outcome == ram::Outcome::kApplied) {
       alone[0].answer();
     } else if (done.ok() || done.status().code() == Code::kInvalid) {
@@ -209,22 +219,11 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
   }
 }
 
-// What Attempt::prepare() asked for. `writes`: that attempt had edits. The jobs that are left run
-// again.
-void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, bool writes, ScriptTries& tries,
-                                      Jobs& later) {
+// What Attempt::prepare() asked for. The jobs that are left run again.
+void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later) {
   const Status done = reservations_.commit_preparation(std::move(batch), patience_of(jobs));
-  if (done.ok()) {
-    tries.time.is_current = tries.is_fresh = true;
-  } else if (!writes) {
-    tries.cannot_write = true;
-  } else if (done.perhaps_applied()) {  // which is not true of the jobs' own writes
-    work_apart(jobs,
-               Status::unavailable("no leader confirmed the time before the deadline; not applied; "
-                                   "`ram status` shows the leader"),
-               tries, later);
-  } else {
-    work_apart(jobs, done, tries, later);
+  if (policy_.on_prepared(done) == Step::kGiveUp) {
+    work_apart(jobs, RetryPolicy::preparation_error(done), tries, later);
   }
 }
 
@@ -233,7 +232,7 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
   const Duration patience = patience_of(jobs);
   const Instant sent = clock_.now();
   const Result<BatchResult> done = reservations_.commit(std::move(batch), patience);
-  if (done.ok()) round_trips_.note(clock_.now() - sent);
+  const Duration round_trip = clock_.now() - sent;
   if (!done.ok()) {
     if (tries.has_added && done.status().code() == Code::kInvalid) {
       tries.may_add = false;
@@ -245,15 +244,18 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
   const bool has_lost_table = table_guards_.on_commit(*done);
   if (done->outcome == ram::Outcome::kApplied) {
     for (ScriptJob& job : jobs) job.revision = done->revision;
-    turns_.on_done();
+    policy_.on_applied(round_trip);
     return true;
   }
-  // By now this node has what came between.
-  tries.time.is_current = tries.is_fresh = true;
-  if (has_lost_table) return false;
+  if (has_lost_table) {
+    policy_.on_false_conflict(round_trip);
+    return false;
+  }
   for (ScriptJob& job : jobs) job.is_outrun = true;
-  std::this_thread::sleep_for(tries.pauses.next(patience));  // tidy: sleep: others get ahead
-  if (reservations_.are_unavailable()) turns_.on_outrun(tries.pauses.outrun());
+  if (policy_.on_conflict(round_trip, {patience, patience}) == Step::kPause) {
+    std::this_thread::sleep_for(policy_.pause());  // tidy: sleep: others get ahead
+  }
+  reservations_.on_conflict();
   return false;
 }
 
@@ -299,13 +301,12 @@ void ScriptWorker::read_named(Jobs& jobs, ScriptTries& tries, Jobs& later) {
 }
 
 // Waits until this node has all that was acknowledged before now. False: all were refused.
-bool ScriptWorker::fence(Jobs& jobs, ScriptTries& tries) {
+bool ScriptWorker::fence(Jobs& jobs) {
   const Status passed = fenced(node_, {.reads = reads_of(jobs), .timeout = patience_of(jobs)});
   if (!passed.ok()) {
     for (ScriptJob& job : std::exchange(jobs, {})) refuse_job(job, error_line(passed));
   }
-  tries.is_fresh = true;
-  return passed.ok();
+  return passed.ok() && policy_.on_barrier() == Step::kRun;
 }
 
 // Sees to it that what is asked for by name is known if it was loaded anywhere.
@@ -350,13 +351,13 @@ Duration ScriptWorker::patience_of(const Jobs& jobs) const {
 // The other pools have jobs that conflict, or that would take long to run again.
 bool ScriptWorker::may_guard_tables(const Jobs& jobs, ScriptPool pool, Instant now) const {
   return pool == ScriptPool::kWriting && std::ranges::all_of(jobs, [&](const ScriptJob& job) {
-           return job.deadline - now > round_trips_.needed(job.deadline - job.asked);
+           return policy_.has_time(budget_of(job, now));
          });
 }
 
 // Who was outrun had better be told that than be left in doubt.
 bool ScriptWorker::has_no_time_to_commit(const ScriptJob& job, Instant now) const {
-  return job.is_outrun && job.deadline - now < round_trips_.needed(job.deadline - job.asked);
+  return job.is_outrun && !policy_.has_time(budget_of(job, now));
 }
 
 // Those that have waited too long for their turn. Perhaps they only want to read.

@@ -19,15 +19,13 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "base/random.h"
-#include "base/round_trips.h"
+#include "base/retry_policy.h"
 #include "ram/node.h"
 #include "resp/exec/script_commands.h"
 #include "resp/exec/script_group.h"
 #include "resp/exec/script_job.h"
 #include "resp/exec/script_reservations.h"
 #include "resp/exec/script_sources.h"
-#include "resp/exec/script_turns.h"
 #include "resp/exec/table_guards.h"
 
 namespace ram::resp {
@@ -53,12 +51,16 @@ class ScriptWorker {
   void close() { group_.close(); }
 
  private:
+  using Step = RetryPolicy::Step;
+
+  Step run(Jobs& jobs, std::optional<Batch>& batch, ScriptTries& tries, Jobs& later);
+  std::optional<Batch> prepare(Attempt& attempt, const Jobs& jobs, ScriptTries& tries) const;
   void sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later);
-  void commit_preparation(Jobs& jobs, Batch batch, bool writes, ScriptTries& tries, Jobs& later);
+  void commit_preparation(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
   bool take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
   void work_apart(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later);
   void read_named(Jobs& jobs, ScriptTries& tries, Jobs& later);
-  bool fence(Jobs& jobs, ScriptTries& tries);
+  bool fence(Jobs& jobs);
   void look_up(const Jobs& jobs);
   Duration patience_of(const Jobs& jobs) const;
   bool may_guard_tables(const Jobs& jobs, ScriptPool pool, Instant now) const;
@@ -70,11 +72,9 @@ class ScriptWorker {
   ScriptSources& sources_;
   const PassOn pass_on_;
   ScriptGroup group_;
-  Random random_;
+  RetryPolicy policy_;
   ScriptReservations reservations_;
-  ScriptTurns turns_;
   TableGuards table_guards_;
-  RoundTrips round_trips_;
 };
 
 }  // namespace ram::resp
