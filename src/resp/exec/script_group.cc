@@ -120,17 +120,17 @@ bool ScriptGroup::stays(ScriptJob& job, Attempt& attempt, bool is_first, bool ha
   const bool is_told = is_clean_ && end == End::kRefused;
   is_clean_ &= !commands_.has_begun();
   if (is_row) {
-    pass_on_(std::move(job), ScriptPool::kOneByOne);
+    pass_on_(std::move(job), PoolReason::kMustSplit);
   } else if (end == End::kDone || (end == End::kRefused && has_others && commands_.is_too_much())) {
     // It may fit when it is the first of a group.
     later.push_back(std::move(job));
   } else if (end == End::kWrites) {
-    pass_on_(std::move(job), ScriptPool::kWriting);
+    pass_on_(std::move(job), PoolReason::kWrites);
   } else if (is_told) {
     job.answer();
   } else {
     if (end == End::kLate) commands_.remember_slow(job);
-    pass_on_(std::move(job), ScriptPool::kSlow);
+    pass_on_(std::move(job), PoolReason::kIsSlow);
   }
   return false;
 }

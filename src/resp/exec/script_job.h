@@ -17,6 +17,7 @@
 #include "ram/owner.h"
 #include "ram/table.h"
 #include "resp/exec/attempt_run.h"
+#include "resp/exec/script_pools.h"
 #include "resp/exec/transaction.h"
 #include "resp/protocol/reply.h"
 #include "resp/registry/command.h"
@@ -28,20 +29,6 @@ class LoopLink;
 // Whether the command runs a script, or manages the known scripts.
 inline bool is_script(const Command& command) {
   return command.is<Scripted>();
-}
-
-// Where a job continues if it cannot finish in its current pool.
-enum class ScriptPool : uint8_t {
-  kWriting,    // with all jobs that may write
-  kReading,    // with the read-only jobs, which never wait for writers
-  kSlow,       // alone, for as long as it takes
-  kContended,  // with other jobs that keep conflicting
-  kOneByOne,   // split into its commands, which were merely pipelined together
-};
-
-// Whether the jobs of this pool may commit as one transaction.
-inline bool writes_together(ScriptPool pool) {
-  return pool == ScriptPool::kWriting || pool == ScriptPool::kContended;
 }
 
 // The context of a request, and what a worker cannot look up at the front.
@@ -101,7 +88,7 @@ struct ScriptJob {
 // reply often preempts this thread, and would send the replies in as many turns.
 void answer_all(std::span<ScriptJob> jobs);
 
-// Hands a job to another pool.
-using PassOn = std::function<void(ScriptJob job, ScriptPool to)>;
+// Gives up a job that cannot finish in its pool.
+using PassOn = std::function<void(ScriptJob job, PoolReason why)>;
 
 }  // namespace ram::resp

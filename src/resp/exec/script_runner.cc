@@ -57,11 +57,11 @@ bool has_scripts(const Transaction& said) {
   });
 }
 
-ScriptRunner::Pools ScriptRunner::make_pools() {
-  return {{{ScriptPool::kWriting, 1, kTogetherMax, kScriptSlice},
-           {ScriptPool::kReading, 1, kTogetherMax, kScriptSlice},
-           {ScriptPool::kSlow, kSlowThreadsMax, 1, kAllItHas},
-           {ScriptPool::kContended, 1, kTogetherMax, kScriptSlice}}};
+ScriptRunner::Pools ScriptRunner::make_pools(bool for_scripts) {
+  return {{{{for_scripts, ScriptPool::kWriting}, 1, kTogetherMax, kScriptSlice},
+           {{for_scripts, ScriptPool::kReading}, 1, kTogetherMax, kScriptSlice},
+           {{for_scripts, ScriptPool::kSlow}, kSlowThreadsMax, 1, kAllItHas},
+           {{for_scripts, ScriptPool::kContended}, 1, kTogetherMax, kScriptSlice}}};
 }
 
 ScriptRunner::ScriptRunner(Node& node, const Clock& clock, Log& log, size_t waiting_bytes_max)
@@ -69,8 +69,8 @@ ScriptRunner::ScriptRunner(Node& node, const Clock& clock, Log& log, size_t wait
       clock_(clock),
       log_(log),
       waiting_bytes_max_(waiting_bytes_max),
-      scripted_(make_pools()),
-      plain_(make_pools()) {
+      scripted_(make_pools(true)),
+      plain_(make_pools(false)) {
   for (Pools* const pools : {&scripted_, &plain_}) {
     for (Pool& pool : *pools) all_.push_back(&pool);
   }
@@ -100,15 +100,17 @@ ScriptRunner::~ScriptRunner() {
 }
 
 void ScriptRunner::run(ScriptJob job) {
-  Pools& pools = pools_of(job);
-  ScriptPool to = pool_for(job);
+  JobTraits traits{.has_scripts = has_scripts(*job.said)};
+  traits.only_reads = std::ranges::all_of(
+      job.said->commands, [this](const Deferred& said) { return only_reads(said); });
   {
     const std::lock_guard lock(mutex_);
-    if (to == ScriptPool::kWriting && is_contended(job)) to = ScriptPool::kContended;
+    traits.names_contended_key = !traits.only_reads && is_contended(job);
+    const PoolId to = choose_pool(traits, PoolReason::kIsNew).value();
     size_t bytes = 0;
-    for (const Pool& pool : pools) bytes += pool.jobs.bytes();
+    for (const Pool& pool : set_of(to)) bytes += pool.jobs.bytes();
     if (bytes == 0 || bytes + job.said->bytes <= waiting_bytes_max_) {
-      pools[static_cast<size_t>(to)].jobs.push(std::move(job));
+      pool_at(to).jobs.push(std::move(job));
       is_given_ = true;
       return;
     }
@@ -137,15 +139,9 @@ void ScriptRunner::go() {
 bool ScriptRunner::kill() {
   const std::lock_guard lock(mutex_);
   bool found = false;
-  const Pool& slow = scripted_[static_cast<size_t>(ScriptPool::kSlow)];
+  const Pool& slow = pool_at({.has_scripts = true, .kind = ScriptPool::kSlow});
   for (const auto& worker : slow.workers) found |= worker->kill();
   return found;
-}
-
-ScriptPool ScriptRunner::pool_for(const ScriptJob& job) {
-  const bool reads = std::ranges::all_of(job.said->commands,
-                                         [this](const Deferred& said) { return only_reads(said); });
-  return reads ? ScriptPool::kReading : ScriptPool::kWriting;
 }
 
 Instant* ScriptRunner::contended_until(const ScriptJob& job) {
@@ -177,14 +173,15 @@ bool ScriptRunner::only_reads(const Deferred& said) {
   return *scripted == Scripted::kName && sources_.named_only_reads(to_lower(said.words()[1]));
 }
 
-void ScriptRunner::pass_on(ScriptJob job, ScriptPool to) {
-  if (to == ScriptPool::kOneByOne) {
+void ScriptRunner::pass_on(ScriptJob job, PoolReason why) {
+  const std::optional<PoolId> to = choose_pool({.has_scripts = has_scripts(*job.said)}, why);
+  if (!to) {
     job.replies = {};
     return run_one_by_one(std::make_shared<ScriptJob>(std::move(job)));
   }
-  Pool& pool = pools_of(job)[static_cast<size_t>(to)];
+  Pool& pool = pool_at(*to);
   const std::lock_guard lock(mutex_);
-  if (to == ScriptPool::kContended) note_contended(job, clock_.now());
+  if (why == PoolReason::kConflicts) note_contended(job, clock_.now());
   pool.jobs.push(std::move(job));
   add_threads(pool);
   pool.changed.notify_all();
@@ -196,8 +193,8 @@ void ScriptRunner::add_threads(Pool& pool) {
        ++free) {
     ScriptWorker& worker = *pool.workers.emplace_back(std::make_unique<ScriptWorker>(
         node_, clock_, log_, sources_,
-        [this](ScriptJob passed, ScriptPool to) { pass_on(std::move(passed), to); }));
-    threads_.emplace_back("ram-worker", script::kStackBytes, [this, &pool, &worker] {
+        [this](ScriptJob passed, PoolReason why) { pass_on(std::move(passed), why); }));
+    threads_.emplace_back(thread_name_of(pool.id), script::kStackBytes, [this, &pool, &worker] {
       const CLocale locale;
       work(pool, worker);
     });
@@ -227,7 +224,8 @@ void ScriptRunner::work(Pool& pool, ScriptWorker& worker) {
     if (is_closing_) return;
     std::vector<ScriptJob> jobs = take_jobs(pool, worker, pool.at_once);
     lock.unlock();
-    std::vector<ScriptJob> later = worker.work(std::move(jobs), pool.slice, pool.kind, take_more);
+    std::vector<ScriptJob> later =
+        worker.work(std::move(jobs), pool.slice, pool.id.kind, take_more);
     lock.lock();
     pool.jobs.put_back(std::move(later));
   }

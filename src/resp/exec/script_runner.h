@@ -62,7 +62,7 @@ class ScriptRunner {
 
  private:
   struct Pool {
-    const ScriptPool kind;
+    const PoolId id;
     const size_t threads_max;
     const size_t at_once;  // jobs that a thread takes
     const Duration slice;
@@ -75,15 +75,15 @@ class ScriptRunner {
   // In the order of ScriptPool.
   using Pools = std::array<Pool, 4>;
 
-  static Pools make_pools();
-  Pools& pools_of(const ScriptJob& job) { return has_scripts(*job.said) ? scripted_ : plain_; }
-  ScriptPool pool_for(const ScriptJob& job);
+  static Pools make_pools(bool for_scripts);
+  Pools& set_of(PoolId id) { return id.has_scripts ? scripted_ : plain_; }
+  Pool& pool_at(PoolId id) { return set_of(id)[static_cast<size_t>(id.kind)]; }
   // These three require that mutex_ is held. Null if the job has neither a key nor a script.
   Instant* contended_until(const ScriptJob& job);
   bool is_contended(const ScriptJob& job);
   void note_contended(const ScriptJob& job, Instant now);
   bool only_reads(const Deferred& said);
-  void pass_on(ScriptJob job, ScriptPool to);
+  void pass_on(ScriptJob job, PoolReason why);
   // Both require that mutex_ is held.
   void add_threads(Pool& pool);
   std::vector<ScriptJob> take_jobs(Pool& pool, const ScriptWorker& worker, size_t most);

@@ -76,6 +76,29 @@ class ScriptRunning : public testing::Test {
 
 constexpr const char* kForEver = "redis.call('SET', 'a', 1) while true do end";
 
+TEST(ScriptPools, TheJobAndTheReasonChooseThePool) {
+  const struct {
+    JobTraits job;
+    PoolReason reason;
+    const char* thread;
+  } rows[] = {
+      {{}, PoolReason::kIsNew, "ram-txn-write"},
+      {{.has_scripts = true}, PoolReason::kIsNew, "ram-lua-write"},
+      {{.names_contended_key = true}, PoolReason::kIsNew, "ram-txn-retry"},
+      {{.only_reads = true, .names_contended_key = true}, PoolReason::kIsNew, "ram-txn-read"},
+      {{.has_scripts = true, .only_reads = true}, PoolReason::kWrites, "ram-lua-write"},
+      {{.has_scripts = true}, PoolReason::kOnlyReads, "ram-lua-read"},
+      {{.has_scripts = true}, PoolReason::kIsSlow, "ram-lua-slow"},
+      {{.has_scripts = true}, PoolReason::kConflicts, "ram-lua-retry"},
+      {{}, PoolReason::kIsSlow, "ram-txn-slow"},
+      {{.has_scripts = true}, PoolReason::kMustSplit, ""},
+  };
+  for (const auto& row : rows) {
+    const std::optional<PoolId> pool = choose_pool(row.job, row.reason);
+    EXPECT_EQ(pool ? thread_name_of(*pool) : "", row.thread);
+  }
+}
+
 TEST(ScriptQueue, KeepsTheOrderAndTheSizeHoweverJobsAreTaken) {
   constexpr size_t kJobs = 10;
   for (size_t most = 1; most <= kJobs + 1; ++most) {

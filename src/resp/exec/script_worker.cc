@@ -180,7 +180,7 @@ std::optional<Batch> ScriptWorker::prepare(Attempt& attempt, const Jobs& jobs,
 // Requires: policy_.is_fresh().
 void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
   if (jobs.size() == 1) {
-    pass_on_(std::move(jobs[0]), ScriptPool::kContended);
+    pass_on_(std::move(jobs[0]), PoolReason::kConflicts);
     jobs.clear();
     return;
   }
@@ -194,7 +194,7 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
     group_.run(alone, attempt, tries, later);
     if (alone.empty()) continue;
     if (prepare(attempt, alone, tries)) {
-      pass_on_(std::move(alone[0]), ScriptPool::kContended);
+      pass_on_(std::move(alone[0]), PoolReason::kConflicts);
       continue;
     }
     if (!attempt.changes()) {
@@ -212,7 +212,7 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
       alone[0].answer();
     } else if (done.ok() || done.status().code() == Code::kInvalid) {
       // What is invalid may not be without what was added to it: that is found out there, too.
-      pass_on_(std::move(alone[0]), ScriptPool::kContended);
+      pass_on_(std::move(alone[0]), PoolReason::kConflicts);
     } else {
       work_apart(alone, done.status(), tries, later);
     }
@@ -264,9 +264,9 @@ void ScriptWorker::work_apart(Jobs& jobs, const Status& why, ScriptTries& tries,
   const bool is_alone = jobs.size() == 1;
   for (ScriptJob& job : std::exchange(jobs, {})) {
     if (!job.writes) {
-      pass_on_(std::move(job), ScriptPool::kReading);
+      pass_on_(std::move(job), PoolReason::kOnlyReads);
     } else if (may_be_anothers(why) && has_several(job)) {
-      pass_on_(std::move(job), ScriptPool::kOneByOne);
+      pass_on_(std::move(job), PoolReason::kMustSplit);
     } else if (is_alone || !may_be_anothers(why)) {
       refuse_job(job, error_line(why));
     } else {
@@ -367,7 +367,7 @@ void ScriptWorker::drop_late(Jobs& jobs, const ScriptTries& tries) const {
     const bool commits = tries.pool != ScriptPool::kReading;
     if (now < job.deadline && !(commits && has_no_time_to_commit(job, now))) return false;
     if (!job.writes && writes_together(tries.pool)) {
-      pass_on_(std::move(job), ScriptPool::kReading);
+      pass_on_(std::move(job), PoolReason::kOnlyReads);
     } else {
       refuse_job(job, why_late(job, tries, now));
     }

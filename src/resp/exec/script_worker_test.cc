@@ -95,10 +95,10 @@ class ScriptWorking : public testing::Test {
     left_.later = worker_.work(std::exchange(jobs_, {}), slice, pool);
     return std::move(left_);
   }
-  void pass_on(ScriptJob job, ScriptPool to) {
+  void pass_on(ScriptJob job, PoolReason why) {
     Jobs* const pools[] = {&left_.writing, &left_.reading, &left_.slow, &left_.contended,
                            &left_.rows};
-    pools[static_cast<size_t>(to)]->push_back(std::move(job));
+    pools[static_cast<size_t>(why)]->push_back(std::move(job));
   }
   std::string value(std::string_view key) {
     const Moment moment = node_->moment();
@@ -125,7 +125,7 @@ class ScriptWorking : public testing::Test {
   ScriptSources sources_;
   Left left_;
   ScriptWorker worker_{*node_, clock_, log_, sources_,
-                       [this](ScriptJob job, ScriptPool to) { pass_on(std::move(job), to); }};
+                       [this](ScriptJob job, PoolReason why) { pass_on(std::move(job), why); }};
   std::vector<ScriptJob> jobs_;
   std::vector<std::string> replies_;
   Lookups lookups_;

@@ -19,6 +19,24 @@ bool reads_a_range(const Transaction& transaction) {
   });
 }
 
+// Passes what a job has read or was denied on to INFO, ACL LOG, notifications and tracking.
+// Requires: `client` is still connected to `front`.
+void note_script_job(const ScriptJob::Replies& replies, Front& front, uint64_t client,
+                     bool is_tracked) {
+  front.stats().lookups += replies.lookups;
+  front.note_misses(replies.looked);
+  if (is_tracked) front.tracking().follow(*front.find(client), replies.looked);
+  if (replies.denied.empty()) return;
+  Connection& connection = *front.find(client);
+  const Instant now = front.clock().now();
+  front.server().acl_log().add({.reason = replies.denied,
+                                .context = "lua",
+                                .object = replies.denied_object,
+                                .user = connection.login().claimed().name,
+                                .client = client_line(connection, now),
+                                .at = now});
+}
+
 }  // namespace
 
 Execution::Execution(Front& front, Connection& connection, const RequestContext& context,
@@ -63,22 +81,21 @@ const Status* Execution::fence_result() {
 
 void Execution::hand_to_worker(std::shared_ptr<const Transaction> transaction) {
   call_ = front_.calls().begin_call(connection_.caller());
-  from_worker_ = std::make_shared<ScriptJob::Replies>();
-  ScriptJob job =
-      script_job_for(front_, connection_, context_, std::move(transaction), options_.is_tracked);
-  job.owner = options_.owner;
-  job.deadline = deadline_;
-  job.done = [finish = front_.calls().finish_of(*call_),
-              into = from_worker_](ScriptJob::Replies replies) {
-    *into = std::move(replies);
-    finish([](Reply&) {});
-  };
-  front_.server().scripts().run(std::move(job));
+  from_worker_ = std::make_unique<ScriptJob::Replies>();
+  submit_job(front_, connection_, context_,
+             {.transaction = std::move(transaction),
+              .call = *call_,
+              .is_tracked = options_.is_tracked,
+              .deadline = deadline_,
+              .owner = options_.owner,
+              .replies = from_worker_.get()});
 }
 
 ScriptJob::Replies* Execution::worker_result() {
   if (!front_.calls().is_done(call_.value())) return nullptr;
-  note_script_job(*from_worker_, front_, connection_.client().id, options_.is_tracked);
+  std::string unused;
+  Reply reply(unused, context_.version);
+  front_.calls().answer(*call_, reply);
   return from_worker_.get();
 }
 
@@ -119,31 +136,37 @@ bool Execution::renew_watches(Transaction& transaction) {
   return transaction.renew(now, connection_.client().absent_keys->catch_up());
 }
 
-ScriptJob script_job_for(Front& front, const Connection& connection, const RequestContext& context,
-                         std::shared_ptr<const Transaction> transaction, bool is_tracked) {
-  ScriptJob job{.said = std::move(transaction), .context = {context}, .asked = front.clock().now()};
-  job.context.asks_for_looks = is_tracked || context.events.have_misses();
+void submit_job(Front& front, const Connection& connection, const RequestContext& context,
+                JobRequest request) {
+  ScriptJob job{.said = std::move(request.transaction),
+                .is_row = request.replies == nullptr,
+                .context = {context},
+                .owner = std::move(request.owner),
+                .asked = front.clock().now(),
+                .deadline = request.deadline};
+  job.context.asks_for_looks = request.is_tracked || context.events.have_misses();
   job.context.memory_limit = front.server().memory()->cluster_limit();
   job.context.user = connection.login().claimed().user;
   job.context.loop = front.loop_link();
   job.context.client = connection.client().id;
-  return job;
-}
-
-void note_script_job(const ScriptJob::Replies& replies, Front& front, uint64_t client,
-                     bool is_tracked) {
-  front.stats().lookups += replies.lookups;
-  front.note_misses(replies.looked);
-  if (is_tracked) front.tracking().follow(*front.find(client), replies.looked);
-  if (replies.denied.empty()) return;
-  Connection& connection = *front.find(client);
-  const Instant now = front.clock().now();
-  front.server().acl_log().add({.reason = replies.denied,
-                                .context = "lua",
-                                .object = replies.denied_object,
-                                .user = connection.login().claimed().name,
-                                .client = client_line(connection, now),
-                                .at = now});
+  job.done = [completions = front.calls().completions().get(), &front, call = request.call,
+              id = job.context.client, count = job.said->commands.size(),
+              is_tracked = request.is_tracked, into = request.replies](ScriptJob::Replies done) {
+    // This runs on the front's thread, and only if the caller still waits.
+    auto answer = [&front, id, count, is_tracked, into,
+                   replies = std::move(done)](Reply& reply) mutable {
+      note_script_job(replies, front, id, is_tracked);
+      if (into != nullptr) {
+        *into = std::move(replies);
+        return;
+      }
+      for (size_t i = 0; i < count; ++i) {
+        replies.is_refused ? reply.error(replies.refusal) : reply.raw(replies.each[i]);
+      }
+    };
+    completions->push_without_waking(call, std::move(answer));
+  };
+  front.server().scripts().run(std::move(job));
 }
 
 }  // namespace ram::resp

@@ -57,17 +57,24 @@ class Execution final : private ExecutorPort {
   // The open request, if any.
   std::optional<uint32_t> call_;
   uint64_t fence_ = 0;
-  std::shared_ptr<ScriptJob::Replies> from_worker_;  // shared with the worker, which fills it
+  std::unique_ptr<ScriptJob::Replies> from_worker_;
   Executor executor_;
 };
 
-// A job for the script threads, with the client's settings. The caller adds `deadline` and `done`.
-ScriptJob script_job_for(Front& front, const Connection& connection, const RequestContext& context,
-                         std::shared_ptr<const Transaction> transaction, bool is_tracked);
+struct JobRequest {
+  std::shared_ptr<const Transaction> transaction;
+  uint32_t call;  // from NodeCalls::begin_call()
+  bool is_tracked;
+  Instant deadline;
+  std::shared_ptr<const Owner> owner = nullptr;  // as in ScriptJob
+  // Where the replies of a transaction go. Null: the commands were merely pipelined together, and
+  // their replies are the call's answer.
+  ScriptJob::Replies* replies = nullptr;
+};
 
-// Passes what a job has read or was denied on to INFO, ACL LOG, notifications and tracking.
-// Requires: `client` is still connected to `front`.
-void note_script_job(const ScriptJob::Replies& replies, Front& front, uint64_t client,
-                     bool is_tracked);
+// Hands a job to the worker threads. The call completes with the job, and NodeCalls::answer() then
+// delivers the replies.
+void submit_job(Front& front, const Connection& connection, const RequestContext& context,
+                JobRequest request);
 
 }  // namespace ram::resp

@@ -163,23 +163,11 @@ bool Pipeline::dispatch_script(const Command& command, Words words) {
 }
 
 void Pipeline::hand_over_scripts() {
-  const size_t count = scripts_->commands.size();
-  const bool is_tracked = queue_.back().is_tracked;
-  ScriptJob job = script_job_for(front_, connection_, context(front_.key_events()),
-                                 std::exchange(scripts_, nullptr), is_tracked);
-  job.is_row = true;
-  job.deadline = job.asked + front_.options().patience();
-  job.done = [completions = front_.calls().completions().get(), call = queue_.back().call, count,
-              is_tracked, front = &front_, id = client_.id](ScriptJob::Replies done) {
-    completions->push_without_waking(
-        call, [front, id, count, is_tracked, replies = std::move(done)](Reply& reply) {
-          note_script_job(replies, *front, id, is_tracked);
-          for (size_t i = 0; i < count; ++i) {
-            replies.is_refused ? reply.error(replies.refusal) : reply.raw(replies.each[i]);
-          }
-        });
-  };
-  front_.server().scripts().run(std::move(job));
+  submit_job(front_, connection_, context(front_.key_events()),
+             {.transaction = std::exchange(scripts_, nullptr),
+              .call = queue_.back().call,
+              .is_tracked = queue_.back().is_tracked,
+              .deadline = front_.clock().now() + front_.options().patience()});
 }
 
 }  // namespace ram::resp
