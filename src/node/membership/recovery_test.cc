@@ -31,7 +31,7 @@ class RecoverySurvey : public testing::Test {
   }
   void begin(bool others_are_dead, NodeId delegated_by = {}, Nonce delegation = {}) {
     survey.emplace(Nonce(7), Recovery::Request{others_are_dead, delegated_by, delegation, {}},
-                   Instant(), kTimeout);
+                   Instant(), Timeouts(kTimeout));
   }
   static Recovery::Survivor with_log(uint64_t term, uint64_t last) {
     Recovery::Survivor survivor;
