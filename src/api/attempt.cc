@@ -53,9 +53,11 @@ Attempt::Attempt(const void* slot, const channels::Subscriptions& audience,
     : Moment(slot) {
   Moment::Inside& moment = Moment::Inside::of(*this);
   const ElapsedMs time = moment.slot.time_now();
-  edits_ = std::make_unique<Edits>(
-      *moment.reading, value::Now{.stamp = time, .wall = moment.slot.wall(time), .elapsed = time},
-      audience);
+  const value::Now now{.stamp = time,
+                       .wall = moment.slot.wall(time),
+                       .elapsed = time,
+                       .level = moment.reading->store().level()};
+  edits_ = std::make_unique<Edits>(*moment.reading, now, audience);
   moment.attempt = &edits_->attempt;
   moment.began = wall_ms ? WallMs(*wall_ms) : edits_->attempt.now().wall;
 }
