@@ -26,10 +26,15 @@ bool is_as_seen(const Cell& cell, const Operation& operation) {
   return cell.revision() && cell.revision() == operation.revision;
 }
 
-bool allows(EndRule rule, const std::optional<End>& old, const End& next) {
-  // Asked for the same wall time twice, it is the same end, though the clocks may have run apart.
-  const bool is_other = !old || old->wall != next.wall;
-  switch (rule) {
+bool allows(const Operation& operation, const std::optional<End>& old, const End& next,
+            Level level) {
+  // The offset between wall time and cluster time changes, so a wall time is compared with one.
+  const bool by_wall = operation.until.is_wall && level >= kLevelThree;
+  const auto is_before = [by_wall](const End& one, const End& other) {
+    // Asked for the same wall time twice, it is the same end, though the clocks may have run apart.
+    return by_wall ? one.wall < other.wall : one.wall != other.wall && one.at < other.at;
+  };
+  switch (operation.rule) {
     case EndRule::kAlways:
       return true;
     case EndRule::kIfNone:
@@ -37,11 +42,11 @@ bool allows(EndRule rule, const std::optional<End>& old, const End& next) {
     case EndRule::kIfSome:
       return old.has_value();
     case EndRule::kIfLater:
-      return old && is_other && next.at > old->at;
+      return old && is_before(*old, next);
     case EndRule::kIfEarlier:
-      return !old || (is_other && next.at < old->at);
+      return !old || is_before(next, *old);
     case EndRule::kIfSomeEarlier:
-      return old && is_other && next.at < old->at;
+      return old && is_before(next, *old);
   }
   return false;
 }
@@ -70,7 +75,9 @@ Outcome own(Cell& cell, const Operation& operation, AnswerWriter& answers, Work&
 Outcome set_end(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
   const std::optional<End> end = end_of(operation.until, work.now());
   if (!end) return Outcome::kOverflow;
-  if (!cell.exists() || !allows(operation.rule, cell.end(), *end)) return answer(answers, 0);
+  if (!cell.exists() || !allows(operation, cell.end(), *end, work.now().level)) {
+    return answer(answers, 0);
+  }
   if (erases_key(operation.until, *end, work.now())) {
     cell.erase();
   } else {
