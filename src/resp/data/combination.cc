@@ -107,11 +107,14 @@ bool Combination::is_in_result(std::string_view member, double& score) {
 
 double Combination::weighted(size_t source, const Element& element) const {
   const auto& [view, weight] = plan_.sources[source];
-  return weight * (view.kind() == Kind::kSet ? 1 : element.score);
+  const bool counts = view.kind() == Kind::kSet || plan_.aggregate == Aggregate::kCount;
+  return weight * (counts ? 1 : element.score);
 }
 
 double Combination::aggregated(double score, double other) const {
-  if (plan_.aggregate == Aggregate::kSum) return zero_if_nan(score + other);
+  if (plan_.aggregate == Aggregate::kSum || plan_.aggregate == Aggregate::kCount) {
+    return zero_if_nan(score + other);
+  }
   const bool replaces = plan_.aggregate == Aggregate::kMin ? other < score : other > score;
   return replaces ? other : score;
 }

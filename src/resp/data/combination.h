@@ -19,9 +19,9 @@ namespace ram::resp {
 class Combination {
  public:
   enum class Of : uint8_t { kUnion, kIntersection, kDifference };
-  enum class Aggregate : uint8_t { kSum, kMin, kMax };
+  enum class Aggregate : uint8_t { kSum, kMin, kMax, kCount };
 
-  // The members of a set have the score 1.
+  // The members of a set have the score 1, and with kCount all members have.
   struct Source {
     View view;
     double weight = 1;

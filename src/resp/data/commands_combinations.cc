@@ -76,8 +76,8 @@ std::optional<Request> parse_scored(Call& call, Reply& reply, Of of, Output outp
       }
     } else if (combines_scores && args.option("AGGREGATE")) {
       using enum Combination::Aggregate;
-      plan.aggregate =
-          args.choice<Combination::Aggregate>({{"SUM", kSum}, {"MIN", kMin}, {"MAX", kMax}});
+      plan.aggregate = args.choice<Combination::Aggregate>(
+          {{"SUM", kSum}, {"MIN", kMin}, {"MAX", kMax}, {"COUNT", kCount}});
     } else if (output == Output::kMembers && args.flag("WITHSCORES")) {
       request.with_scores = true;
     } else if (output == Output::kCount && args.option("LIMIT")) {
@@ -233,7 +233,8 @@ const Command kSortedSetRows[] = {
         "Replaces a key with the result of ZDIFF, which must fit into one transaction.", kStored,
         store_sorted_sets<Of::kDifference>, "0.3.0"),
     row("zinter",
-        "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX] [WITHSCORES]",
+        "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX|COUNT] "
+        "[WITHSCORES]",
         -3, kReadonly, kCounted, kIntersectionCost,
         "The members that are in all of the sorted sets, with scores as for ZUNION.", kScored,
         combine_sorted_sets<Of::kIntersection>, "0.3.0"),
@@ -242,18 +243,22 @@ const Command kSortedSetRows[] = {
         "Counts the members that are in all of the sorted sets, up to the limit unless that is 0.",
         "integer", combine_sorted_sets<Of::kIntersection, Output::kCount>, "0.3.0"),
     row("zinterstore",
-        "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX]",
+        "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE "
+        "SUM|MIN|MAX|COUNT]",
         -4, kWrite | kDenyOom, kStoreCounted, kIntersectionCost,
         "Replaces a key with the result of ZINTER, which must fit into one transaction.", kStored,
         store_sorted_sets<Of::kIntersection>, "0.3.0"),
     row("zunion",
-        "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX] [WITHSCORES]",
+        "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX|COUNT] "
+        "[WITHSCORES]",
         -3, kReadonly, kCounted, kSortedUnionCost,
         "The members that are in any of the sorted sets. Their scores are multiplied by the "
-        "weights, and then aggregated. A key may also hold a set, whose members have the score 1.",
+        "weights, and then aggregated. A key may also hold a set, whose members have the score 1. "
+        "With COUNT, all members have that score, and the weighted scores are added.",
         kScored, combine_sorted_sets<Of::kUnion>, "0.3.0"),
     row("zunionstore",
-        "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX]",
+        "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE "
+        "SUM|MIN|MAX|COUNT]",
         -4, kWrite | kDenyOom, kStoreCounted, kSortedUnionCost,
         "Replaces a key with the result of ZUNION, which must fit into one transaction.", kStored,
         store_sorted_sets<Of::kUnion>, "0.3.0"),
