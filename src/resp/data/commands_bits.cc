@@ -77,16 +77,15 @@ Range in_bits(Range range, Unit unit) {
   return {.first = 8 * range.first, .last = 8 * range.last + 7};
 }
 
-// Like Redis, BITCOUNT and BITPOS check their range only if the key exists.
 void bitcount(ReadCall& call, Reply& reply) {
-  const View found = call.view(call.words[1], Kind::kString);
-  if (!found.exists()) return reply.integer(uint64_t{0});
   Args args(call.words, reply, 2);
   args.require(args.left() != 1 && args.left() <= 3);
   Range range;
   if (args.more()) range = {.first = args.integer(), .last = args.integer()};
   const Unit unit = take_unit(args);
   if (!args.finish()) return;
+  const View found = call.view(call.words[1], Kind::kString);
+  if (!found.exists()) return reply.integer(uint64_t{0});
   range = range.in_order_within(size_in(unit, found));
   if (range.is_empty()) return reply.integer(uint64_t{0});
   const Range bits = in_bits(range, unit);
@@ -97,9 +96,6 @@ void bitcount(ReadCall& call, Reply& reply) {
 void bitpos(ReadCall& call, Reply& reply) {
   Args args(call.words, reply, 2);
   const bool wanted = args.integer_in(0, 1, "ERR The bit argument must be 1 or 0.") == 1;
-  if (!args.ok()) return;
-  const View found = call.view(call.words[1], Kind::kString);
-  if (!found.exists()) return reply.integer(int64_t{wanted ? -1 : 0});
   args.require(args.left() <= 3);
   Range range;
   if (args.more()) range.first = args.integer();
@@ -108,6 +104,8 @@ void bitpos(ReadCall& call, Reply& reply) {
   const Unit unit = take_unit(args);
   range.last = args.to_integer(end);
   if (!args.finish()) return;
+  const View found = call.view(call.words[1], Kind::kString);
+  if (!found.exists()) return reply.integer(int64_t{wanted ? -1 : 0});
   range = range.within(size_in(unit, found));
   if (range.is_empty()) return reply.integer(int64_t{-1});
   const Range bits = in_bits(range, unit);
