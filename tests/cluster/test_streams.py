@@ -26,7 +26,7 @@ def without_seen_times(reply):
     if not isinstance(reply, list):
         return reply
     return [without_seen_times(part) for at, part in enumerate(reply)
-            if at == 0 or reply[at - 1] != b"seen-time"]
+            if at == 0 or reply[at - 1] not in (b"seen-time", b"active-time")]
 
 
 class SharedCluster(unittest.TestCase):
@@ -46,6 +46,9 @@ class SharedCluster(unittest.TestCase):
     def tearDown(self):
         digests = wait_equal_digests(self.nodes)
         self.assertEqual(digests, digests[:1] * 3)
+
+    def consumers(self, key="s"):
+        return {each[1]: resp.as_map(each) for each in self.call("XINFO", "CONSUMERS", key, "g")}
 
     def fill(self, count, value="v"):
         """The ids are 1-0, 2-0, and so on."""
@@ -89,6 +92,19 @@ class WithoutBlocking(SharedCluster):
             wait_until(lambda: self.node.ask(*words)[1] == [b"1-0"], "it is claimed")
             self.assertGreater(time.monotonic() - started, 0.198)
         wait_until(lambda: self.node.ask("XPENDING", "s", "g", "IDLE", 50, "-", "+", 1), "it idles")
+
+    def test_an_attempt_that_finds_nothing_resets_idle_and_not_inactive(self):
+        self.fill(1)
+        self.call(*new_entries("a"))
+        for words in (new_entries("a"), new_entries("a", "BLOCK", 1),
+                      ("XCLAIM", "s", "g", "a", 0, 9), ("XAUTOCLAIM", "s", "g", "a", 0, 9),
+                      ("EVAL", "return redis.call(unpack(ARGV))", 0, *new_entries("a"))):
+            before = self.consumers()[b"a"]
+            wait_until(lambda: self.consumers()[b"a"]["idle"] > 20, "it idles")
+            self.call(*words)
+            after = self.consumers()[b"a"]
+            self.assertGreater(after["inactive"] - after["idle"],
+                               before["inactive"] - before["idle"], words)
 
     def test_long_lists_are_read_in_slices_and_delivered_in_parts(self):
         count = 10_500
@@ -173,6 +189,20 @@ class WithoutBlocking(SharedCluster):
         self.assertGreater(self.call("TTL", "s"), 0)
 
 
+class AtLevelTwo(unittest.TestCase):
+    def test_commands_have_the_effects_that_they_have_in_version_0_3(self):
+        (node,) = self.enterContext(Nodes()).cluster(1, ("--hold-level", "2"))
+        for line in ("XGROUP CREATE s g 0 MKSTREAM ENTRIESREAD 0",
+                     "XREADGROUP GROUP g a STREAMS s >",
+                     "XAUTOCLAIM s g b 0 0", "XADD s 1 f v", "XADD s MAXLEN 1 2 f v",
+                     "XREADGROUP GROUP g c NOACK STREAMS s >", "XDEL s 2", "XSETID s 1"):
+            node.ask(*line.split())
+        (consumer,) = map(resp.as_map, node.ask("XINFO", "CONSUMERS", "s", "g"))
+        self.assertEqual(consumer["inactive"], consumer["idle"])
+        node.ask("RESTORE", "copy", 0, node.ask("DUMP", "s"))
+        self.assertEqual(resp.as_map(node.ask("XINFO", "GROUPS", "copy")[0])["entries-read"], 1)
+
+
 class Blocking(SharedCluster):
     def block(self, *words, before=()):
         """A client of `node` that has sent `words` and found nothing."""
@@ -237,6 +267,21 @@ class Blocking(SharedCluster):
                          [[b"1-0"], [b"2-0"], [b"3-0"]])
         self.assertEqual(len(second.reply()[0][1]), 4)
         self.assertEqual([self.call("XPENDING", "s", name)[0] for name in ("g", "second")], [3, 0])
+
+    def test_consumers_are_listed_while_they_wait_behind_others(self):
+        self.call("XGROUP", "CREATE", "r", "g", 0, "MKSTREAM")
+        for name in "abc":
+            self.block(*new_entries(name, "BLOCK", 0))
+        # This one is served from another key.
+        self.node.ask("XADD", "r", 1, "f", "v")
+        self.assertTrue(self.node.ask(*new_entries("d", "BLOCK", 0, keys="rs")))
+        self.assertEqual({name: each["inactive"] for name, each in self.consumers().items()},
+                         {b"a": -1, b"b": -1, b"c": -1, b"d": -1})
+
+    def test_plus_waits_for_the_last_entry_of_an_empty_stream(self):
+        reader = self.block("XREAD", "BLOCK", 0, "STREAMS", "absent", "s", "+", "+")
+        self.fill(3)
+        self.assertEqual(reader.reply(), [[b"s", [[b"3-0", [b"f", b"v"]]]]])
 
     def test_a_key_that_is_named_twice_is_read_twice(self):
         self.fill(3)

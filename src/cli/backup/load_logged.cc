@@ -6,6 +6,7 @@
 
 #include "base/ascii.h"
 #include "resp/data/expiry_args.h"
+#include "resp/data/streams.h"
 #include "resp/protocol/numbers.h"
 #include "resp/rdb/key_commands.h"
 
@@ -150,6 +151,33 @@ std::optional<Translation> split_elements(Words words) {
   return translation;
 }
 
+// Dumps of version 0.3 can have a stream's counter above INT64_MAX, which no command accepts.
+// `option` precedes the counter, and is no earlier word than `from`.
+Command with_capped_counter(Words words, size_t from, std::string_view option) {
+  Command command = join({}, words);
+  for (size_t at = from; at + 1 < words.size(); ++at) {
+    if (is_word(words[at], option) && resp::parse_u64(words[at + 1]).value_or(0) > INT64_MAX) {
+      command[at + 1] = std::to_string(INT64_MAX);
+    }
+  }
+  return command;
+}
+
+// Redis 7.0 and ram 0.3 let XSETID go below the id of a deleted entry. Version 0.3 lacks FORCE, so
+// it is left out where a snapshot has a stream that does not need it.
+Command set_last_id(Words words, bool is_snapshot) {
+  Command command = with_capped_counter(words, 3, "ENTRIESADDED");
+  const bool is_consistent = words.size() == 7 && is_word(words[5], "MAXDELETEDID") &&
+                             resp::parse_stream_id(words[6]) <= resp::parse_stream_id(words[2]);
+  if (!is_snapshot || !is_consistent) command.emplace_back("FORCE");
+  return command;
+}
+
+std::optional<Translation> if_changed(Words words, Command command) {
+  if (std::ranges::equal(words, command)) return std::nullopt;
+  return Translation{.commands = {std::move(command)}};
+}
+
 }  // namespace logged
 }  // namespace
 
@@ -160,6 +188,11 @@ std::optional<Translation> translate_logged(resp::Words words, int64_t final_ms)
   if (is("HPEXPIREAT")) return logged::expire_fields(words, final_ms);
   if (is("XADD") || is("XTRIM")) return logged::add_or_trim(words);
   if (is("XDELEX") || is("XACKDEL")) return logged::delete_entries(words, is("XACKDEL"));
+  if (is("XSETID")) return logged::if_changed(words, logged::set_last_id(words, final_ms != 0));
+  if (is("XGROUP") || is("XCLAIM")) {
+    const std::string_view option = is("XGROUP") ? "ENTRIESREAD" : "RETRYCOUNT";
+    return logged::if_changed(words, logged::with_capped_counter(words, 5, option));
+  }
   if (is("RESTORE-ASKING")) {
     return Translation{.commands = {logged::join({"RESTORE"}, words.subspan(1))}};
   }

@@ -11,6 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/level.h"
+#include "ram/detail.h"
 #include "resp/data/stream_reads.h"
 #include "resp/data/streams.h"
 #include "resp/registry/command_table.h"
@@ -81,7 +83,10 @@ class WaitingRead final : public BlockingCommand {
  public:
   WaitingRead(string_view table, const StreamRead& read) : table_(table), count_(read.count) {
     for (size_t i = 0; i < read.keys.size(); ++i) {
-      sources_.push_back({.key = std::string(read.keys[i]), .after = parse_stream_id(read.ids[i])});
+      const bool only_last = read.ids[i] == "+";
+      sources_.push_back({.key = std::string(read.keys[i]),
+                          .after = only_last ? StreamId() : parse_stream_id(read.ids[i]),
+                          .only_last = only_last});
     }
   }
 
@@ -116,7 +121,8 @@ class WaitingRead final : public BlockingCommand {
       const std::optional<StreamView> view = find_stream(moment, table_, source.key);
       if (!view || !source.after || bytes >= kBytesMax) continue;
       source.revision = revision_of(*view);
-      const value::RowRange range = view->entries_after(*source.after).at_most(share.entries);
+      const value::RowRange newer = view->entries_after(*source.after);
+      const value::RowRange range = source.only_last ? newer.last() : newer.at_most(share.entries);
       if (range.count == 0) continue;
       source.copy = copy_entries(*view, {table_, source.key, view->rows().revision(), range.first,
                                          range.count, share.bytes});
@@ -150,6 +156,7 @@ class WaitingRead final : public BlockingCommand {
   struct Source {
     std::string key;
     std::optional<StreamId> after;  // empty for `$`, until start()
+    bool only_last = false;         // for `+`
     std::optional<uint64_t> revision = std::nullopt;
     std::shared_ptr<const CopiedEntries> copy = nullptr;
   };
@@ -178,7 +185,10 @@ class WaitingGroupRead final : public BlockingCommand {
     const bool fails = std::ranges::any_of(
         keys_, [&](const std::string& key) { return available(moment, key) == kFails; });
     is_blocked_ |= !fails;
-    return fails;
+    // Behind other waiters it has sent nothing yet. It must show that its consumer is alive, but
+    // may not take their entries.
+    only_checks_in_ = !fails && !has_checked_in_ && Level{Detail::level(moment)} >= kLevelThree;
+    return fails || only_checks_in_;
   }
 
   uint64_t available(const Moment& moment, string_view key) const override {
@@ -188,10 +198,10 @@ class WaitingGroupRead final : public BlockingCommand {
   }
 
   Batch take(const Moment&, Words offered) override {
+    if (std::exchange(only_checks_in_, false)) offered = {};
     // A key is offered once, but it is read as often as the request names it.
     const std::set<string_view> is_offered(offered.begin(), offered.end());
-    std::vector<string_view> keys(keys_.begin(), keys_.end());
-    std::erase_if(keys, [&is_offered](string_view key) { return !is_offered.contains(key); });
+    const std::vector<string_view> keys(keys_.begin(), keys_.end());
     const std::vector<string_view> ids(keys.size(), ">");
     Batch batch;
     add_group_read(batch, table_,
@@ -201,12 +211,14 @@ class WaitingGroupRead final : public BlockingCommand {
                     .block_ms = std::nullopt,
                     .group = group_,
                     .consumer = consumer_,
-                    .is_no_ack = is_no_ack_});
+                    .is_no_ack = is_no_ack_},
+                   [&is_offered](string_view key) { return is_offered.contains(key); });
     return batch;
   }
 
   bool accept(BatchResult result) override {
     result_ = std::move(result);
+    has_checked_in_ = true;
     const bool is_served = result_.outcome != Outcome::kApplied ||
                            std::ranges::any_of(result_.answers, [](const Answer& one) {
                              return one.value.has_value();
@@ -245,7 +257,9 @@ class WaitingGroupRead final : public BlockingCommand {
   const std::string consumer_;
   const uint64_t count_;
   const bool is_no_ack_;
-  bool is_blocked_ = false;  // it has found the group in every key
+  bool is_blocked_ = false;      // it has found the group in every key
+  bool has_checked_in_ = false;  // a read has reset the consumer's idle time
+  bool only_checks_in_ = false;  // the next take() delivers nothing
   BatchResult result_;
 };
 
@@ -258,7 +272,7 @@ bool may_block(Words words) {
   LateError ignored;
   const std::optional<StreamRead> read = parse_stream_read(words, kHasGroup, ignored.reply());
   return read && read->block_ms && std::ranges::all_of(read->ids, [](string_view id) {
-           return kHasGroup ? id == ">" : id == "$" || parse_stream_id(id).has_value();
+           return kHasGroup ? id == ">" : id == "$" || id == "+" || parse_stream_id(id).has_value();
          });
 }
 
@@ -288,8 +302,8 @@ constexpr string_view kStreamsReply =
 const Command kRows[] = {
     row("xread", "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] last-id [last-id ...]",
         -4, kReadonly | kBlocks, {keys_after("STREAMS", 1, use::kRead, 2)}, kCost,
-        "The entries after an id, from each of several streams. `$` is the stream's last id. "
-        "BLOCK waits for an entry (0: no limit).",
+        "The entries after an id, from each of several streams. `$` is the stream's last id, "
+        "and `+` reads its last entry. BLOCK waits for an entry (0: no limit).",
         kStreamsReply, xread, "0.3.0")
         .also_in("blocking")
         .blocking_if(may_block<false>, read_or_wait<false>),

@@ -313,7 +313,7 @@ const Command kRows[] = {
                "Creates a group that reads the entries after last-id. `$` is the stream's last id.",
                "OK", position_group<true>),
     xgroup_row("xgroup|createconsumer", "key group consumer", 5, kDenyOom, use::kExtend,
-               "Creates a consumer. Receiving an entry does that, too.",
+               "Creates a consumer. Reading or claiming does that, too.",
                "integer: 1 if it is new, else 0",
                edit_group<value::kStreamCreateConsumer, answer_xgroup_number>),
     xgroup_row("xgroup|delconsumer", "key group consumer", 5, 0, use::kRW | use::kDelete,

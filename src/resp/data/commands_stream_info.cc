@@ -17,6 +17,7 @@ namespace {
 namespace stream_info_family {
 
 using std::string_view;
+using value::capped_count;
 using value::RowRange;
 using value::StreamConsumer;
 using value::StreamGroup;
@@ -123,7 +124,7 @@ void pending_list(ReadCall& call, Reply& reply, const StreamView& view, const St
         write_stream_id(out, pending.id);
         out.bulk(*name);
         out.integer(idle);
-        out.integer(pending.deliveries);
+        out.integer(capped_count(pending.deliveries));
         ++found;
         return true;
       },
@@ -156,7 +157,7 @@ std::optional<StreamView> stream_of(ReadCall& call, Reply& reply) {
 void write_group_position(Reply& out, const StreamGroup& group, const StreamSummary& summary) {
   out.field("last-delivered-id", group.last_delivered.text());
   out.bulk("entries-read");
-  group.entries_read ? out.integer(*group.entries_read) : out.null();
+  group.entries_read ? out.integer(capped_count(*group.entries_read)) : out.null();
   out.bulk("lag");
   const std::optional<int64_t> lag = summary.lag(group);
   lag ? out.integer(*lag) : out.null();
@@ -170,7 +171,7 @@ void write_summary(Reply& out, const StreamSummary& summary) {
   out.field("radix-tree-nodes", batches + 1);
   out.field("last-generated-id", summary.last.text());
   out.field("max-deleted-entry-id", summary.max_deleted.text());
-  out.field("entries-added", summary.entries_added);
+  out.field("entries-added", capped_count(summary.entries_added));
   out.field("recorded-first-entry-id", summary.first.text());
 }
 
@@ -202,10 +203,12 @@ void xinfo_consumers(ReadCall& call, Reply& reply) {
       call, reply, each_row(*view, view->consumers(*group)),
       [&](Reply& out, const Element& row) {
         const StreamConsumer consumer = stream_rows::consumer_in(row);
-        out.map(3);
+        out.map(4);
         out.field("name", consumer.name);
         out.field("pending", view->pending_of(*group, consumer.number).count);
         out.field("idle", consumer.seen.idle_ms(now));
+        out.bulk("inactive");
+        out.integer(consumer.active ? static_cast<int64_t>(consumer.active->idle_ms(now)) : -1);
         return true;
       },
       array_of_count);
@@ -252,10 +255,12 @@ class FullInfo final : public value::StreamVisitor {
     out_->array(view_.consumers(group).count);
   }
   void consumer(const StreamGroup& group, const StreamConsumer& consumer) override {
-    out_->map(4);
+    out_->map(5);
     out_->field("name", consumer.name);
     out_->bulk("seen-time");
     out_->integer(static_cast<int64_t>(consumer.seen.wall));
+    out_->bulk("active-time");
+    out_->integer(consumer.active ? static_cast<int64_t>(consumer.active->wall) : -1);
     begin_pending(view_.pending_of(group, consumer.number).count);
   }
   void consumer_pending(const StreamPending& pending) override {
@@ -271,7 +276,7 @@ class FullInfo final : public value::StreamVisitor {
   }
   void write_delivery(const StreamPending& pending) {
     out_->integer(static_cast<int64_t>(pending.delivered.wall));
-    out_->integer(pending.deliveries);
+    out_->integer(capped_count(pending.deliveries));
   }
 
   const StreamView view_;
@@ -341,7 +346,9 @@ const Command kRows[] = {
     row("xinfo", "subcommand ...", -2, kContainer, "", "Describes a stream and its groups.", "", {},
         "0.3.0"),
     xinfo_row("xinfo|consumers", "key group", 4, "The consumers of a group.",
-              "array of maps: name, pending, idle", xinfo_consumers)
+              "array of maps: name, pending, idle (milliseconds since it last tried to read or "
+              "claim), inactive (since an entry last became pending for it; -1: never)",
+              xinfo_consumers)
         .capturing(Capture::kNothing),
     xinfo_row("xinfo|groups", "key", 3, "The groups of a stream.",
               "array of maps: name, consumers, pending, last-delivered-id, entries-read, lag",

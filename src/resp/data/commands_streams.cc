@@ -170,6 +170,10 @@ void xdel(WriteCall& call, Reply&) {
 void answer_id_set(const BatchResult& result, Reply& reply) {
   if (result.outcome == Outcome::kApplied) return reply.ok();
   if (result.outcome == Outcome::kNoKey) return reply.error("ERR no such key");
+  if (result.outcome == Outcome::kExists) {
+    return reply.error(
+        "ERR The ID specified in XSETID is smaller than current max_deleted_entry_id");
+  }
   reply.error(
       result.outcome == Outcome::kOutOfRange
           ? "ERR The ID specified in XSETID is smaller than the target stream top item"
@@ -182,24 +186,27 @@ void xsetid(WriteCall& call, Reply& error) {
   const StreamId last = to_stream_id(args, args.next());
   StreamId max_deleted;
   int64_t added = -1;
+  const bool is_forced = has_word(call.words.subspan(3), "FORCE");
   while (args.more()) {
     if (args.option("ENTRIESADDED")) {
       added = args.integer_in(0, INT64_MAX, "ERR entries_added must be positive");
     } else if (args.option("MAXDELETEDID")) {
       max_deleted = to_stream_id(args, args.next());
       args.require(
-          max_deleted <= last,
+          max_deleted <= last || is_forced,
           "ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id");
     } else {
-      args.fail();
+      args.require(args.flag("FORCE"));
     }
   }
   if (!args.ok()) return;
   value::ArgumentWriter ids;
   ids.add(value::id_bytes(last)).add(value::id_bytes(max_deleted));
-  Detail::add(
-      call.batch,
-      ids.in({.kind = value::kStreamSetLastId, .table = call.table, .key = key, .delta = added}));
+  Detail::add(call.batch, ids.in({.kind = value::kStreamSetLastId,
+                                  .table = call.table,
+                                  .key = key,
+                                  .delta = added,
+                                  .second = is_forced ? 0 : value::kStreamNotBelowDeleted}));
   call.answer = answer_id_set;
 }
 
@@ -259,10 +266,11 @@ const Command kRows[] = {
     row("xrevrange", "key last-id first-id [COUNT count]", -4, kReadonly, one_key(use::kRead),
         kRangeCost, "Like XRANGE, but newest first.", "as XRANGE", xrange<Direction::kBackward>,
         "0.3.0"),
-    row("xsetid", "key last-id [ENTRIESADDED count] [MAXDELETEDID deleted-id]", -3,
+    row("xsetid", "key last-id [ENTRIESADDED count] [MAXDELETEDID deleted-id] [FORCE]", -3,
         kWrite | kDenyOom | kFast, one_key(use::kChange), "O(log n), n: the stream's size",
-        "Sets a stream's last id and its counters. Meant for restoring a backup.", "OK", xsetid,
-        "0.3.0"),
+        "Sets a stream's last id and its counters. Meant for restoring a backup. FORCE, which "
+        "Redis lacks, allows a last id below that of a deleted entry.",
+        "OK", xsetid, "0.3.0"),
     row("xtrim", "key MAXLEN|MINID [=|~] threshold [LIMIT count]", -4, kWrite,
         one_key(use::kRW | use::kDelete), "O(log n), n: the stream's size",
         "Removes the oldest entries: all but the newest `threshold`, or those with a lower id. "

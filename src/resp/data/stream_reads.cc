@@ -63,13 +63,15 @@ auto each_item(const std::vector<Part>& parts) {
 }
 
 // Why XREADGROUP cannot use this id. Empty if it can.
-std::string_view group_id_error(std::string_view word) {
-  if (word == "$") {
-    return "ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history "
-           "of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ "
-           "ID would just return an empty result set.";
+std::string group_id_error(std::string_view word) {
+  if (word == "$" || word == "+") {
+    const std::string id(word);
+    return "ERR The " + id +
+           " ID is meaningless in the context of XREADGROUP: you want to read the history of this "
+           "consumer by specifying a proper ID, or use the > ID to get new messages. The " +
+           id + " ID would just return an empty result set.";
   }
-  return word == ">" || parse_stream_id(word) ? std::string_view() : kInvalidStreamId;
+  return word == ">" || parse_stream_id(word) ? std::string() : std::string(kInvalidStreamId);
 }
 
 }  // namespace stream_reading
@@ -149,8 +151,9 @@ void xread(ReadCall& call, Reply& reply) {
           "<consumer> option.");
     }
     const std::optional<value::StreamId> after = parse_stream_id(read->ids[i]);
-    if (!after) return reply.error(kInvalidStreamId);
-    const value::RowRange range = value::StreamView(rows).entries_after(*after);
+    if (!after && read->ids[i] != "+") return reply.error(kInvalidStreamId);
+    const value::StreamView view(rows);
+    const value::RowRange range = after ? view.entries_after(*after) : view.entries().last();
     if (range.count > 0) parts.push_back({read->keys[i], rows, range.at_most(read->count)});
   }
   stream(
@@ -168,10 +171,11 @@ void xread(ReadCall& call, Reply& reply) {
 
 // ---- XREADGROUP ----
 
-void add_group_read(Batch& batch, std::string_view table, const StreamRead& read) {
+void add_group_read(Batch& batch, std::string_view table, const StreamRead& read,
+                    FunctionRef<bool(std::string_view key)> delivers) {
   uint32_t first = value::kEmptiesHand;
   for (size_t i = 0; i < read.keys.size(); ++i) {
-    const std::string_view error = stream_reading::group_id_error(read.ids[i]);
+    const std::string error = stream_reading::group_id_error(read.ids[i]);
     // A delivery checks its own key, which is enough if there is no other.
     if (error.empty() && read.keys.size() == 1) break;
     add_stream_check(batch, table, read.keys[i], read.group,
@@ -188,11 +192,12 @@ void add_group_read(Batch& batch, std::string_view table, const StreamRead& read
     value::ArgumentWriter arguments;
     arguments.add(read.group).add(read.consumer);
     arguments.add(after != value::kHighestStreamId ? value::id_bytes(after) : std::string());
+    const uint64_t most = delivers(read.keys[i]) ? share.entries : 0;
     Detail::add(batch, arguments.in({.kind = value::kStreamDeliver,
                                      .flags = flags,
                                      .table = table,
                                      .key = read.keys[i],
-                                     .delta = static_cast<int64_t>(share.entries),
+                                     .delta = static_cast<int64_t>(most),
                                      .second = static_cast<int64_t>(share.bytes)}));
   }
 }
@@ -220,7 +225,7 @@ void answer_group_read(const BatchResult& result, Reply& reply) {
 void xreadgroup(WriteCall& call, Reply& error) {
   const std::optional<StreamRead> read = parse_stream_read(call.words, /*has_group=*/true, error);
   if (!read) return;
-  add_group_read(call.batch, call.table, *read);
+  add_group_read(call.batch, call.table, *read, [](std::string_view) { return true; });
   call.answer = answer_group_read;
 }
 

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string_view>
 
+#include "base/function_ref.h"
 #include "resp/registry/calls.h"
 
 namespace ram::resp {
@@ -40,8 +41,10 @@ void begin_stream(Reply& reply, std::string_view key);
 void xread(ReadCall& call, Reply& reply);
 
 void xreadgroup(WriteCall& call, Reply& error);
-// The two halves of xreadgroup().
-void add_group_read(Batch& batch, std::string_view table, const StreamRead& read);
+// The two halves of xreadgroup(). In a key that `delivers` rejects, the consumer only resets its
+// idle time.
+void add_group_read(Batch& batch, std::string_view table, const StreamRead& read,
+                    FunctionRef<bool(std::string_view key)> delivers);
 void answer_group_read(const BatchResult& result, Reply& reply);
 
 }  // namespace ram::resp

@@ -4,12 +4,18 @@
 #include <array>
 #include <charconv>
 
+#include "value/streams/stream_rows.h"
+
 namespace ram::resp::rdb {
 namespace {
 
 // SET refuses a time before 1.
 std::string deadline_text(int64_t deadline) {
   return std::to_string(std::max<int64_t>(deadline, 1));
+}
+
+std::string counter_text(uint64_t count) {
+  return std::to_string(value::capped_count(count));
 }
 
 }  // namespace
@@ -67,15 +73,20 @@ void KeyCommands::stream_entry(StreamId id, std::span<const std::string_view> fi
 void KeyCommands::stream_counters(const StreamCounters& counters) {
   // XSETID needs the key, and this creates an empty stream.
   if (!has_entries_) emit({"XADD", key_, "MAXLEN", "0", "0-1", "x", "y"});
-  emit({"XSETID", key_, counters.last.text(), "ENTRIESADDED",
-        std::to_string(counters.entries_added), "MAXDELETEDID", counters.max_deleted.text()});
+  const std::string last = counters.last.text();
+  const std::string added = counter_text(counters.entries_added);
+  const std::string deleted = counters.max_deleted.text();
+  std::vector<std::string_view> words = {"XSETID", key_,           last,   "ENTRIESADDED",
+                                         added,    "MAXDELETEDID", deleted};
+  if (counters.last < counters.max_deleted) words.emplace_back("FORCE");
+  sink_.command(words);
 }
 
 void KeyCommands::stream_group(std::string_view name, StreamId last_delivered,
                                std::optional<uint64_t> entries_read) {
   group_ = name;
   emit({"XGROUP", "CREATE", key_, name, last_delivered.text(), "ENTRIESREAD",
-        entries_read ? std::to_string(*entries_read) : "-1"});
+        entries_read ? counter_text(*entries_read) : "-1"});
 }
 
 void KeyCommands::stream_consumer(std::string_view name) {
@@ -86,7 +97,7 @@ void KeyCommands::stream_consumer(std::string_view name) {
 void KeyCommands::stream_pending(const PendingEntry& pending) {
   const std::string id = pending.id.text();
   const std::string time = std::to_string(pending.delivered_ms);
-  const std::string count = std::to_string(pending.deliveries);
+  const std::string count = counter_text(pending.deliveries);
   std::vector<std::string_view> words = {"XCLAIM",     key_,  group_,  consumer_,
                                          "0",          id,    "TIME",  time,
                                          "RETRYCOUNT", count, "FORCE", "JUSTID"};

@@ -19,6 +19,7 @@
 #include "resp/rdb/packed.h"
 #include "resp/rdb/rdb_value.h"
 #include "resp/rdb/spill_buffer.h"
+#include "value/streams/stream_view.h"
 
 namespace ram::resp::rdb {
 namespace {
@@ -38,10 +39,15 @@ class SortedRecords {
         bytes_(input.is_in_memory() ? SpillBuffer::kNeverSpill : SpillBuffer::kMemoryBytes) {}
 
   uint64_t size() const { return bytes_.size() / sizeof(Record); }
+  StreamId first() const { return first_; }
   StreamId last() const { return last_; }
 
   void append(const Record& record) {
-    if (record.id <= last_) input_.damaged("the ids of a stream are not ascending");
+    if (size() == 0) {
+      first_ = record.id;
+    } else if (record.id <= last_) {
+      input_.damaged("the ids of a stream are not ascending");
+    }
     last_ = record.id;
     std::array<char, sizeof(Record)> bytes{};
     std::memcpy(bytes.data(), &record, sizeof(Record));
@@ -68,6 +74,7 @@ class SortedRecords {
  private:
   Input& input_;
   SpillBuffer bytes_;
+  StreamId first_;
   StreamId last_;
 };
 
@@ -89,7 +96,12 @@ class StreamReader {
       input_.damaged("the counters of a stream contradict its entries");
     }
     if (input_.ok()) commands_.stream_counters(counters);
-    for (uint64_t left = input_.length(); left > 0 && input_.ok(); --left) read_group();
+    const value::StreamSummary summary{.length = length,
+                                       .first = entries_.first(),
+                                       .last = counters.last,
+                                       .max_deleted = counters.max_deleted,
+                                       .entries_added = counters.entries_added};
+    for (uint64_t left = input_.length(); left > 0 && input_.ok(); --left) read_group(summary);
     if (type_ >= kStreamWithProducers) skip_producers();
   }
 
@@ -158,6 +170,7 @@ class StreamReader {
     }
     (void)packed.next_integer();
     if ((flags & kEntryIsDeleted) != 0 || !input_.ok()) return;
+    if (id.is_zero()) input_.damaged("an entry of a stream has the id 0-0");
     entries_.append({id});
     if (!fits) {
       commands_.left_out(kTooLarge);
@@ -166,14 +179,17 @@ class StreamReader {
     }
   }
 
-  void read_group() {
+  void read_group(const value::StreamSummary& summary) {
+    constexpr uint64_t kUnknown = UINT64_MAX;
     std::string name;
     read_name(name);
     const StreamId last_delivered = read_id();
-    const uint64_t entries_read = type_ >= kStreamWithCounters ? input_.length() : UINT64_MAX;
+    const uint64_t entries_read = type_ >= kStreamWithCounters
+                                      ? input_.length()
+                                      : summary.added_up_to(last_delivered).value_or(kUnknown);
     if (!input_.ok()) return;
     commands_.stream_group(name, last_delivered,
-                           entries_read > INT64_MAX ? std::nullopt : std::optional(entries_read));
+                           entries_read == kUnknown ? std::nullopt : std::optional(entries_read));
 
     SortedRecords<Delivery> deliveries(input_);
     for (uint64_t left = input_.length(); left > 0 && input_.ok(); --left) {

@@ -106,6 +106,10 @@ Outcome set_last_id(Editor& editor, const Operation& operation, AnswerWriter& an
   ArgumentReader in(operation);
   StreamHeader header = stream.header();
   header.last = id_in(in.next());
+  if (operation.second == kStreamNotBelowDeleted && editor.work().now().level >= kLevelThree &&
+      header.last < header.max_deleted) {
+    return Outcome::kExists;
+  }
   if (stream.entries_after(header.last).count > 0) return Outcome::kOutOfRange;
   if (const StreamId deleted = id_in(in.next()); !deleted.is_zero()) header.max_deleted = deleted;
   if (operation.delta >= 0) {
@@ -116,6 +120,10 @@ Outcome set_last_id(Editor& editor, const Operation& operation, AnswerWriter& an
   }
   put_header(editor, header);
   editor.touch();
+  // What an attempt has accepted must not fail in the log, even if the level rises in between.
+  Operation unchecked = operation;
+  unchecked.second = 0;
+  editor.work().send_instead(unchecked);
   answers.nothing();
   return Outcome::kApplied;
 }

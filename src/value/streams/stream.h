@@ -40,6 +40,9 @@ inline constexpr OperationKind kStreamErase{130};
 // entries ever added (negative: unchanged). Fails with kNoKey; with kOutOfRange if an entry has a
 // higher id; and with kConditionFailed if there are more than `delta` entries.
 inline constexpr OperationKind kStreamSetLastId{131};
+// With this in `second`, it first fails with kExists if a deleted entry had a higher id. It is no
+// flag, so that it can be sent at level 2, which ignores it.
+inline constexpr int64_t kStreamNotBelowDeleted = 1;
 
 // ---- groups ----
 
@@ -71,6 +74,7 @@ inline constexpr OperationKind kStreamEraseConsumer{137};
 
 // Arguments: group, consumer, id. Delivers at most `delta` new entries, and stops at `second`
 // bytes. Answer: nothing if there are none; else a list of the key, and each entry's id and fields.
+// From level 3 on, it and the claims create the consumer, and reset its idle time, in either case.
 inline constexpr OperationKind kStreamDeliver{138};
 inline constexpr uint32_t kStreamNoAck = kFirstOwnFlag;
 // Delivers the consumer's pending entries above the id instead, and always answers a list. The

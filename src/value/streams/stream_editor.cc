@@ -16,7 +16,7 @@ void put_header(Editor& editor, const StreamHeader& header) {
   editor.put({.key = prefix(stream_rows::Section::kHeader), .value = stream_rows::encode(header)});
 }
 
-uint64_t GroupEditor::see_consumer(std::string_view name) {
+uint64_t GroupEditor::see_consumer(std::string_view name, bool is_active) {
   const std::optional<StreamConsumer> known = stream().consumer(group_, name);
   const uint64_t number = known ? known->number : group_.consumers_created++;
   if (!known) {
@@ -24,7 +24,8 @@ uint64_t GroupEditor::see_consumer(std::string_view name) {
                  .value = name});
     work().name_event("t xgroup-createconsumer");
   }
-  const StreamConsumer consumer{.name = name, .number = number, .seen = now()};
+  StreamConsumer consumer{.name = name, .number = number, .seen = now(), .active = now()};
+  if (!is_active && sees_every_attempt()) consumer.active = known ? known->active : std::nullopt;
   editor_.put({.key = stream_rows::consumer_key(group_.number, name),
                .value = stream_rows::encode(consumer)});
   // On an attempt, the operation must reach the log even if the time has not moved.

@@ -156,10 +156,11 @@ std::vector<StreamPending> next_entries(GroupEditor& editor, uint64_t most, Deli
   const RowRange range = stream.entries_after(group.last_delivered).at_most(most);
   if (range.count == 0) return {};
   const StreamSummary summary = stream.summary();
+  const Level level = editor.work().now().level;
   std::vector<StreamPending> delivered;
   stream.for_each(range, [&](const Element& row) {
     const StreamEntry entry = stream_rows::entry_in(row);
-    group.entries_read = summary.entries_read_after(group, entry.id);
+    group.entries_read = summary.entries_read_after(group, entry.id, level);
     group.last_delivered = entry.id;
     delivery.add(entry.id, entry.fields);
     delivered.push_back({.id = entry.id});
@@ -201,12 +202,13 @@ Outcome deliver(GroupEditor& editor, const Operation& operation, ArgumentReader&
   } else {
     delivered = next_entries(editor, most, delivery);
     if (delivered.empty()) {
+      if (editor.sees_every_attempt()) editor.see_consumer(name);
       editor.save();
       answers.nothing();
       return Outcome::kApplied;
     }
-    consumer = editor.see_consumer(name);
     if (has_flag(operation, kStreamNoAck)) delivered.clear();
+    consumer = editor.see_consumer(name, /*is_active=*/!delivered.empty());
   }
   if (!editor.work().examine(delivery.list.size() / 2) ||
       !editor.work().spend_parts(delivered.size() * kPendingParts)) {
@@ -276,7 +278,7 @@ class Claim {
     }
     const bool is_just_id = has_flag(operation_, kStreamJustId);
     claimed.add(id, entry && !is_just_id ? std::optional(entry->fields) : std::nullopt);
-    if (!consumer_) consumer_ = editor_.see_consumer(name_);
+    if (!consumer_) consumer_ = editor_.see_consumer(name_, /*is_active=*/true);
     const uint64_t deliveries = operation_.second >= 0
                                     ? static_cast<uint64_t>(operation_.second)
                                     : (old ? old->deliveries : 1) + (is_just_id ? 0 : 1);
@@ -286,6 +288,7 @@ class Claim {
   }
 
   void finish() {
+    if (!consumer_ && editor_.sees_every_attempt()) editor_.see_consumer(name_);
     editor_.save(handled_);
     Work& work = editor_.work();
     if (!work.on_attempt()) return;
@@ -309,7 +312,7 @@ class Claim {
   const Operation operation_;
   const std::string_view name_;
   StreamTime delivered_;
-  std::optional<uint64_t> consumer_;  // it is created with its first entry
+  std::optional<uint64_t> consumer_;  // empty until it has claimed an entry
   uint64_t handled_ = 0;
   ArgumentWriter chosen_;
 };

@@ -120,13 +120,22 @@ std::string encode(const StreamConsumer& consumer) {
   std::string value;
   Writer(value).varint(consumer.number);
   append_time(value, consumer.seen);
+  if (consumer.active == consumer.seen) return value;
+  Writer(value).flag(consumer.active.has_value());
+  if (consumer.active) append_time(value, *consumer.active);
   return value;
 }
 
 StreamConsumer consumer_in(const Element& row) {
   Reader value(row.value);
-  return {
+  StreamConsumer consumer{
       .name = after_group_prefix(row).rest(), .number = value.varint(), .seen = read_time(value)};
+  if (value.rest().empty()) {
+    consumer.active = consumer.seen;
+  } else if (value.flag()) {
+    consumer.active = read_time(value);
+  }
+  return consumer;
 }
 
 std::string encode(const StreamPending& pending) {

@@ -16,6 +16,7 @@
 // Pure functions.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -27,9 +28,17 @@
 
 namespace ram::value {
 
+// Clients can set a counter to INT64_MAX, and it then grows on. Replies and backups show at most
+// that number, because the protocol and the commands have no higher one.
+inline uint64_t capped_count(uint64_t count) {
+  return std::min<uint64_t>(count, INT64_MAX);
+}
+
 struct StreamTime {
   ElapsedMs at{};
   WallMs wall{};  // for replies and dumps only
+
+  bool operator==(const StreamTime&) const = default;
 
   uint64_t idle_ms(ElapsedMs now) const {
     return now > at ? static_cast<uint64_t>(now) - static_cast<uint64_t>(at) : 0;
@@ -67,7 +76,9 @@ struct StreamGroup {
 struct StreamConsumer {
   std::string_view name;
   uint64_t number = 0;
-  StreamTime seen = {};
+  StreamTime seen = {};  // its last attempt to read or claim
+  // When an entry last became pending for it. Below level 3 it always equals `seen`.
+  std::optional<StreamTime> active = std::nullopt;
 };
 
 struct StreamPending {

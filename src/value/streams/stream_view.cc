@@ -16,17 +16,20 @@ std::optional<uint64_t> StreamSummary::added_up_to(StreamId id) const {
   return entries_added - length + (id == first ? 1 : 0);
 }
 
-std::optional<uint64_t> StreamSummary::entries_read_after(const StreamGroup& group,
-                                                          StreamId id) const {
-  if (group.entries_read && !has_gaps_from(id)) return *group.entries_read + 1;
+std::optional<uint64_t> StreamSummary::entries_read_after(const StreamGroup& group, StreamId id,
+                                                          Level level) const {
+  const bool is_next =
+      level >= kLevelThree ? is_complete_after(group.last_delivered) : !has_gaps_from(id);
+  if (group.entries_read && is_next) return *group.entries_read + 1;
   return added_up_to(id);
 }
 
 std::optional<int64_t> StreamSummary::lag(const StreamGroup& group) const {
-  if (entries_added == 0) return 0;
-  const bool is_counted = group.entries_read && !has_gaps_from(group.last_delivered);
-  const std::optional<uint64_t> read =
-      is_counted ? group.entries_read : added_up_to(group.last_delivered);
+  if (length == 0) return 0;
+  if (group.entries_read && is_complete_after(group.last_delivered)) {
+    return static_cast<int64_t>(capped_count(entries_added) - capped_count(*group.entries_read));
+  }
+  const std::optional<uint64_t> read = added_up_to(group.last_delivered);
   if (!read) return std::nullopt;
   return static_cast<int64_t>(entries_added - *read);
 }

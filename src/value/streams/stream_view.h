@@ -10,6 +10,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/level.h"
 #include "ram/view.h"
 #include "value/streams/stream_rows.h"
 
@@ -22,6 +23,7 @@ struct RowRange {
 
   uint64_t end() const { return first + count; }
   RowRange at_most(uint64_t most) const { return {first, std::min(count, most)}; }
+  RowRange last() const { return count == 0 ? *this : RowRange{end() - 1, 1}; }
 };
 
 struct StreamSummary {
@@ -31,16 +33,21 @@ struct StreamSummary {
   StreamId max_deleted;
   uint64_t entries_added = 0;
 
-  // These follow Redis 7.0, where a count is unknown if XDEL may have left a gap in its range.
+  // These follow Redis 8, where a count is unknown if XDEL may have left a gap in its range.
   //
-  // The group's entries_read, once the entry `id` has been delivered to it.
-  std::optional<uint64_t> entries_read_after(const StreamGroup& group, StreamId id) const;
+  // The group's entries_read, once the entry `id` has been delivered to it. Level 2 misses
+  // the entries that were removed ahead of the group, as Redis 7.0 does.
+  std::optional<uint64_t> entries_read_after(const StreamGroup& group, StreamId id,
+                                             Level level) const;
   // The number of entries that the group has yet to read.
   std::optional<int64_t> lag(const StreamGroup& group) const;
+  // The number of entries ever added whose id is at most `id`.
+  std::optional<uint64_t> added_up_to(StreamId id) const;
 
  private:
   bool has_gaps_from(StreamId id) const;
-  std::optional<uint64_t> added_up_to(StreamId id) const;
+  // Whether nothing after `id` can have been trimmed or deleted.
+  bool is_complete_after(StreamId id) const { return id >= first && !has_gaps_from(id); }
 };
 
 class StreamView {
