@@ -1,4 +1,5 @@
-"""The same commands to redis-server and to ram: the replies must be the same bytes.
+"""The same commands to ram and to Redis 7.0, Redis 8 or Valkey 9: the replies must be the same
+bytes, unless differences.py lists them.
 
 Commands where ram differs on purpose are not asked here; test_transcripts.py has those.
 """
@@ -10,6 +11,7 @@ import shlex
 import time
 import unittest
 
+import differences
 import support
 from support import Raw
 
@@ -34,10 +36,11 @@ def sealed(body, version):
 
 
 def with_older_payloads(reply):
-    """Redis 7.0 dumps with version 10, and ram with 9, so that Redis 6 can restore its values."""
+    """A server dumps with its own version, and ram with 9, so that Redis 6 can restore it."""
     for bulk in re.finditer(rb"\$(\d+)\r\n(?=\x00)", reply):
         payload = reply[bulk.end():bulk.end() + int(bulk[1])]
-        if payload == sealed(payload[:-10], 10):
+        version = int.from_bytes(payload[-10:-8], "little")
+        if version > 9 and payload == sealed(payload[:-10], version):
             reply = reply.replace(payload, sealed(payload[:-10], 9))
     return reply
 
@@ -47,11 +50,11 @@ SORT_COMMANDS = {b"sort", b"sort_ro"}
 
 
 class Differential(unittest.TestCase):
+    peer = differences.REDIS_7
+
     @classmethod
     def setUpClass(cls):
-        directory = cls.enterClassContext(support.scratch())
-        cls.redis = support.RedisServer(directory)
-        cls.addClassCleanup(cls.redis.stop)
+        cls.redis = differences.start_peer(cls)
         nodes = cls.enterClassContext(support.nodes.Nodes())
         (cls.node,) = nodes.cluster(1)
 
@@ -68,7 +71,7 @@ class Differential(unittest.TestCase):
         if unit and ours.startswith(b":") and theirs.startswith(b":") and int(theirs[1:]) > 0:
             self.assertLess(abs(int(ours[1:]) - int(theirs[1:])) * unit, SLACK_MS,
                             f"{words}, RAM_SEED={SEED}")
-        elif ours != theirs:
+        elif ours != theirs and not differences.find(self.peer, words, ours, theirs):
             self.assertEqual(ours, with_older_payloads(theirs), f"{words}, RAM_SEED={SEED}")
 
     def test_edges(self):
@@ -123,7 +126,24 @@ class Differential(unittest.TestCase):
             with self.subTest(line):
                 for raw in (self.ours, self.theirs):
                     raw.send(line.encode() + b"\r\n")
-                self.assertEqual(self.ours.reply(), self.theirs.reply(), line)
+                self.check(shlex.split(line), self.ours.reply(), self.theirs.reply())
+
+    def test_each_listed_difference_exists(self):
+        for row in (row for row in differences.ALL if self.peer in row.peers):
+            with self.subTest(row.example):
+                *before, last = map(shlex.split, f"RESET; FLUSHALL; {row.example}".split(";"))
+                for words in before:
+                    self.same(*words)
+                replies = self.ours.ask(*last), self.theirs.ask(*last)
+                self.assertNotEqual(*replies)
+                self.assertTrue(differences.find(self.peer, last, *replies, among=[row]), replies)
+
+    def test_a_unix_time_is_compared_to_the_millisecond(self):
+        at = 1000 * (int(time.time()) + 5000)
+        for step in range(100):
+            for call in ((), ("EVAL", "return redis.call(unpack(ARGV))", 0)):
+                self.same("SET", "k", "v", "PXAT", at)
+                self.same(*call, "PEXPIREAT", "k", at + step % 3 - 1, ("GT", "LT")[step % 2])
 
     def test_ends(self):
         most = 2 ** 63 - 1
@@ -348,9 +368,13 @@ class Differential(unittest.TestCase):
                 words = command(without=["FLUSHDB"])
                 self.check(words, others[0].ask(*words), others[1].ask(*words))
             batch = [("MULTI",), *[command() for _ in range(chance.randrange(12))], ("EXEC",)]
+            if self.peer == differences.VALKEY_9:  # a listed difference would be in EXEC's reply
+                batch = [words for words in batch if words[0] != "GETEX"]
             if chance.random() < 0.1:
-                batch.insert(-1, chance.choice([("NOSUCH",), ("SET", "k1"), ("WATCH", "k1"),
-                                                ("MULTI",), ("DISCARD",)]))
+                # Valkey aborts the transaction for these.
+                nested = [] if self.peer == differences.VALKEY_9 else [("WATCH", "k1"), ("MULTI",)]
+                batch.insert(-1, chance.choice([("NOSUCH", "a"), ("SET", "k1"), *nested,
+                                                ("DISCARD",)]))
             for raw in (self.ours, self.theirs):
                 raw.send(b"".join(support.encode(*words) for words in batch))
             for words in batch:
@@ -370,6 +394,8 @@ class Differential(unittest.TestCase):
             self.assertEqual(self.ours.reply(), self.theirs.reply())
 
     def test_transactions_without_a_command_that_is_taken(self):
+        if self.peer == differences.VALKEY_9:
+            self.skipTest("Valkey aborts a transaction for a nested MULTI")
         for line in ("EXEC", "DISCARD", "UNWATCH", "UNWATCH a", "MULTI a", "WATCH", "MULTI",
                      "MULTI", "WATCH a", "EXEC", "EXEC", "MULTI", "DISCARD", "EXEC", "MULTI",
                      "SET a", "EXEC", "GET a", "MULTI", "DISCARD a", "EXEC", "MULTI", "RESET",
@@ -590,6 +616,44 @@ class Differential(unittest.TestCase):
                 raw.send(b"".join(support.encode(*words) for words in batch))
             for words in batch:
                 self.check(words, self.ours.reply(), self.theirs.reply())
+
+
+class Redis8(Differential):
+    peer = differences.REDIS_8
+
+    # ram describes its commands as Redis 7.0 does.
+    test_what_commands_are = test_key_arguments_name_their_key_spec = None
+    test_what_is_missing_is_explained = None
+
+    def test_lag_returns_to_zero_after_entries_were_trimmed_unread(self):
+        self.same("XGROUP", "CREATE", "x", "g", 0, "MKSTREAM")
+        read = ("XREADGROUP", "GROUP", "g", "c", "STREAMS", "x", ">")
+        for call in ((), (), ("EVAL", "return redis.call(unpack(ARGV))", 0)):
+            for _ in range(5):
+                self.same("XADD", "x", "MAXLEN", 2, "1-*", "f", "v")
+            self.same(*call, *read)
+            self.same("XINFO", "GROUPS", "x")
+
+    def test_the_last_id_stays_above_deleted_entries(self):
+        for line in ("XADD x 1-1 a 1", "XADD x 5-0 a 1", "XDEL x 5-0", "XSETID x 2-0",
+                     "XSETID x 1-0", "XSETID x 2-0 MAXDELETEDID 1-0", "XSETID x 5-0",
+                     "EVAL \"return redis.pcall('XSETID', 'x', '2-0')\" 0"):
+            self.same(*shlex.split(line))
+
+    def test_entries_read_is_estimated_for_a_stream_of_redis_5(self):
+        for number in (2, 3, 4):
+            self.same("XADD", "x", number, "f", "v")
+        # The payload ends with the first id, the highest deleted id, a counter, and no groups.
+        entries = self.node.ask("DUMP", "x")[1:-16]
+        groups = b"".join(b"\x01%d%c\x00\x00\x00" % (last, last) for last in range(6))
+        self.same("RESTORE", "old", 0, sealed(b"\x0f" + entries + b"\x06" + groups, 9))
+        self.same("XINFO", "GROUPS", "old")
+        self.assertEqual([group[9] for group in self.node.ask("XINFO", "GROUPS", "old")],
+                         [0, 0, 1, None, 3, None])
+
+
+class Valkey9(Redis8):
+    peer = differences.VALKEY_9
 
 
 if __name__ == "__main__":

@@ -1,5 +1,6 @@
-"""Generated command sequences on three nodes of ram and on redis-server: every reply and every
-keyspace event must agree, alone, pipelined, in MULTI and in scripts, in RESP2 and RESP3.
+"""Generated command sequences on three nodes of ram and on Redis 7.0, Redis 8 or Valkey 9: every
+reply and every keyspace event must agree, alone, pipelined, in MULTI and in scripts, in RESP2 and
+RESP3. differences.py lists the exceptions.
 
 There is a test for each module in generated/families, and one for all together. RAM_SEED is the
 first seed, and RAM_SEEDS the number of seeds for each test.
@@ -9,7 +10,7 @@ import contextlib
 import os
 import unittest
 
-import support
+import differences
 from generated.draw import SIZES
 from generated.sequences import FAMILIES, Sequence
 from generated.servers import Server, Servers
@@ -21,21 +22,25 @@ BATCHES = 60
 
 
 class Generated(unittest.TestCase):
+    peer = differences.REDIS_7
+
     @classmethod
     def setUpClass(cls):
-        redis = support.RedisServer(cls.enterClassContext(support.scratch()))
-        cls.addClassCleanup(redis.stop)
-        cls.redis_port = redis.port
+        cls.redis_port = differences.start_peer(cls).port
         cls.processes = cls.enterClassContext(nodes.Nodes())
         cls.cluster = cls.processes.cluster(3, flags=("--request-timeout", "30s"))
 
     def check(self, families):
+        families = [name for name in families
+                    if self.peer in getattr(FAMILIES[name], "PEERS", (self.peer,))]
+        if not families:
+            self.skipTest("ram follows the newer servers")
         stack = self.enterContext(contextlib.ExitStack())
         servers = Servers(Server(stack, [node.client_port for node in self.cluster]),
-                          Server(stack, [self.redis_port] * 3))
+                          Server(stack, [self.redis_port] * 3), self.peer)
         for seed in range(FIRST_SEED, FIRST_SEED + SEEDS):
-            replay = f"RAM_SEED={seed} RAM_SEEDS=1 {__file__} Generated.{self._testMethodName}"
-            batches = Sequence(seed, families).batches(BATCHES)
+            replay = f"RAM_SEED={seed} RAM_SEEDS=1 {__file__} {self.id().partition('.')[2]}"
+            batches = Sequence(seed, families, self.peer).batches(BATCHES)
             # Writes take another path while keyspace notifications are off.
             with_events = seed % 5 != 2
             try:
@@ -50,6 +55,14 @@ class Generated(unittest.TestCase):
 
     def test_all_families(self):
         self.check(list(FAMILIES))
+
+
+class Redis8(Generated):
+    peer = differences.REDIS_8
+
+
+class Valkey9(Generated):
+    peer = differences.VALKEY_9
 
 
 for name in FAMILIES:

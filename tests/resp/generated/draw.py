@@ -14,8 +14,9 @@ LONG_BYTES = (130, 300, 1100, 5000)
 
 
 class Draw(random.Random):
-    def __init__(self, seed: int) -> None:
+    def __init__(self, seed: int, peer: str) -> None:
         super().__init__(seed)
+        self.peer = peer  # the server that ram is compared with, if any
         self.size = SIZES[seed % len(SIZES)]
         self.has_long_elements = seed % 3 == 0
         self.family = ""  # whose command is being made

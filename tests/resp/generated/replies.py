@@ -31,6 +31,21 @@ class Reply(NamedTuple):
             return self.kind, [part.shape() for part in self.value]
         return self.kind, self.value is None
 
+    def head(self) -> bytes:
+        """Its first line in RESP."""
+        if self.value is None:
+            return self.kind + b"-1\r\n"
+        is_sized = self.is_aggregate() or self.kind in b"$="
+        return self.kind + (b"%d" % len(self.value) if is_sized else self.value) + b"\r\n"
+
+    def without(self, names: tuple[bytes, ...]) -> "Reply":
+        """Without these fields and their values, at any depth."""
+        if not self.is_aggregate():
+            return self
+        parts = self.value
+        return Reply(self.kind, tuple(part.without(names) for at, part in enumerate(parts)
+                                      if parts[at - at % 2].value not in names))
+
     def __repr__(self) -> str:
         if self.is_aggregate():
             return f"{self.kind.decode()}{len(self.value)}{list(self.value)}"

@@ -5,6 +5,8 @@ import importlib
 import pkgutil
 from typing import Any
 
+import differences
+
 from . import families
 from .draw import KEYS_PER_FAMILY, Draw
 from .replies import Command, Words, shown
@@ -17,6 +19,8 @@ MODES = ("alone", "pipeline", "pipeline", "multi", "multi", "script", "script in
 BAD_WORDS = ("", "x", "-1", "0", "1.5", "nan", "(", "-0", " 1", "9223372036854775808")
 # Lua's unpack() takes about 8,000 values.
 SCRIPT_WORDS_MAX = 7000
+EXTREME_WORDS = (0, -1, 2 ** 63 - 1, 2 ** 63 - 2, -2 ** 63, 2 ** 64 - 1, "0-0", "-0", "5e-324",
+                 "-inf", "1.7976931348623157e308", "", b"\r\n\x00", "FORCE", "x" * 65_535)
 
 
 @dataclasses.dataclass(frozen=True)
@@ -54,8 +58,8 @@ def damaged(draw: Draw, command: Command) -> Command:
 class Sequence:
     """Mostly commands of the families `tested`, among strings and commands for any key."""
 
-    def __init__(self, seed: int, tested: list[str]) -> None:
-        self.draw = Draw(seed)
+    def __init__(self, seed: int, tested: list[str], peer: str = "") -> None:
+        self.draw = Draw(seed, peer)
         used = {name for each in tested for name in getattr(FAMILIES[each], "USES", ())}
         names = sorted({*tested, *used, "strings", "keys"})
         self.draw.families = [name for name in names if hasattr(FAMILIES[name], "fill")]
@@ -70,7 +74,10 @@ class Sequence:
                 self.batch("pipeline", self.read_everything())]
 
     def batch(self, mode: str, commands: list[Command]) -> Batch:
-        return Batch(mode, self.draw.randrange(3), self.draw.one(2, 3), tuple(commands))
+        node, protocol = self.draw.randrange(3), self.draw.one(2, 3)
+        if mode == "script in RESP3" and self.draw.peer in differences.NEWER:
+            protocol = 3  # their maps have another order, so they must be recognizable as maps
+        return Batch(mode, node, protocol, tuple(commands))
 
     def next_batch(self) -> Batch:
         mode = self.draw.choice(MODES)
@@ -104,3 +111,22 @@ class Sequence:
             for name in self.draw.families:
                 commands += as_commands(FAMILIES[name].contents(key))
         return commands
+
+
+class ExtremeSequence(Sequence):
+    """With arguments at the limits. Only ram runs it, so replies need not be comparable."""
+
+    def next_commands(self, damage: float) -> list[Command]:
+        draw = self.draw
+        commands = super().next_commands(damage=0)
+        family = FAMILIES[draw.family]
+        if hasattr(family, "extremes") and draw.chance(0.4):
+            return as_commands(draw.choice(family.extremes(draw))())
+        # A command that is not for scripts may block.
+        return [self.extreme(each) if each.in_scripts and draw.chance(0.2) else each
+                for each in commands]
+
+    def extreme(self, command: Command) -> Command:
+        at = self.draw.randrange(1, max(2, len(command.words)))
+        return Command((*command.words[:at], self.draw.choice(EXTREME_WORDS),
+                        *command.words[at + 1:]))

@@ -5,8 +5,10 @@ import dataclasses
 import time
 from typing import Any
 
+import differences
 import support
 
+from .peers import comparable
 from .replies import Command, Reply, Words, equal, read_reply, shown
 from .sequences import FAMILIES, Batch
 
@@ -91,16 +93,29 @@ def clipped(value: Any) -> str:
     return text if len(text) < 1500 else f"{text[:1000]} ... {text[-400:]}"
 
 
+class Diverged(Exception):
+    """After a listed difference, the servers may have different data."""
+
+
 class Servers:
-    def __init__(self, ours: Server, theirs: Server) -> None:
-        self.ours, self.theirs = ours, theirs
+    def __init__(self, ours: Server, theirs: Server, peer: str) -> None:
+        self.ours, self.theirs, self.peer = ours, theirs, peer
 
     def difference(self, batches: list[Batch], with_events: bool) -> tuple[int, str] | None:
         """Starts from no keys. Returns how many batches it took to differ, and how they did."""
         self.ours.reset(with_events)
         self.theirs.reset(with_events)
         for number, batch in enumerate(batches, start=1):
-            found = self.reply_difference(batch) or (with_events and self.event_difference())
+            try:
+                found = self.reply_difference(batch) or (with_events and self.event_difference())
+            except Diverged:
+                # Go on from the keys that the first batch has made.
+                for server in (self.ours, self.theirs):
+                    server.reset(with_events)
+                    if number > 1:
+                        server.run(batches[0], [command.words for command in batches[0].commands])
+                        server.events()
+                continue
             if found:
                 return number, found
         return None
@@ -116,14 +131,23 @@ class Servers:
             command.instead(reply) if command.instead and not reply.is_error() else command.words
             for command, reply in zip(commands, ours, strict=True)])
         for at, (command, mine, redis) in enumerate(zip(commands, ours, theirs, strict=True)):
+            mine, redis = (comparable(self.peer, batch.mode, command.words, reply)
+                           for reply in (mine, redis))
             compare = equal if mine.is_error() or redis.is_error() else command.compare
-            if not compare(mine, redis, ours[at - 1] if command.before else None):
+            if compare(mine, redis, ours[at - 1] if command.before else None):
+                continue
+            listed = differences.find(self.peer, command.words, mine.head(), redis.head())
+            if listed and listed.diverges:
+                raise Diverged
+            if not listed:
                 return (f"{' '.join(map(shown, command.words[:40]))}\n"
                         f"  ram:   {clipped(mine)}\n  Redis: {clipped(redis)}")
         return None
 
     def event_difference(self) -> str | None:
         ours, theirs = self.ours.events(), self.theirs.events()
+        if self.peer == differences.VALKEY_9:  # its name for a TTL that is set in the past
+            theirs = [(b"del" if name == b"expired" else name, key) for name, key in theirs]
         if ours == theirs:
             return None
         return f"keyspace events\n  ram:   {clipped(ours)}\n  Redis: {clipped(theirs)}"

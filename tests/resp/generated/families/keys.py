@@ -40,3 +40,13 @@ def commands(draw: Draw) -> list[Callable[[], Any]]:
         lambda: Command(("COPY", *two_keys(), "DB", 1, "REPLACE"), may_damage=False),
         lambda: Command(("MOVE", key(), 1), may_damage=False),
     ]
+
+
+def extremes(draw: Draw) -> list[Callable[[], Any]]:
+    return [
+        lambda: ("PEXPIREAT", draw.key(), draw.one(2 ** 63 - 1, 2 ** 62, 2 ** 53 + 1)),
+        lambda: ("PEXPIRE", draw.key(), 2 ** 62),
+        lambda: ("COPY", draw.key(), draw.one("", b"\r\n", "k" * 65_535), "REPLACE"),
+        lambda: ("COPY", draw.key(), draw.key(), "DB", "named", "REPLACE"),
+        lambda: ("PFADD", "counted", *draw.elements(draw.size)),
+    ]

@@ -3,6 +3,8 @@
 import functools
 from typing import Any, Callable
 
+import differences
+
 from ..draw import Draw
 from ..replies import Command, Reply, Words, equal_scores, picked, whole_scan
 
@@ -14,7 +16,9 @@ ODD_SCORES = ("inf", "-inf", "+inf", "0.1", "1e-7", "1e17", "-1.5e300", "9007199
 
 def score(draw: Draw) -> Any:
     if draw.chance(0.05):
-        return draw.choice(ODD_SCORES)
+        odd = draw.choice(ODD_SCORES)
+        # Valkey refuses it, which would end most sequences early.
+        return 16 if odd == "0x10" and draw.peer == differences.VALKEY_9 else odd
     return draw.randint(-4, draw.size // 2 + 4) / 2
 
 
@@ -86,8 +90,9 @@ def commands(draw: Draw) -> list[Callable[[], Any]]:
     def weighted_sources() -> Words:
         words = sources()
         weights = [draw.one(1, 2, -1, 0, 0.5, "inf") for _ in range(words[0])]
+        count = () if draw.peer in differences.LACKS_AGGREGATE_COUNT.peers else ("COUNT",)
         return (*words, *draw.maybe("WEIGHTS", *weights),
-                *draw.maybe("AGGREGATE", draw.one("SUM", "MIN", "max")))
+                *draw.maybe("AGGREGATE", draw.one("SUM", "MIN", "max", *count)))
 
     def random_members() -> Command:
         name, count, with_scores = key(), draw.count() * draw.one(1, -1), scores()

@@ -6,14 +6,19 @@ on both servers, and only an empty stream needs the clock. Idle times are 0 or w
 
 from typing import Any, Callable
 
+import differences
+
 from ..draw import Draw
 from ..replies import Command, Compare, Reply, Words
+
+PEERS = differences.NEWER
 
 BASE = 9_000_000_000_000
 HIGHEST = 2 ** 64 - 1
 DAY_MS = 86_400_000
 # Replies with times agree within this, and those with other numbers exactly.
 SLACK_MS = 3_600_000
+CONSUMER_TIMES = (b"idle", b"inactive", b"seen-time", b"active-time")
 
 
 def same(ours: Reply, theirs: Reply, is_time: Callable[[tuple[Reply, ...], int], bool]) -> bool:
@@ -25,7 +30,8 @@ def same(ours: Reply, theirs: Reply, is_time: Callable[[tuple[Reply, ...], int],
         if mine.kind == redis.kind == b":":
             if at > 0 and ours.value[at - 1].value in (b"radix-tree-keys", b"radix-tree-nodes"):
                 continue
-            slack = SLACK_MS if is_time(ours.value, at) else 0
+            is_never = b"-1" in (mine.value, redis.value)
+            slack = SLACK_MS if is_time(ours.value, at) and not is_never else 0
             if abs(int(mine.value) - int(redis.value)) > slack:
                 return False
         elif not same(mine, redis, is_time):
@@ -43,7 +49,7 @@ def is_delivery_time(parts: tuple[Reply, ...], at: int) -> bool:
 
 
 def is_any_time(parts: tuple[Reply, ...], at: int) -> bool:
-    return parts[at - 1].value in (b"idle", b"seen-time") or is_delivery_time(parts, at)
+    return parts[at - 1].value in CONSUMER_TIMES or is_delivery_time(parts, at)
 
 
 # These two are never damaged: for an unknown subcommand, ram lists the known ones.
@@ -78,6 +84,7 @@ def fill(draw: Draw, key: str) -> list[Words]:
 def commands(draw: Draw) -> list[Callable[[], Any]]:
     key, one, maybe = draw.key, draw.one, draw.maybe
     reach = min(draw.size, 300) // 2
+    positive = () if draw.peer in differences.CAPS_ENTRIES_READ.peers else (3, reach)
 
     def entry_id() -> str:
         if draw.chance(0.04):
@@ -122,14 +129,17 @@ def commands(draw: Draw) -> list[Callable[[], Any]]:
 
     def streams(*special: str) -> Words:
         keys = draw.keys()
-        return ("STREAMS", *keys, *(one(*special, entry_id()) for _ in keys))
+        starts = [one(*special, entry_id()) for _ in keys]
+        if draw.peer in differences.MISSES_LAST_ENTRY.peers:
+            starts = ["0" if start == "+" else start for start in starts]
+        return ("STREAMS", *keys, *starts)
 
     def count() -> Words:
         return maybe("COUNT", one(draw.count(), 1, 2, -1))
 
     def blocking_read() -> Command:
         head = one(("XREAD",), ("XREADGROUP", "GROUP", group(), consumer()))
-        special = ("$", "0") if len(head) == 1 else (">", ">", ">", "0")
+        special = ("$", "0", "+") if len(head) == 1 else (">", ">", ">", "0")
         return Command((*head, "BLOCK", one(1, 1, 1, -1, "0.5"), *count(), *streams(*special)),
                        may_damage=False, in_scripts=False)
 
@@ -141,11 +151,11 @@ def commands(draw: Draw) -> list[Callable[[], Any]]:
                 *(word for option in options for word in option), *junk())
 
     def junk() -> Words:
-        wrong = one(("x",), ("COUNT",), ("IDLE", "x"), ("MKSTREAM",) * 4, ("ENTRIESREAD", 1))
+        wrong = one(("x",), ("COUNT",), ("IDLE", "x"), ("MKSTREAM",) * 4, ("ENTRIESREAD", 0))
         return wrong if draw.chance(0.1) else ()
 
     def entries_read() -> Words:
-        return maybe("ENTRIESREAD", one(-1, 0, 3, reach, -2))
+        return maybe("ENTRIESREAD", one(-1, 0, -2, *positive))
 
     return [
         xadd, xadd, xadd,
@@ -157,7 +167,7 @@ def commands(draw: Draw) -> list[Callable[[], Any]]:
         lambda: ("XSETID", key(), one(entry_id(), f"{BASE + reach + 30}"),
                  *maybe("ENTRIESADDED", one(0, 2 * reach, 1000)),
                  *maybe("MAXDELETEDID", entry_id())),
-        lambda: ("XREAD", *count(), *streams("$", "0")),
+        lambda: ("XREAD", *count(), *streams("$", "0", "+")),
         lambda: ("XREADGROUP", "GROUP", group(), consumer(), *count(), *draw.some("NOACK"),
                  *streams(">", ">", ">", "0")),
         lambda: ("XREADGROUP", "GROUP", group(), consumer(), "COUNT", one(1, 3), "STREAMS", key(),
@@ -180,4 +190,34 @@ def commands(draw: Draw) -> list[Callable[[], Any]]:
         lambda: info("GROUPS", key()),
         lambda: info("CONSUMERS", key(), group()),
         lambda: info("STREAM", key(), *maybe("FULL", *count()), *junk()),
+    ]
+
+
+def extremes(draw: Draw) -> list[Callable[[], Any]]:
+    one = draw.one
+
+    def any_id() -> str:
+        return one("0-0", "0-1", f"{BASE}", f"{2 ** 63}-{2 ** 63}", f"{HIGHEST}-{HIGHEST}")
+
+    def overflow_counters() -> list[Words]:
+        key, most = draw.key(), 2 ** 63 - 1
+        return [("XSETID", key, 2 * BASE, "ENTRIESADDED", most),
+                ("XGROUP", "SETID", key, "g0", "$", "ENTRIESREAD", most),
+                ("XADD", key, "*", *fields(draw)),
+                ("XREADGROUP", "GROUP", "g0", "c0", "STREAMS", key, ">"),
+                ("XCLAIM", key, "g0", "c0", 0, f"{2 * BASE}-1", "RETRYCOUNT", most),
+                ("XREADGROUP", "GROUP", "g0", "c0", "STREAMS", key, 0)]
+
+    def lower_last_id() -> list[Words]:
+        key = draw.key()
+        return [("XADD", key, 4 * BASE, "f", "v"), ("XDEL", key, 4 * BASE),
+                ("XSETID", key, one(3 * BASE, any_id()), *draw.maybe("FORCE"))]
+
+    return [
+        overflow_counters, lower_last_id,
+        lambda: ("XADD", draw.key(), *draw.maybe("MAXLEN", 0), any_id(), "MAXLEN", ""),
+        lambda: ("XGROUP", "CREATE", draw.key(), one("MKSTREAM", "g" * 65_535), any_id(),
+                 "MKSTREAM"),
+        lambda: ("XCLAIM", draw.key(), "g0", one("c0", "TIME"), 0, any_id(), "TIME", one(0, 1, -1),
+                 "FORCE", "JUSTID", "DELETED"),
     ]

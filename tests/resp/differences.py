@@ -1,0 +1,117 @@
+"""Where ram's replies differ from those of Redis 7.0, Redis 8 and Valkey 9.
+
+ram follows Redis 8 and Valkey 9 where they agree and Redis 7.0 had a bug. Its other released
+replies stay. The differential and generated tests accept no difference that is not listed here, and
+test_differential.py runs each example, so a row cannot outlive its difference.
+"""
+
+import dataclasses
+import re
+import unittest
+
+import newer_servers
+import support
+
+REDIS_7, REDIS_8, VALKEY_9 = "redis7", "redis8", "valkey9"
+NEWER = (REDIS_8, VALKEY_9)
+
+
+def start_peer(test_class):
+    """Starts the server `test_class.peer` for the tests of that class, or skips them."""
+    program = None
+    if test_class.peer in NEWER and not (program := newer_servers.program(test_class.peer)):
+        raise unittest.SkipTest(f"needs {test_class.peer}")
+    server = support.RedisServer(test_class.enterClassContext(support.scratch()), program)
+    test_class.addClassCleanup(server.stop)
+    return server
+
+
+@dataclasses.dataclass(frozen=True)
+class Difference:
+    peers: tuple[str, ...]
+    # Commands, separated by semicolons. The replies to the last one differ.
+    example: str
+    # Patterns for the start of the request, of ram's reply and of the peer's, in RESP.
+    request: str
+    ours: str
+    theirs: str
+    # Whether the two servers can have different data afterwards.
+    diverges: bool = False
+
+
+BAD_RANGE = "-ERR (syntax error|value is not an integer)"
+NO_ERROR = "[^-]"
+
+CORRECTED = (
+    # Redis 7.0 checks the range only if the key has a string.
+    Difference((REDIS_7,), "BITPOS k 1 x", "BIT(COUNT|POS) ", BAD_RANGE, ":(0|-1)\r|-WRONGTYPE"),
+    # It also has other results for consumer groups and XSETID, so streams are compared only with
+    # the newer servers.
+)
+
+KEPT = (
+    # The wording of errors.
+    Difference((REDIS_8,), "NOSUCH", "NOSUCH$", "-ERR unknown command", "-ERR unknown command"),
+    Difference(NEWER, "XREAD STREAMS a b 0", "XREAD", "-ERR Unbalanced", "-ERR Unbalanced"),
+    Difference(NEWER, "CONFIG SET loglevel x", "CONFIG SET loglevel", "-ERR CONFIG", ".*nothing"),
+    Difference(NEWER, "COMMAND GETKEYS GET", "COMMAND GETKEYS", "-ERR wrong number",
+               "-ERR Invalid number"),
+    Difference((VALKEY_9,), "EVAL \"return redis.pcall('GET')\" 0", "",
+               "-ERR Wrong number of args calling Redis", "-ERR Wrong number of args calling com"),
+    Difference((VALKEY_9,), "CLIENT KILL ID x", "CLIENT (KILL|LIST) ID", "-ERR .*client",
+               "-ERR syntax error"),
+
+    # Odd arguments that ram accepts, as Redis 7.0 does.
+    Difference(NEWER, "SCAN -1", "SCAN (-1|)( |$)", NO_ERROR, "-ERR invalid cursor"),
+    Difference((VALKEY_9,), "CLIENT LIST ID 0", "CLIENT LIST ID", r"\$0", "-ERR client-id"),
+    Difference((VALKEY_9,), "GETEX k EX 0", "GETEX ", r"\$-1|_|-WRONGTYPE",
+               "-ERR (invalid expire time|value is not an integer)"),
+    Difference((VALKEY_9,), "ZADD k 0x10 a", "Z.*0x10", "", "-ERR .*float", diverges=True),
+    Difference((VALKEY_9,), "ZCOUNT k ' 1' 2", r"Z.* (\(|| 1)( |$)", "",
+               "-ERR min or max is not a float", diverges=True),
+    Difference(NEWER, "RPUSH k ''; SORT k", "SORT", NO_ERROR, "-ERR One or more scores",
+               diverges=True),
+    Difference((VALKEY_9,), "MULTI; WATCH k", "MULTI|WATCH", "-ERR (MULTI|WATCH)",
+               "-ERR Command .* not allowed inside a transaction", diverges=True),
+
+    # Arguments that ram refuses, as Redis 7.0 does.
+    Difference(NEWER, "SCAN ' 1'", "SCAN  1", "-ERR invalid cursor", NO_ERROR),
+    Difference((VALKEY_9,), "BITCOUNT k 1", r"BITCOUNT \S* +\S*$", "-ERR syntax error", ""),
+    # The newer servers cut the index to 32 bits, and overwrite another element.
+    Difference(NEWER, "RPUSH k a; LSET k 4294967296 b", r"LSET \S+ -?\d{10}", "-ERR index out",
+               r"\+OK", diverges=True),
+    # With a negative offset, Valkey returns members of a sorted set that is not packed.
+    Difference((VALKEY_9,), f"ZADD k 1 {'m' * 99}; ZREVRANGEBYSCORE k 2 0 LIMIT -1 -1",
+               "Z.* LIMIT -1 ", "[*:]0", NO_ERROR, diverges=True),
+
+    Difference(NEWER, "MODULE LIST", "MODULE LIST", r"\*0", r"\*1"),
+)
+
+# Differences inside larger replies, and commands that are not generated for a peer.
+# Each has an example, with ram's reply and the peer's. generated/ refers to them by name.
+STREAM = "XADD k 1 a b; XADD k 2 a b; XGROUP CREATE k g 0 ENTRIESREAD"
+SHORTEST_SCORES = Difference(NEWER, "ZINCRBY k 0.1 a", "", r".*0\.10000000000000001\r", r".*0\.1\r")
+CAPS_ENTRIES_READ = Difference((REDIS_8,), f"{STREAM} 9; XINFO GROUPS k", "", ".*read\r\n:9",
+                               ".*read\r\n:2")
+# In the next three, ram follows Redis 8.
+LAG_COUNTS_TRIMMED = Difference((REDIS_7, VALKEY_9),
+                                f"{STREAM} 0; XTRIM k MAXLEN 1; XINFO GROUPS k",
+                                "", ".*lag\r\n:1", ".*lag\r\n:2")
+MISSES_LAST_ENTRY = Difference((VALKEY_9,), f"{STREAM} 0; XDEL k 2; XREAD STREAMS k +", "",
+                               ".*1-0", r"\*-1")
+LACKS_AGGREGATE_COUNT = Difference((REDIS_7, VALKEY_9), "ZUNION 1 k AGGREGATE COUNT", "", r"\*0",
+                                   "-ERR syntax error")
+
+ALL = (*CORRECTED, *KEPT, SHORTEST_SCORES, CAPS_ENTRIES_READ, LAG_COUNTS_TRIMMED, MISSES_LAST_ENTRY,
+       LACKS_AGGREGATE_COUNT)
+
+
+def find(peer, words, ours, theirs, among=CORRECTED + KEPT):
+    """The row that explains why the replies differ, or None."""
+    request = b" ".join(word if isinstance(word, bytes) else str(word).encode() for word in words)
+    for row in among:
+        pairs = ((row.request, request), (row.ours, ours), (row.theirs, theirs))
+        if peer in row.peers and all(re.match(pattern.encode(), text, re.DOTALL)
+                                     for pattern, text in pairs):
+            return row
+    return None

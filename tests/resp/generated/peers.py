@@ -1,0 +1,44 @@
+"""Removes from a reply what differs between ram and a newer server without being wrong."""
+
+import re
+
+import differences
+
+from .replies import Reply, Words
+
+# XINFO STREAM describes features of Redis 8 that ram lacks.
+FIELDS_OF_REDIS_8 = (b"idmp-duration", b"idmp-maxsize", b"pids-tracked", b"iids-tracked",
+                     b"iids-added", b"iids-duplicates", b"nacked-count")
+NUMBER = re.compile(rb"-?(0|[1-9]\d*)(\.\d+)?(e[-+]?\d+)?")
+
+
+def with_17_digits(reply: Reply) -> Reply:
+    if reply.is_aggregate():
+        return Reply(reply.kind, tuple(map(with_17_digits, reply.value)))
+    if reply.kind in b"$," and reply.value and NUMBER.fullmatch(reply.value):
+        return Reply(reply.kind, b"%.17g" % float(reply.value))
+    return reply
+
+
+def with_sorted_maps(reply: Reply) -> Reply:
+    if not reply.is_aggregate():
+        return reply
+    parts = [with_sorted_maps(part) for part in reply.value]
+    if reply.kind == b"%":
+        pairs = sorted(zip(parts[::2], parts[1::2]), key=lambda pair: pair[0].value)
+        parts = [part for pair in pairs for part in pair]
+    return Reply(reply.kind, tuple(parts))
+
+
+def comparable(peer: str, mode: str, words: Words, reply: Reply) -> Reply:
+    name = words[0]
+    if name.startswith(("Z", "BZ")) and peer in differences.SHORTEST_SCORES.peers:
+        return with_17_digits(reply)
+    if name == "XINFO":
+        reply = reply.without(FIELDS_OF_REDIS_8)
+        if peer in differences.LAG_COUNTS_TRIMMED.peers:
+            reply = reply.without((b"lag",))
+    if mode == "script in RESP3" and name in ("XINFO", "XREAD", "XREADGROUP"):
+        # A map has passed through a Lua table, whose order depends on the server's hash function.
+        return with_sorted_maps(reply)
+    return reply
