@@ -6,8 +6,8 @@ long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long split
   hand_off_long upgrade security_0_1)
 mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
 long_steps=(plain analyzer seeds-3 seeds-5 seeds-short seeds-collections rare-bugs asan-seeds
-  deb-source image generated queues beam-projects beam-newest "${platforms[@]}"
-  "${long_cluster_tests[@]}")
+  deb-source image generated newer-peers round-trip queues beam-projects beam-newest
+  "${platforms[@]}" "${long_cluster_tests[@]}")
 
 long_usage() {
   cat <<USAGE
@@ -19,7 +19,9 @@ long_usage() {
   asan-seeds   up to 2,500 seeds under the address sanitizer
   deb-source   the Debian packages, built from source and checked by lintian
   image        the container image
-  generated    1,000 generated command sequences for each family, against redis-server
+  generated    1,000 generated command sequences for each family, against Redis 7.0
+  newer-peers  100 of them against Redis 8 and Valkey 9
+  round-trip   the states of 400 generated sequences, through every kind of backup
   queues       BullMQ, Sidekiq, Celery and RQ run 10,000 jobs while leaders are killed
   beam-projects
                new mix and rebar3 projects that depend on ram, and their releases
@@ -71,6 +73,9 @@ long_step() {
     deb-source) run_command tests/package/deb_source build/release ;;
     image) build_preset release ram ram_library && run_command tests/package/image build/release ;;
     generated) build_preset release ram && run_ctest build/release -R '^resp_generated_long$' ;;
+    newer-peers)
+      build_preset release ram && run_ctest build/release -R '^resp_generated_newer_long$' ;;
+    round-trip) build_preset release ram && run_ctest build/release -R '^resp_round_trip_long$' ;;
     queues) build_preset release ram && job_queues ;;
     beam-projects) run_command beam/test/new_project mix rebar3 ;;
     beam-newest) build_preset release ram && run_command beam/test/newest_otp ;;

@@ -19,11 +19,13 @@ function(ram_resp_test part)
     LABELS process io-threads ${arg_LABELS} TIMEOUT 300)
 endfunction()
 
-foreach(part IN ITEMS access transcripts differential clients deadlines events import ioredis hashes
+foreach(part IN ITEMS access transcripts clients deadlines events import ioredis hashes
                       listeners messages migration own scripts sentinel sets three_nodes tracking
-                      lists watches functions hyperloglog newer_commands generated)
+                      lists watches functions hyperloglog newer_commands)
   ram_resp_test(${part})
 endforeach()
+ram_resp_test(differential CASES Differential)
+ram_resp_test(generated CASES Generated)
 ram_resp_test(redis_cluster CASES Protocol Members)
 ram_resp_test(redis_cluster_failover FILE redis_cluster CASES LeaderFaults)
 ram_resp_test(redis_cluster_long FILE redis_cluster CASES SlowFaults LABELS long)
@@ -32,4 +34,25 @@ ram_script_test(NAME resp_io_threads
   LABELS process io-threads TIMEOUT 300)
 ram_script_test(NAME resp_generated_long
   COMMAND env RAM_SEEDS=1000 ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py
+          Generated
+  LABELS process long TIMEOUT 3300)
+
+ram_script_test(NAME resp_differential_newer
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_differential.py Redis8 Valkey9
+  LABELS process TIMEOUT 600)
+ram_script_test(NAME resp_generated_newer
+  COMMAND env RAM_SEEDS=2 RAM_IO_THREADS=3 ${RAM_PYTHON} -B
+          ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py Redis8.test_all_families Redis8.test_streams
+          Redis8.test_sorted_sets Valkey9.test_all_families Valkey9.test_streams
+  LABELS process TIMEOUT 600)
+ram_script_test(NAME resp_generated_newer_long
+  COMMAND env RAM_SEEDS=100 ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py
+          Redis8 Valkey9
+  LABELS process long TIMEOUT 3300)
+
+ram_script_test(NAME resp_round_trip
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_round_trip.py
+  LABELS process TIMEOUT 300)
+ram_script_test(NAME resp_round_trip_long
+  COMMAND env RAM_SEEDS=200 ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_round_trip.py
   LABELS process long TIMEOUT 3300)
