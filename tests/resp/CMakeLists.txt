@@ -21,7 +21,7 @@ endfunction()
 
 foreach(part IN ITEMS access transcripts clients deadlines events import ioredis hashes
                       listeners messages migration own scripts sentinel sets three_nodes tracking
-                      lists watches functions hyperloglog newer_commands)
+                      lists watches functions hyperloglog newer_commands admin roles)
   ram_resp_test(${part})
 endforeach()
 ram_resp_test(differential CASES Differential)
