@@ -80,6 +80,7 @@ void client_reply(ControlCall& call, Reply& reply) {
   const std::optional<bool> on = switch_of(call.words[2]);
   if (!on) return reply.error(kSyntaxError);
   client.replies_off = !*on;
+  client.skips_this_reply = false;
   if (*on) reply.ok();
 }
 

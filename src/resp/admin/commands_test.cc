@@ -277,6 +277,10 @@ TEST_F(Commands, ClientReply) {
   EXPECT_EQ(ask("CLIENT REPLY OFF\r\nSET a 2\r\nPING\r\nNOSUCH\r\nCLIENT REPLY SKIP"), "");
   EXPECT_EQ(ask("GET a"), "");
   EXPECT_EQ(ask("CLIENT REPLY ON"), "+OK\r\n");
+  EXPECT_EQ(ask("CLIENT REPLY SKIP\r\nCLIENT REPLY ON\r\nPING"), "+OK\r\n+PONG\r\n");
+  for (const std::string skipped : {"", "RESET", "CLIENT REPLY x", "CLIENT REPLY SKIP\r\nPING"}) {
+    EXPECT_EQ(ask("CLIENT REPLY SKIP\r\n" + skipped + "\r\nPING"), "+PONG\r\n") << skipped;
+  }
   EXPECT_EQ(ask("GET a"), "$1\r\n2\r\n");
 }
 

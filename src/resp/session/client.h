@@ -36,6 +36,7 @@ struct Client : SubscriberState {
   AbsentKeys* absent_keys = nullptr;         // the front's, for WATCH
   bool replies_off = false;
   bool skip_next_reply = false;
+  bool skips_this_reply = false;  // while a reply is written
   bool no_evict = false;
   bool no_touch = false;
   std::unique_ptr<DumpStream> dump;  // the running dump, if any

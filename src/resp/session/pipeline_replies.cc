@@ -31,17 +31,17 @@ bool is_on_collection(const Command& command) {
 
 bool Pipeline::reply(FunctionRef<bool(Reply&)> write) {
   const size_t before = output_.tail().size();
-  const bool skip = std::exchange(client_.skip_next_reply, false);
+  client_.skips_this_reply = std::exchange(client_.skip_next_reply, false);
   Reply to(output_.tail(), client_.version);
   if (!write(to)) {
     RAM_CHECK(output_.tail().size() == before);
-    client_.skip_next_reply = skip;
+    client_.skip_next_reply = client_.skips_this_reply;
     return false;
   }
   if (output_.tail().size() > before && output_.tail()[before] == '-') {
     front_.stats().count_error(std::string_view(output_.tail()).substr(before + 1));
   }
-  if (skip || client_.replies_off) output_.tail().resize(before);
+  if (client_.skips_this_reply || client_.replies_off) output_.tail().resize(before);
   return true;
 }
 

@@ -110,7 +110,10 @@ Words Pipeline::request() {
 
 bool Pipeline::dispatch() {
   const Words words = request();
-  if (words.empty()) return scripts_ == nullptr;
+  if (words.empty()) {
+    if (queue_.empty()) client_.skip_next_reply = false;  // as in Redis
+    return scripts_ == nullptr;
+  }
   const Command* command = find_command(words);
   // Only a script may join others.
   if (scripts_ != nullptr &&
