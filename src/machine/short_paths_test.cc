@@ -147,6 +147,11 @@ TEST(MachineShortPaths, GiveTheRepliesChangesAndStateOfTheGeneralPath) {
       transactions.push_back(
           random_transaction(generator, tested.machine.revision().value).bytes());
     }
+    if (elapsed == 2'000) {
+      const std::string raise = encode_raise(kOrigin, kLevelThree, 0);
+      ASSERT_NO_FATAL_FAILURE(tested.apply(raise));
+      ASSERT_NO_FATAL_FAILURE(reference.apply(raise));
+    }
     const std::string record =
         testing::record_of(kOrigin, last + 1, last, transactions, generator.wall, elapsed);
     last += transactions.size();

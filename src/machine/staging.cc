@@ -293,6 +293,7 @@ value::Outcome Staging::survey() {
   size_t new_tables = 0;
   bool has_owner = false;
   for (const Item& item : items_) {
+    if (is_brief(item)) changes_ = true;
     if (is_void(item) || !item.cell.is_touched()) continue;
     if (item.base != nullptr) changes_ = true;
     if (!item.cell.exists()) continue;

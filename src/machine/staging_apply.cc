@@ -36,12 +36,20 @@ void Staging::put(Tables::Table& table, const Item& item, Revision revision) {
   tables_.put(table, item.key, item.base, draft, revision, cell.type(), cell.end());
 }
 
+[[gnu::noinline]] void Staging::note_brief(std::string_view table, const Item& item,
+                                           Revision revision, ChangeSink* sink) {
+  tables_.mark_absent(table, item.key.bytes, revision);
+  if (sink != nullptr) sink->on_changed(revision, table, item.key.bytes, value::Cell());
+}
+
 // Requires: is_changed(item).
 void Staging::write(Tables::Table& table, std::string_view name, const Item& item,
                     Revision revision, ChangeSink* sink) {
   if (item.cell.exists()) {
     put(table, item, revision);
     if (item.cell.owner() != 0) note_owner(name, item, revision);
+  } else if (item.base == nullptr) {
+    return note_brief(name, item, revision, sink);
   } else {
     if (item.cell.why_gone() == value::Gone::kExpired) ++expired_;
     tables_.erase(table, item.key, *item.base, revision);
@@ -92,6 +100,10 @@ void Staging::write(Tables::Table& table, std::string_view name, const Item& ite
     }
   }
   for (const Item& item : items_) {
+    if (is_brief(item)) {  // its table may not exist
+      note_brief(uses_[item.use].name, item, revision, sink);
+      continue;
+    }
     if (!is_changed(item) || is_void(item)) continue;
     write(*uses_[item.use].table, uses_[item.use].name, item, revision, sink);
     removes_keys |= !item.cell.exists();

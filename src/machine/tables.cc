@@ -195,6 +195,10 @@ uint64_t Tables::marks_digest() const {
          mark_digest(store::ChangeStamps::kCount, marks.all());
 }
 
+void Tables::mark_absent(std::string_view table, std::string_view key, Revision revision) {
+  mark(mark_hash(digest_of(table, kTableSeed), key), revision);
+}
+
 Revision Tables::changed(std::string_view table, std::string_view key) {
   const Table* const found = find(table);
   const store::Entry* const entry = found == nullptr ? nullptr : find(*found, this->key(key));

@@ -107,6 +107,8 @@ class Tables {
   void restore_mark(size_t mark, Revision revision);
   // What there is may have changed, nobody knows when.
   void mark_all(Revision revision);
+  // The key is absent, and counts as erased at `revision`.
+  void mark_absent(std::string_view table, std::string_view key, Revision revision);
   // Of the marks; not part of digest().
   uint64_t marks_digest() const;
 

@@ -78,8 +78,7 @@ const Command kRows[] = {
         "O(n), n: keys",
         "Makes the next EXEC apply nothing if one of the keys changes before it. Every write "
         "counts, even of the same value. So do a new TTL, a deletion, and a key that is created "
-        "and deleted again. Unlike in Redis, an absent key does not count as changed if a single "
-        "transaction or script both creates and deletes it.",
+        "and deleted again.",
         "OK", watch)
         .capturing(Capture::kNothing),
 };

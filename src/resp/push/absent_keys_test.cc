@@ -63,6 +63,49 @@ TEST_F(AbsentKeysTest, AKeyThatCameAndWentAbortsExec) {
   EXPECT_EQ(exec_behind("", "SET a 1"), "*1 +OK") << "those writes were before this WATCH";
 }
 
+TEST_F(AbsentKeysTest, AKeyThatOneTransactionCreatesAndRemovesAbortsExec) {
+  for (const std::string both : {"SADD k 1\r\nSREM k 1", "SET k 1\r\nDEL k", "SET k 1\r\nFLUSHDB",
+                                 "RPUSH k 1\r\nRPOPLPUSH k l", "INCRBYFLOAT k 1\r\nRENAME k m"}) {
+    say(one, "WATCH k");
+    say(two, "MULTI\r\n" + both + "\r\nEXEC");
+    EXPECT_EQ(exec_behind("", "PING"), "*-1") << both;
+  }
+  say(one, "WATCH k");
+  EXPECT_EQ(exec_behind("MULTI\r\nSET k 1\r\nDEL k\r\nEXEC\r\n", "SET a 1"), "*-1");
+}
+
+TEST_F(AbsentKeysTest, AWriteThatCreatesNothingDoesNotAbortExec) {
+  for (const std::string write : {"DEL k",
+                                  "GETDEL k",
+                                  "EXPIRE k 0",
+                                  "PERSIST k",
+                                  "SET k 1 XX",
+                                  "SETRANGE k 0 \"\"",
+                                  "SREM k 1",
+                                  "SPOP k",
+                                  "SMOVE s k 1",
+                                  "HDEL k f",
+                                  "LPOP k",
+                                  "LPUSHX k 1",
+                                  "LTRIM k 1 0",
+                                  "LREM k 0 1",
+                                  "RPOPLPUSH l k",
+                                  "ZADD k XX 1 a",
+                                  "ZPOPMIN k",
+                                  "ZREMRANGEBYRANK k 0 -1",
+                                  "XADD k NOMKSTREAM * f v",
+                                  "XTRIM k MAXLEN 0",
+                                  "SUNIONSTORE k s",
+                                  "ZUNIONSTORE k 1 s",
+                                  "SORT s STORE k",
+                                  "BITOP OR k s"}) {
+    say(one, "WATCH k");
+    say(two, write);
+    say(two, "MULTI\r\n" + write + "\r\nEXEC");
+    EXPECT_EQ(exec_behind("", "SET a 1"), "*1 +OK") << write;
+  }
+}
+
 TEST_F(AbsentKeysTest, AGapInTheHistoryLeavesOnlyTheStamps) {
   watch_many();
   two.type("SET absent7 v\r\nDEL absent7\r\n");
