@@ -116,6 +116,7 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"reserved-reordered", &mistakes.reorders_held_records, true},
       {"writes-withdrawn-whole", &mistakes.withdraws_whole_groups, true},
       {"writes-replies-swapped", &mistakes.swaps_group_replies, true},
+      {"blocking-taken-back", &mistakes.overtakes_waiters, true},
       {"recover-worse", &mistakes.recovers_worse, true},
       {"recover-less", &mistakes.recovers_less, true},
       {"recover-twice", &mistakes.recovers_twice, true},

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -43,7 +44,28 @@ class RAM_EXPORT Consumer {
   virtual bool accept(BatchResult result) = 0;
   // Returns the batch that puts back what was accepted, because the caller will not use it.
   virtual Batch give_back() { return {}; }
+  // The call could not be served at once, and now waits. It may be told more than once.
+  virtual void on_blocked() {}
 };
+
+// A batch for Consumer::give_back(), in which add(batch) returns elements of `bytes` to `key`. If
+// the key is gone by then, it also gets back its TTL, unless the elements exceed 8 MiB. `end_time`
+// is the answer of Batch::end_time() before they were taken.
+template <class Add>
+Batch give_back_to(std::string_view table, std::string_view key, int64_t end_time, size_t bytes,
+                   Add add) {
+  constexpr size_t kFitsTwice = size_t{8} << 20;
+  Batch batch;
+  if (end_time < 0 || bytes > kFitsTwice) {
+    add(batch);
+    return batch;
+  }
+  add(batch.step().if_present(table, key));
+  add(batch.step().if_absent(table, key));
+  using std::chrono::milliseconds;
+  batch.expire(table, key, std::chrono::sys_time<milliseconds>(milliseconds(end_time)));
+  return batch;
+}
 
 struct KeyWait {
   std::vector<std::string> keys;

@@ -64,7 +64,8 @@ class RAM_EXPORT CommitQueue {
   void add(Batch& batch, uint32_t tag);
   // The number of writes since the last submit().
   size_t size() const { return size_; }
-  // Hands them to the node at once, and in order. `timeout` is as in WriteOptions.
+  // Hands them to the node at once, and in order. `timeout` is as in WriteOptions, and restarts as
+  // with Node::Call::restarts_timeout.
   void submit(std::optional<std::chrono::nanoseconds> timeout);
 
   // Replaces `result`, and reuses its memory.

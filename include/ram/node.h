@@ -258,6 +258,9 @@ class RAM_EXPORT Node {
   struct Call {
     Batch batch;
     Callback<Result<BatchResult>> callback;
+    // The timeout restarts whenever this node applies one of its own writes. So the call does not
+    // fail because of the work that is queued ahead of it.
+    bool restarts_timeout = false;
   };
   void commit(std::vector<Call> calls, WriteOptions options);
 

@@ -179,7 +179,11 @@ void Calls::write_group(Place& place, std::vector<Write> writes, const Done& don
       random_.one_in(3) ? random_up_to(random_, 8 * swarm_.calm.delay_max) : draw_timeout();
   place.deliver([this, group, span](node::NodeCore& core, Instant now) {
     group->deadline = now + span;
-    for (const uint64_t number : group->numbers()) calls_.at(number).deadline = group->deadline;
+    const bool is_patient = group->count % 3 == 0;  // its deadline moves with the node's progress
+    if (is_patient) group->queueing.patience = span;
+    for (const uint64_t number : group->numbers()) {
+      calls_.at(number).deadline = is_patient ? kNever : group->deadline;
+    }
     core.submit(now, group);
   });
 }

@@ -7,6 +7,7 @@
 // checked here.
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -45,13 +46,15 @@ struct Shared {
   }
 };
 
-void write(const Scene& scene, Place& place, std::vector<CollectionCommand> commands) {
+void write(const Scene& scene, Place& place, std::vector<CollectionCommand> commands,
+           const std::function<void(const CommandResult&)>& on_result = nullptr) {
   const auto call = std::make_shared<CollectionCall>(CollectionCall{kQueues, std::move(commands)});
   const EncodedCall encoded(*call, scene.faults);
   scene.calls.write(place, {.transaction = encoded.transaction(), .collections = call}, {},
-                    [call, encoded](const StoreOperation& operation) {
+                    [call, encoded, on_result](const StoreOperation& operation) {
                       if (!operation.answers.empty()) {
                         call->results = encoded.results(operation.answers);
+                        if (on_result) on_result(call->results.front());
                       }
                     });
 }
@@ -76,6 +79,12 @@ class BlockedCall final : public node::Waiter, public std::enable_shared_from_th
   bool has_process() const { return place_.lives() && place_.life() == life_; }
   bool finds_any() const {
     return std::ranges::any_of(keys_, [this](const auto& key) { return available(key) > 0; });
+  }
+
+  bool waits_for(const std::string& key) const {
+    const bool is_over =
+        is_ended_ || is_stopped_ || is_gone_ || !taken_.items.empty() || taken_.number < 0;
+    return is_blocked_ && !is_over && std::ranges::count(keys_, key) > 0;
   }
 
   // As CLIENT UNBLOCK.
@@ -228,9 +237,7 @@ class BlockedCall final : public node::Waiter, public std::enable_shared_from_th
   void check_order() const {
     const std::string& key = taken_.key.empty() ? keys_.front() : taken_.key;
     for (const BlockedCall* const other : ahead_) {
-      const bool is_over = other->is_ended_ || other->is_stopped_ || other->is_gone_ ||
-                           !other->taken_.items.empty() || other->taken_.number < 0;
-      if (is_over || std::ranges::count(other->keys_, key) == 0) continue;
+      if (!other->waits_for(key)) continue;
       scene_.world.fail("the pop " + delivery.pops.back() + " at " + place_.name() +
                         " has overtaken a call that was blocked on " + key + " earlier");
     }
@@ -294,7 +301,7 @@ class Queues final : public Workload {
     const auto is_here = [&place](const auto& call) { return call->is_at(place); };
     const auto open = static_cast<size_t>(std::ranges::count_if(shared_.open, is_here));
     if (random.below(100) < pushes_percent_ || open >= kOpenCallsMax) {
-      write(scene_, place, draw_push(random));
+      random.one_in(8) ? add_and_take_back(place) : write(scene_, place, draw_push(random));
     } else if (CollectionCommand pop = draw_pop(random); random.one_in(10)) {
       write(scene_, place, {std::move(pop)});
     } else {
@@ -331,6 +338,34 @@ class Queues final : public Workload {
 
  private:
   static std::string draw_list(Random& random) { return random.one_in(3) ? "list1" : "list0"; }
+
+  // The calls that are blocked at this node get the member before the pop that follows it.
+  void add_and_take_back(Place& place) {
+    BlockedCalls blocked = shared_.open;
+    std::erase_if(blocked, [&](const auto& call) {
+      return !call->is_at(place) || !call->waits_for(kScores);
+    });
+    const std::vector<Item> items{{0, std::to_string(scene_.calls.unique_value()) + "signal"}};
+    write(scene_, place, {{.verb = Verb::kScoreAdd, .keys = {kScores}, .items = items}});
+    const auto check = [this, &place, blocked, items] {
+      const auto gave_it_back = [&](const auto& call) {
+        return std::ranges::count(call->delivery.pushed_back, items.front()) > 0;
+      };
+      const auto still_waits = [](const auto& call) { return call->waits_for(kScores); };
+      if (!place.paused() && std::ranges::any_of(blocked, still_waits) &&
+          std::ranges::none_of(calls_, gave_it_back)) {
+        fail("a later write at " + place.name() + " has taken a member from a blocked call");
+      }
+    };
+    // The node holds a write only for a limited time.
+    const Instant limit = place.clock().now() + std::chrono::milliseconds(400);
+    write(scene_, place, {{.verb = Verb::kScorePop, .keys = {kScores}, .first = 1}},
+          [this, &place, items, limit, check](const CommandResult& popped) {
+            if (popped.items != items || place.clock().now() > limit) return;
+            // A call whose pop was refused ends in the next pass.
+            scene_.world.after(std::chrono::milliseconds(10), check);
+          });
+  }
 
   std::vector<CollectionCommand> draw_push(Random& random) {
     std::vector<Item> items(random.between(1, 3));

@@ -32,6 +32,9 @@ class [[gnu::visibility("hidden")]] Waiting::Inside final : public node::Waiter 
   bool start() override {
     return consumer_->start(node_.moment());
   }
+  void on_blocked() override {
+    consumer_->on_blocked();
+  }
   uint64_t available(std::string_view key) const override {
     return consumer_->available(node_.moment(), key);
   }

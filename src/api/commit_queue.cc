@@ -35,7 +35,10 @@ void CommitQueue::submit(std::optional<std::chrono::nanoseconds> timeout) {
   if (groups.empty()) return;
   const auto& node = TableAccess::inside(inside_->node);
   const Instant deadline = node.deadline(timeout);
-  for (const auto& group : groups) group->deadline = deadline;
+  for (const auto& group : groups) {
+    group->deadline = deadline;
+    group->queueing.patience = timeout.value_or(node.request_timeout);
+  }
   node.runtime->submit(groups);
   groups.clear();
 }

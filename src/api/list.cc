@@ -50,7 +50,7 @@ MaybeElement list_element_in(Answer&& answer) {
   return std::move(answer.value);
 }
 
-// Sends `batch`, whose last answer is the element.
+// Sends `batch`, whose last answer is the element. With `repair`, the first is its end_time().
 class OneElement final : public Consumer {
  public:
   OneElement(List list, Batch batch, std::optional<ListEnd> repair)
@@ -64,11 +64,17 @@ class OneElement final : public Consumer {
   Batch take(const Moment&, std::span<const std::string_view>) override { return batch_; }
   bool accept(BatchResult result) override {
     if (result.outcome != Outcome::kApplied) return true;
+    end_time_ = result.answers.front().number;
     element_ = std::move(result.answers.back().value);
     return element_.has_value();
   }
   Batch give_back() override {
-    return element_ && repair_ ? list_push(list_, *repair_, {*element_}) : Batch();
+    if (!element_ || !repair_) return {};
+    const std::string_view table = list_.table().name();
+    const std::string_view element = *element_;
+    return give_back_to(
+        table, list_.key(), end_time_, element.size(),
+        [&, end = *repair_](Batch& batch) { batch.list(table, list_.key()).push(end, {element}); });
   }
 
   // Requires: it was served.
@@ -84,6 +90,7 @@ class OneElement final : public Consumer {
   const Batch batch_;
   const std::optional<ListEnd> repair_;
   MaybeElement element_;
+  int64_t end_time_ = 0;
 };
 
 // `repair`: the end at which an element is pushed back if it arrives after an unknown outcome.
@@ -143,7 +150,9 @@ void List::pop(ListEnd end, WriteOptions options, Callback<Popped> callback) {
 }
 
 List::Popped List::wait_pop(ListEnd end, const WaitOptions& options) {
-  return wait_for_one(*this, list_pop(*this, end), end, options);
+  Batch batch;
+  batch.end_time(table().name(), key()).list(table().name(), key()).pop(end);
+  return wait_for_one(*this, std::move(batch), end, options);
 }
 
 List::Popped List::wait_move(ListEnd from, std::string_view destination, ListEnd to,

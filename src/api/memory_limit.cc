@@ -55,9 +55,11 @@ void Node::set_memory_limit(size_t bytes, WriteOptions options, Callback<Status>
       Batch later;
       later.put(value::kLimitsTable, value::kLimitsChangedKey, "");
       inside_->commit(std::move(later), deadline,
-                      [callback](const Result<BatchResult>& /*result*/) { callback(Status()); });
+                      [callback](const Result<BatchResult>& /*result*/) { callback(Status()); },
+                      {.goes_ahead = true});
     };
-    inside_->commit(std::move(batch), deadline, on_commit);
+    // A full node can have a long queue of writes.
+    inside_->commit(std::move(batch), deadline, on_commit, {.goes_ahead = true});
   });
 }
 

@@ -65,7 +65,8 @@ Result<BatchResult> Node::Inside::commit(Batch batch, Instant deadline) {
   return waiter.wait();
 }
 
-void Node::Inside::commit(Batch batch, Instant deadline, Callback<Result<BatchResult>> callback) {
+void Node::Inside::commit(Batch batch, Instant deadline, Callback<Result<BatchResult>> callback,
+                          node::Queueing queueing) {
   BatchAccess::Expected expected = BatchAccess::expected_of(batch, runtime->audience());
   const bool allow_oom = BatchAccess::allows_oom(batch);
   owners::Writers writers = std::move(BatchAccess::writers_of(batch));
@@ -73,7 +74,7 @@ void Node::Inside::commit(Batch batch, Instant deadline, Callback<Result<BatchRe
   if (!transaction.ok()) return callback(transaction.status());
   runtime->submit({std::move(*transaction), deadline,
                    write_done(std::move(expected), std::move(callback)), allow_oom,
-                   std::move(writers)});
+                   std::move(writers), queueing});
 }
 
 // ---- life ----
@@ -185,6 +186,9 @@ void Node::commit(std::vector<Call> calls, WriteOptions options) {
     writes.push_back({std::move(*transaction), deadline,
                       write_done(std::move(expected), std::move(call.callback)), allow_oom,
                       std::move(writers)});
+    if (call.restarts_timeout) {
+      writes.back().queueing.patience = options.timeout.value_or(inside_->request_timeout);
+    }
   }
   inside_->runtime->submit(writes);
 }

@@ -109,7 +109,8 @@ struct [[gnu::visibility("hidden")]] Node::Inside {
                       const WatchOptions& options) const;
   // Blocks. Requires: may_block().
   Result<BatchResult> commit(Batch batch, Instant deadline);
-  void commit(Batch batch, Instant deadline, Callback<Result<BatchResult>> callback);
+  void commit(Batch batch, Instant deadline, Callback<Result<BatchResult>> callback,
+              node::Queueing queueing = {});
 
  private:
   // What the call or the node asks for, whatever the lease; nothing: it is the lease's to say.

@@ -53,9 +53,11 @@ std::optional<Node::Inside::Passage> Node::Inside::remove_overdue(Reads asked,
   if (removals.empty()) return std::nullopt;
   for (std::string& removal : removals) {
     ++removals_under_way;
-    runtime->submit(
-        node::Runtime::Write{std::move(removal), deadline(std::nullopt),
-                             [this](const Status&, const value::Reply*) { --removals_under_way; }});
+    runtime->submit(node::Runtime::Write{
+        .transaction = std::move(removal),
+        .deadline = deadline(std::nullopt),
+        .done = [this](const Status&, const value::Reply*) { --removals_under_way; },
+        .queueing = {.goes_ahead = true}});
   }
   return passage;
 }
@@ -203,7 +205,10 @@ void Node::Inside::pass(const Passage& passage, ReadOptions options,
         status.ok() ? done(status) : runtime->fence(until, trust, done);
       };
       return runtime->submit(
-          node::Runtime::Write{value::encode_transaction(0, {}, 0, {}), until, std::move(then)});
+          node::Runtime::Write{.transaction = value::encode_transaction(0, {}, 0, {}),
+                               .deadline = until,
+                               .done = std::move(then),
+                               .queueing = {.goes_ahead = true}});
     }
     case Passage::Kind::kClosed:
       const Status here = is_here();

@@ -2,7 +2,7 @@ ram_layer(NAME node
   SOURCES core_blocking.cc
           core_lead.cc core_membership.cc core_pass.cc core_reads.cc core_receive.cc
           core_reservations.cc core_time.cc local_node.cc node_core.cc outbox.cc
-          blocking/waiters.cc
+          blocking/element_effect.cc blocking/waiters.cc blocking/waiters_writes.cc
           ephemeral/ephemeral_keys.cc ephemeral/loss_watch.cc ephemeral/sweep.cc
           expiry/expiry.cc expiry/overdue_keys.cc
           listeners/listeners.cc listeners/paged_history.cc listeners/subscriber_counts.cc

@@ -11,17 +11,27 @@ bool NodeCore::Inside::is_leaving() const {
   return membership_.departure().closed();
 }
 
+uint64_t NodeCore::Inside::last_arrival() const {
+  return own_.last_arrival();
+}
+
+bool NodeCore::Inside::has_unsent_writes(uint64_t arrival) const {
+  return own_.has_waiting(arrival);
+}
+
 void NodeCore::Inside::submit_pop(Instant now, HeadroomBuffer transaction, uint64_t series,
                                   WriteDone done) {
   const auto write = std::make_shared<SingleWrite>(std::move(transaction), kNever, std::move(done));
   write->allow_oom = true;
+  write->queueing.goes_ahead = true;
   write->series = series;
   submit(now, write);
 }
 
 void NodeCore::Inside::submit_repair(HeadroomBuffer transaction, WriteDone done) {
   node_.wake();
-  own_.add(std::move(transaction), kNever, std::move(done), /*allow_oom=*/true);
+  own_.add(std::move(transaction), kNever, std::move(done), /*allow_oom=*/true,
+           /*is_reserved=*/false, {.goes_ahead = true});
 }
 
 void NodeCore::Inside::read_barrier(Instant now, Instant deadline, bool needs_quorum,

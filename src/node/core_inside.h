@@ -101,6 +101,8 @@ class NodeCore::Inside final : public consensus::Transport,
 
   // ---- the port of the waiters (core_blocking.cc) ----
   bool is_leaving() const override;
+  uint64_t last_arrival() const override;
+  bool has_unsent_writes(uint64_t arrival) const override;
   void submit_pop(Instant now, HeadroomBuffer transaction, uint64_t series,
                   WriteDone done) override;
   void submit_repair(HeadroomBuffer transaction, WriteDone done) override;
@@ -163,7 +165,7 @@ class NodeCore::Inside final : public consensus::Transport,
   SharedBytes record_of(const consensus::LogEntry& entry) const;
   void tell_time();
   void log_time(Instant now, std::chrono::milliseconds lag_max);
-  void remove_overdue(std::string_view transaction, Instant deadline, bool is_reserved);
+  void remove_overdue(std::string_view transaction, const WriteGroup& group, bool is_reserved);
   void remove_due(Instant now, const OwnRecords::Send& carry);
 
   // ---- reservations (core_reservations.cc) ----

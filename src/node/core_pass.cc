@@ -163,6 +163,7 @@ void NodeCore::Inside::turn_ephemeral(Instant now) {
 void NodeCore::Inside::send_own_records(Instant now) {
   const auto carry = [&](SharedBytes& record) { carry_record(now, record); };
   expiry_.rest();
+  own_.note_progress(now);
   if (node_.no_quorum(now)) {
     own_.fail_waiting(no_majority());
   }
@@ -186,7 +187,8 @@ void NodeCore::Inside::send_own_records(Instant now) {
   if (own_.waiting() > 0) {
     const MemoryGate gate =
         memory_.gate(node_.replica().latest(), node_.slot().current(), node_.log());
-    own_.pack(now, window, carry, &gate);
+    const bool has_waiters = !waiters_.empty() && !node_.options().mistakes.overtakes_waiters;
+    own_.pack(now, window, carry, &gate, has_waiters ? &waiters_ : nullptr);
   }
   if (has_room && !is_paused) remove_due(now, carry);
 }

@@ -75,15 +75,15 @@ void NodeCore::Inside::log_time(Instant now, milliseconds lag_max) {
 }
 
 // Queues the removal of the overdue keys that `transaction` names, which is queued next.
-void NodeCore::Inside::remove_overdue(std::string_view transaction, Instant deadline,
+void NodeCore::Inside::remove_overdue(std::string_view transaction, const WriteGroup& group,
                                       bool is_reserved) {
   if (node_.options().mistakes.writes_see_overdue) return;
   OverdueKeys overdue(node_.slot());
   overdue.check_transaction(transaction);
   for (std::string& removal : overdue.take_removals()) {
     own_.add(
-        std::move(removal), deadline, [](const Status&, const value::Reply*) {},
-        /*allow_oom=*/false, is_reserved);
+        std::move(removal), group.deadline, [](const Status&, const value::Reply*) {},
+        /*allow_oom=*/false, is_reserved, group.queueing);
   }
 }
 

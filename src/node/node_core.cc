@@ -114,7 +114,7 @@ void NodeCore::Inside::submit(Instant now, const std::shared_ptr<WriteGroup>& gr
         if (!status.ok()) return group->on_failure(index, status);
       }
     }
-    if (removes_overdue) remove_overdue(transaction, group->deadline, is_reserved);
+    if (removes_overdue) remove_overdue(transaction, *group, is_reserved);
     own_.add(group, index, transaction, is_reserved, survey);
   });
 }
@@ -263,10 +263,12 @@ void NodeCore::resolved(Instant now, const std::string& name, std::vector<std::s
   inside_->membership().resolved(now, name, std::move(addresses));
 }
 void NodeCore::submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
-                      bool allow_oom, owners::Writers writers, InReservation in) {
+                      bool allow_oom, owners::Writers writers, InReservation in,
+                      Queueing queueing) {
   const auto write =
       std::make_shared<SingleWrite>(std::move(transaction), deadline, std::move(done));
   write->allow_oom = allow_oom;
+  write->queueing = queueing;
   write->writers = std::move(writers);
   inside_->submit(now, write, in);
 }

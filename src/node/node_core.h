@@ -41,6 +41,7 @@
 #include "node/network.h"
 #include "node/reads/read_gate.h"
 #include "node/snapshots/remains.h"
+#include "node/writes/queueing.h"
 #include "owners/owners.h"
 #include "ram/node.h"
 #include "ram/options.h"
@@ -111,6 +112,8 @@ struct Mistakes {
   // Of groups of writes:
   bool withdraws_whole_groups = false;  // at the deadline, the part that was sent, too
   bool swaps_group_replies = false;     // of the writes after its first
+  // Of blocking calls:
+  bool overtakes_waiters = false;  // no write waits for their pops
   MemoryFaults memory;
   machine::Faults machine;
   machine::AttemptFaults attempt;
@@ -198,7 +201,8 @@ class NodeCore {
   // One transaction, as ram::Batch encodes it. `done` is called exactly once, perhaps at once.
   // `allow_oom`: see Batch::allow_oom().
   void submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
-              bool allow_oom = false, owners::Writers writers = {}, InReservation in = {});
+              bool allow_oom = false, owners::Writers writers = {}, InReservation in = {},
+              Queueing queueing = {});
   // Several transactions, each as by the function above (writes/write_group.h).
   void submit(Instant now, const std::shared_ptr<WriteGroup>& group);
   // As Reservation::request(). `done` is called exactly once, perhaps at once.

@@ -366,7 +366,7 @@ void Runtime::feed(Instant now, Call& call) {
                  [&](Write& write) {
                    core_->submit(now, std::move(write.transaction), write.deadline,
                                  std::move(write.done), write.allow_oom, std::move(write.writers),
-                                 write.in);
+                                 write.in, write.queueing);
                    news_ = true;
                  },
                  [&](const std::shared_ptr<WriteGroup>& group) {

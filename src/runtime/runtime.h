@@ -55,6 +55,7 @@ class Runtime {
     NodeCore::WriteDone done;
     bool allow_oom = false;
     owners::Writers writers = {};
+    Queueing queueing = {};
     InReservation in = {};  // set by submit()
   };
   // While this exists, the writes that its thread submits to `runtime` belong to a reservation.

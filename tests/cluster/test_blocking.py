@@ -15,6 +15,14 @@ def blocked_clients(node):
     return sum("flags=b" in line for line in node.ask("CLIENT", "LIST").decode().splitlines())
 
 
+def await_first_pops(node):
+    """The clients that `node` shows as blocked have then found their keys empty."""
+    # A first pop follows theirs through the log. Behind other waiters of a key, a pop would only
+    # wait for a read barrier, which can overtake them.
+    node.ask("BLPOP", "nobody waits for this", 0.001)
+    node.ask("XREAD", "BLOCK", 1, "STREAMS", "nobody waits for this", "$")
+
+
 class BlockingCase(unittest.TestCase):
     def block(self, node, *words, before=()):
         """A client that has sent `words`, and that `node` shows as blocked."""
@@ -77,9 +85,33 @@ class SharedCluster(BlockingCase):
                 self.other.ask(*write)
                 self.assertEqual(client.reply(), reply)
 
+    def test_clients_are_served_before_the_next_write_of_their_node(self):
+        add = "XADD q * f v"
+        for wait, writes in (
+                ("BLPOP q 0", "LPUSH q a, LTRIM q 0 0"),
+                ("BLPOP p q 0", "RPUSH q a, LPOP q"),
+                ("BRPOP q 0", "RPUSH q a, FLUSHALL"),
+                ("BRPOP q 0", "RPUSH q a, FLUSHDB"),
+                ("BRPOP q 0", "RPUSH p a, RENAME p q, PEXPIRE q 0"),
+                ("BRPOPLPUSH q r 0", "RPUSH q a, SET q text, DEL q"),
+                ("BZPOPMIN q 0", "ZADD q 0 0"),
+                ("XREAD BLOCK 0 STREAMS q $", f"{add}, DEL q"),
+                ("XREAD BLOCK 0 STREAMS q $", f"{add}, XTRIM q MINID {2**60}"),
+                ("XREADGROUP GROUP g c BLOCK 0 STREAMS q >", "XADD q MAXLEN 1 * f v")):
+            for node in (self.node, self.leader):
+                with self.subTest(writes), node.connect() as producer:
+                    producer.call("FLUSHALL")
+                    if "GROUP" in wait:
+                        producer.call("XGROUP", "CREATE", "q", "g", "$", "MKSTREAM")
+                    clients = [self.block(node, *wait.split()) for _ in range(3)]
+                    await_first_pops(node)
+                    producer.call_all([write.split() for write in writes.split(",")] * 3)
+                    for client in clients:
+                        self.assertTrue(client.reply())
+
     def test_a_key_of_another_kind_fails_only_a_new_client(self):
         client = self.block(self.node, "BLPOP", "q", "r", 0)
-        self.node.ask("BLPOP", "r", 0.001)  # the first client has found its keys empty
+        await_first_pops(self.node)
         self.other.ask("SET", "q", "text")
         with self.assertRaisesRegex(resp.CommandError, "WRONGTYPE"):
             self.node.ask("BLPOP", "q", 0)
@@ -139,12 +171,16 @@ class SharedCluster(BlockingCase):
     def test_a_pop_for_a_client_that_has_gone_is_pushed_back(self):
         self.other.ask("RPUSH", "q", "a", "b", "c")
         self.other.ask("ZADD", "z", 1, "a", 2, "b")
-        self.node.ask("EXISTS", "q", "z")
+        self.other.ask("RPUSH", "one", "a")
+        self.other.ask("EXPIRE", "one", 1000)
+        expire_time = self.other.ask("PEXPIRETIME", "one")
+        self.node.ask("EXISTS", "q", "z", "one")
         before = self.node.status()["revision"]
         self.leader.pause()
         try:
             clients = [self.block(self.node, "BLMPOP", 0, 1, "q", "LEFT", "COUNT", 2),
-                       self.block(self.node, "BZPOPMIN", "z", 0)]
+                       self.block(self.node, "BZPOPMIN", "z", 0),
+                       self.block(self.node, "BLPOP", "absent", "one", 0)]
             # A client that leaves before the node's next pass has no pop. Each status takes a pass.
             for _ in range(2):
                 self.assertEqual(self.node.status()["revision"], before)
@@ -153,7 +189,9 @@ class SharedCluster(BlockingCase):
             wait_until(lambda: blocked_clients(self.node) == 0, "the clients have gone")
         finally:
             self.leader.resume()
-        wait_until(lambda: self.node.status()["revision"] == before + 4, "two pops and two pushes")
+        wait_until(lambda: self.node.status()["revision"] == before + 6, "three pops and pushes")
+        self.assertEqual(self.node.ask("LRANGE", "one", 0, -1), [b"a"])
+        self.assertEqual(self.node.ask("PEXPIRETIME", "one"), expire_time)
         self.assertEqual(self.node.ask("LRANGE", "q", 0, -1), [b"a", b"b", b"c"])
         self.assertEqual(self.node.ask("ZSCORE", "z", "a"), b"1")
 
@@ -239,7 +277,7 @@ class Failures(BlockingCase):
         with Nodes() as all_nodes:
             node, *others = all_nodes.cluster(3)
             client = self.block(node, "BLPOP", "q", 0)
-            node.ask("BLPOP", "q", 0.001)  # the client has no pop in flight any more
+            await_first_pops(node)
             for other in others:
                 other.kill()
             with self.assertRaisesRegex(resp.NotApplied, "^CLUSTERDOWN"):

@@ -38,7 +38,10 @@ void Waiters::add(Instant now, Pointer waiter) {
   }
   waited_keys_ += waiter->links_.size();
   waiter->by_deadline_ = by_deadline_.emplace(request.deadline, waiter);
-  arrived_.push_back(std::move(waiter));
+  waiter->writes_before_ = port_.last_arrival();
+  waiter->arrived_at_ = now;
+  waiter->is_early_ = request.count > 0;
+  waiter->is_early_ ? early_.push_back(std::move(waiter)) : arrived_.push_back(std::move(waiter));
 }
 
 void Waiters::stop(const Pointer& waiter) {
@@ -95,7 +98,9 @@ void Waiters::turn(Instant now) {
   }
   if (queues_.empty() && unsettled_.empty() && arrived_.empty() && repairs_.empty()) return;
   turned_at_ = now;
-  for (const Pointer& waiter : std::exchange(unsettled_, {})) settle(waiter, now);
+  start_hold_timer(now);
+  const std::vector<Pointer> settled = std::exchange(unsettled_, {});
+  for (const Pointer& waiter : settled) settle(waiter, now);
   if (const Status refusal = port_.refusal(now); !refusal.ok()) {
     end_all(refusal, /*awaits_pops=*/false);
   } else {
@@ -106,8 +111,23 @@ void Waiters::turn(Instant now) {
     send_repairs();
   }
   expire(now);
+  admit_early();
   for (const auto queue : std::exchange(changed_, {})) look(queue, now);
   for (const Pointer& waiter : std::exchange(arrived_, {})) greet(waiter, now);
+  for (const Pointer& waiter : settled) {
+    const bool is_idle = waiter->is_queued() && !waiter->popped_in_ && !waiter->result_;
+    if (is_idle && waiter->is_started_) waiter->on_blocked();
+  }
+}
+
+void Waiters::admit_early() {
+  for (; !early_.empty(); early_.pop_front()) {
+    const Pointer& waiter = early_.front();
+    if (waiter->is_queued() && port_.has_unsent_writes(waiter->writes_before_)) return;
+    waiter->is_early_ = false;
+    for (const Link& link : waiter->links_) mark(link.queue);
+    arrived_.push_back(waiter);
+  }
 }
 
 Instant Waiters::next_deadline() const {
@@ -157,7 +177,8 @@ void Waiters::look(Queues::iterator queue, Instant now) {
       continue;
     }
     if (!waiter.popped_in_) {
-      if (waiter.result_ || waiter.is_postponed_ || waiter.available(key) <= claimed) return;
+      if (waiter.result_ || waiter.is_early_ || waiter.is_postponed_) return;
+      if (waiter.available(key) <= claimed) return;
       pop(place.waiter, now, /*all_keys=*/false);
     }
     // An earlier pop can lose its element to another node, and a later one could then overtake it
@@ -184,7 +205,10 @@ void Waiters::greet(const Pointer& waiter, Instant now) {
     unsettled_.push_back(waiter);
   };
   const Waiter::Request& request = waiter->request_;
-  port_.read_barrier(now, request.barrier_deadline, request.barrier_needs_quorum, on_barrier);
+  // The time behind earlier writes does not count.
+  const Duration waited = std::max(now - waiter->arrived_at_, Duration::zero());
+  const Instant deadline = std::min(request.barrier_deadline, kNever - waited) + waited;
+  port_.read_barrier(now, deadline, request.barrier_needs_quorum, on_barrier);
 }
 
 // ---- pops ----
@@ -231,6 +255,7 @@ void Waiters::pop(const Pointer& waiter, Instant now, bool all_keys) {
     return;
   }
   waiter->popped_in_ = series_;
+  waiter->last_pop_ = ++pops_sent_;
   port_.submit_pop(now, std::move(*transaction), series_,
                    [this, waiter](const Status& status, const value::Reply* reply) {
                      on_popped(waiter, status, reply);
@@ -238,6 +263,7 @@ void Waiters::pop(const Pointer& waiter, Instant now, bool all_keys) {
 }
 
 void Waiters::on_popped(const Pointer& waiter, const Status& status, const value::Reply* reply) {
+  ++pops_ended_;
   waiter->popped_in_.reset();
   for (const Link& link : waiter->links_) link.place->is_popped = false;
   unsettled_.push_back(waiter);
@@ -267,6 +293,7 @@ void Waiters::end(Pointer waiter, const Result<bool>& result) {
     places.erase(link.place);
     if (waiter->request_.count > 0 || places.empty()) mark(link.queue);
   }
+  hold_until_.reset();
   by_deadline_.erase(waiter->by_deadline_);
   waiter->done(result);
 }
@@ -287,19 +314,21 @@ void Waiters::end_all(const Status& why, bool awaits_pops) {
 void Waiters::repair(Waiter& waiter) {
   if (!std::exchange(waiter.holds_elements_, false)) return;
   std::string transaction = waiter.give_back();
-  if (!transaction.empty()) repairs_.push_back(std::move(transaction));
+  if (transaction.empty()) return;
+  if (repairs_.empty()) repairs_after_ = pops_sent_;
+  repairs_.emplace(waiter.last_pop_, std::move(transaction));
 }
 
-// The last one first, which restores the order of a list.
+// That of the last pop first, which restores the order of a list. So they wait for the pops that
+// were in flight, which may need repairs too.
 void Waiters::send_repairs() {
-  std::vector<std::string> repairs = std::exchange(repairs_, {});
-  for (auto repair = repairs.rbegin(); repair != repairs.rend(); ++repair) {
-    port_.submit_repair(
-        *repair, [this, again = *repair](const Status& status, const value::Reply* reply) {
-          const bool is_refused = status.ok() ? reply->outcome == value::Outcome::kOverloaded
-                                              : !status.perhaps_applied();
-          if (is_refused) repairs_.insert(repairs_.begin(), again);
-        });
+  if (pops_ended_ < repairs_after_) return;
+  for (const auto& one : std::exchange(repairs_, {})) {
+    port_.submit_repair(one.second, [this, one](const Status& status, const value::Reply* reply) {
+      const bool is_refused =
+          status.ok() ? reply->outcome == value::Outcome::kOverloaded : !status.perhaps_applied();
+      if (is_refused) repairs_.insert(one);
+    });
   }
 }
 

@@ -6,6 +6,9 @@
 // ordinary transaction without a deadline, so it is applied at most once, and its reply is awaited
 // through failovers. A waiter whose pop finds nothing keeps its place.
 //
+// Waiters and this node's writes keep their order of arrival. A waiter pops only after the earlier
+// writes have been sent, and a later write is held while it could take the waiter's element away.
+//
 // Invariant: a waiter has at most one pop in flight. The callbacks of the Port only record what
 // happened, and turn() acts on it, so they may run at any time.
 //
@@ -14,11 +17,13 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <deque>
 #include <functional>
 #include <list>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -28,8 +33,10 @@
 
 #include "base/clock.h"
 #include "base/headroom_buffer.h"
+#include "base/ids.h"
 #include "ram/status.h"
 #include "value/answer.h"
+#include "value/operation.h"
 
 namespace ram::node {
 
@@ -50,9 +57,13 @@ class Waiters {
     // Not OK: the node is no member, or has no quorum.
     virtual Status refusal(Instant now) const = 0;
     virtual bool is_leaving() const = 0;
-    // Without a deadline, and even if memory is full. A repair is also sent while the node leaves.
-    // The pops of a series reach the log in one record. Those that do not fit end with OK and no
-    // reply, and have not been sent.
+    // Writes are numbered as they arrive, from 1. These are the last number, and whether a write up
+    // to `arrival` has yet to be sent.
+    virtual uint64_t last_arrival() const = 0;
+    virtual bool has_unsent_writes(uint64_t arrival) const = 0;
+    // Ahead of the unsent writes, without a deadline, and even if memory is full. A repair is also
+    // sent while the node leaves. The pops of a series reach the log in one record. Those that do
+    // not fit end with OK and no reply, and have not been sent.
     virtual void submit_pop(Instant now, HeadroomBuffer transaction, uint64_t series,
                             PopDone done) = 0;
     virtual void submit_repair(HeadroomBuffer transaction, PopDone done) = 0;
@@ -84,6 +95,14 @@ class Waiters {
   // A snapshot was installed.
   void on_all_changed();
 
+  // ---- this node's writes, in the order in which they are sent (waiters_writes.cc) ----
+
+  // Whether the next write must wait. `arrival` is 0 for one that goes ahead, which never waits.
+  // The node has applied its writes up to `applied`.
+  bool holds(std::string_view transaction, uint64_t arrival, Sequence applied);
+  // Requires: the last call of holds() was for this write.
+  void on_sent(std::string_view transaction, Sequence sequence);
+
   void turn(Instant now);
   Instant next_deadline() const;
 
@@ -94,7 +113,24 @@ class Waiters {
     Pointer waiter;
     bool is_popped = false;  // the waiter's pop in flight names this key
   };
+  // What this node's writes in flight may add to a key.
+  struct Additions {
+    void add(const value::Operation& operation, uint64_t count);
+    // How many of them `operation` can reach. Adding other members to a sorted set reaches none.
+    uint64_t exposed_to(const value::Operation& operation) const;
+
+    Sequence last;
+    uint64_t elements = 0;
+    std::set<size_t> members;  // their hashes
+    bool has_unlisted = false;
+  };
+  // Of the unserved waiters of a queue that arrived before some write.
+  struct Demand {
+    bool exists = false;
+    uint64_t unclaimed = 0;  // the elements of the key, if one of them has sent no pop for it
+  };
   struct Queue {
+    Additions additions;
     std::list<Place> places;
     bool is_changed = false;  // it is in changed_
   };
@@ -112,6 +148,7 @@ class Waiters {
   using Deadlines = std::multimap<Instant, Pointer>;
 
   void mark(Queues::iterator queue);
+  void admit_early();
   void settle(const Pointer& waiter, Instant now);
   void expire(Instant now);
   void look(Queues::iterator queue, Instant now);
@@ -127,6 +164,11 @@ class Waiters {
   void end_all(const Status& why, bool awaits_pops);
   void repair(Waiter& waiter);
   void send_repairs();
+  // Calls each(key, queue, operation, effect) for each edit and each queue that it concerns.
+  template <class Each>
+  void for_each_edited(std::string_view transaction, Each each);
+  static Demand demand_of(std::string_view key, const Queue& queue, uint64_t arrival);
+  void start_hold_timer(Instant now);
 
   Port& port_;
   Queues queues_;  // an empty one is removed when it is looked at
@@ -134,12 +176,21 @@ class Waiters {
   size_t waited_keys_ = 0;
 
   // The work of the next turn.
+  std::deque<Pointer> early_;  // writes that arrived before them may be unsent
   std::vector<Pointer> arrived_;
   std::vector<Pointer> unsettled_;
   std::vector<Queues::iterator> changed_;
-  std::vector<std::string> repairs_;  // transactions that give elements back
+  // Transactions that give elements back, by the number of their pop.
+  std::map<uint64_t, std::string, std::greater<>> repairs_;
   // They wait for a barrier or for an earlier waiter's pop, either of which brings a turn.
   std::vector<Pointer> postponed_;
+
+  uint64_t pops_sent_ = 0;
+  uint64_t pops_ended_ = 0;
+  uint64_t repairs_after_ = 0;  // they are sent when so many pops have ended
+
+  bool next_write_adds_ = false;       // to a key with waiters
+  std::optional<Instant> hold_until_;  // set while a write waits for pops to be sent
 
   uint64_t series_ = 0;  // the number of the pops that one look at a queue sends together
   Instant turned_at_ = Instant::min();
@@ -165,6 +216,7 @@ class Waiter {
   Waiter& operator=(const Waiter&) = delete;
 
   virtual bool start() = 0;
+  virtual void on_blocked() {}
   virtual uint64_t available(std::string_view key) const = 0;
   // An empty transaction: it is served without one.
   virtual Result<HeadroomBuffer> take(std::span<const std::string_view> keys) = 0;
@@ -182,10 +234,14 @@ class Waiter {
   const Request request_;
   std::vector<Waiters::Link> links_;
   Waiters::Deadlines::iterator by_deadline_;
+  uint64_t writes_before_ = 0;  // Port::last_arrival() when it arrived
+  Instant arrived_at_{};
+  uint64_t last_pop_ = 0;               // its number
   std::optional<uint64_t> popped_in_;   // the series of its pop in flight
   std::optional<Result<bool>> result_;  // with which it is about to end
   bool is_current_ = false;             // the store has all writes acknowledged before the call
   bool is_started_ = false;             // it has been current, and found no reason to fail
+  bool is_early_ = false;               // it is in early_
   bool is_stopped_ = false;
   bool is_postponed_ = false;    // it is in postponed_
   bool holds_elements_ = false;  // that have not been given back

@@ -9,6 +9,10 @@
 #include <vector>
 
 #include "node/testing/test_hamlet.h"
+#include "value/arguments.h"
+#include "value/collections/list.h"
+#include "value/collections/sorted_set.h"
+#include "value/testing/testing.h"
 
 namespace ram::node {
 namespace {
@@ -20,6 +24,7 @@ class Recorder : public Waiter {
   using Waiter::Waiter;
 
   bool start() override { return false; }
+  void on_blocked() override { has_waited = true; }
   Result<bool> accept(const value::Reply& reply) override {
     value::Answer answer;
     if (!value::AnswerReader(reply).next(answer) || !answer.value) return false;
@@ -33,6 +38,7 @@ class Recorder : public Waiter {
 
   std::string element;
   std::string outcome;
+  bool has_waited = false;
 };
 
 // ---- the rules of the queue, with a log that the test advances ----
@@ -56,6 +62,8 @@ class WaiterQueues : public ::testing::Test, public Waiters::Port {
 
   Status refusal(Instant) const override { return refused; }
   bool is_leaving() const override { return leaves; }
+  uint64_t last_arrival() const override { return arrivals; }
+  bool has_unsent_writes(uint64_t arrival) const override { return sent < arrival; }
   void submit_pop(Instant, HeadroomBuffer transaction, uint64_t, PopDone done) override {
     submit_repair(std::move(transaction), std::move(done));
   }
@@ -108,6 +116,26 @@ class WaiterQueues : public ::testing::Test, public Waiters::Port {
   }
   bool has_any(char key) { return !lists[key].empty(); }
 
+  // Offers the next write, which edits the key "a". Returns whether it is sent.
+  bool sends(value::Operation edit, std::initializer_list<std::string_view> words = {}) {
+    value::ArgumentWriter arguments;
+    for (const std::string_view word : words) {
+      if (edit.kind == value::kSortedSetAdd) arguments.add_score(0);
+      arguments.add(word);
+    }
+    edit.table = "t";
+    edit.key = "a";
+    const std::string write = value::testing::Transaction().operation(arguments.in(edit)).bytes();
+    arrivals = sent + 1;
+    if (waiters.holds(write, arrivals, applied)) return false;
+    waiters.on_sent(write, Sequence(++sent));
+    return true;
+  }
+  bool sends_erase() { return sends({.kind = value::OperationKind::kErase}); }
+
+  uint64_t arrivals = 0;
+  uint64_t sent = 0;
+  Sequence applied;
   Instant now{1s};
   Status refused;
   bool leaves = false;
@@ -252,6 +280,67 @@ TEST_F(WaiterQueues, CancelledPopsAreGivenBackInOrder) {
   EXPECT_EQ(lists['a'], "xyz");
 }
 
+TEST_F(WaiterQueues, PopsThatEndInDifferentTurnsAreGivenBackInOrder) {
+  lists['a'] = "xyz";
+  const auto first = arrive("a"), second = arrive("a");
+  waiters.cancel(first);
+  waiters.cancel(second);
+  apply_next();
+  settle();
+  EXPECT_EQ(lists['a'], "xyz");
+}
+
+TEST_F(WaiterQueues, OnlyAWaiterThatFindsNothingIsToldThatItWaits) {
+  lists['a'] = "x";
+  EXPECT_FALSE(block("a")->has_waited);
+  EXPECT_TRUE(block("a")->has_waited);
+  EXPECT_TRUE(block("a")->has_waited);
+}
+
+TEST_F(WaiterQueues, OnlyAWriteThatCanTakeAnElementBackWaitsForThePop) {
+  block("a");
+  EXPECT_TRUE(sends_erase());
+  EXPECT_TRUE(sends({.kind = value::kListPush}, {"x"}));
+  EXPECT_TRUE(sends({.kind = value::kListPush}, {"y"}));
+  EXPECT_TRUE(sends({.kind = value::kListTrim, .second = 1}));
+  EXPECT_FALSE(sends({.kind = value::kListTrim, .second = 0}));
+  EXPECT_FALSE(sends_erase());
+  applied = Sequence(sent);
+  set('a', "xy");
+  EXPECT_EQ(log.size(), 1U);
+  EXPECT_TRUE(sends_erase());
+}
+
+TEST_F(WaiterQueues, OnlyARepeatedMemberWaits) {
+  block("a");
+  EXPECT_TRUE(sends({.kind = value::kSortedSetAdd}, {"x"}));
+  EXPECT_TRUE(sends({.kind = value::kSortedSetAdd}, {"y"}));
+  EXPECT_FALSE(sends({.kind = value::kSortedSetAdd}, {"z", "x"}));
+}
+
+TEST_F(WaiterQueues, AWaiterNeitherHoldsNorOvertakesAnEarlierWrite) {
+  lists['a'] = "x";
+  arrivals = 1;
+  arrive("a");
+  EXPECT_TRUE(log.empty());
+  EXPECT_TRUE(sends_erase());
+  waiters.turn(now);
+  EXPECT_EQ(log.size(), 1U);
+  settle();
+}
+
+TEST_F(WaiterQueues, AWaiterThatIsNotServedHoldsAWriteOnlyBriefly) {
+  block("a");
+  block("a");
+  set('a', "x");
+  EXPECT_FALSE(sends_erase());
+  waiters.turn(now);
+  EXPECT_FALSE(sends_erase());
+  waiters.turn(now += 1s);
+  EXPECT_TRUE(sends_erase());
+  settle();
+}
+
 TEST_F(WaiterQueues, ACancelAfterTheResultGivesBackOnce) {
   lists['a'] = "x";
   const auto served = block("a");
@@ -285,8 +374,10 @@ TEST_F(WaiterQueues, ALeavingNodeAwaitsItsPops) {
 class WaitersInACluster : public ::testing::Test {
  protected:
   struct Taker final : Recorder {
-    Taker(Hamlet& its_cluster, size_t its_node)
-        : Recorder({.table = "t", .keys = {"k"}}), cluster(its_cluster), node(its_node) {}
+    Taker(Hamlet& its_cluster, size_t its_node, Instant deadline = kNever)
+        : Recorder({.table = "t", .keys = {"k"}, .deadline = deadline}),
+          cluster(its_cluster),
+          node(its_node) {}
     static std::string transaction(value::OperationKind kind, std::string_view text = {}) {
       std::string operations;
       value::encode(operations,
@@ -343,6 +434,20 @@ TEST_F(WaitersInACluster, WithoutAQuorumAnIdleWaiterHasTakenNothing) {
   cluster.passes = [](size_t, size_t, PeerMessage&) { return false; };
   ASSERT_TRUE(is_served());
   EXPECT_EQ(taker->outcome, "unavailable");
+}
+
+TEST_F(WaitersInACluster, AFirstPopCanBeInDoubtAfterALaterWaiterHasTimedOut) {
+  cluster.passes = [](size_t, size_t, PeerMessage& message) {
+    return !std::holds_alternative<RecordForward>(message);
+  };
+  const auto first = std::make_shared<Taker>(cluster, other);
+  const auto second = std::make_shared<Taker>(cluster, other, cluster.now());
+  cluster.core(other).waiters().add(cluster.now(), first);
+  cluster.core(other).waiters().add(cluster.now(), second);
+  ASSERT_TRUE(cluster.until([&] { return second->outcome == "nil"; }));
+  cluster.passes = [](size_t, size_t, PeerMessage&) { return false; };
+  ASSERT_TRUE(cluster.until([&] { return !first->outcome.empty(); }));
+  EXPECT_EQ(first->outcome, "unknown outcome");
 }
 
 TEST_F(WaitersInACluster, APopInDoubtIsPushedBackWhenItsReplyComes) {

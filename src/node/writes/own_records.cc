@@ -11,6 +11,7 @@
 #include "base/codec.h"
 #include "base/raw_writer.h"
 #include "machine/record.h"
+#include "node/blocking/waiters.h"
 #include "value/answer.h"
 
 namespace ram::node {
@@ -55,16 +56,32 @@ void OwnRecords::add(const std::shared_ptr<WriteGroup>& group, uint32_t index,
   Waiting run{{group, index, index + 1}, bytes, is_reserved, survey, log_last_};
   if (is_reserved) {
     waiting_.insert(std::ranges::find(waiting_, false, &Waiting::is_reserved), std::move(run));
+  } else if (group->queueing.goes_ahead) {
+    ahead_.push_back(std::move(run));
   } else {
+    run.arrival = ++last_arrival_;
     waiting_.push_back(std::move(run));
   }
 }
 
+void OwnRecords::merge_ahead() {
+  if (ahead_.empty()) return;
+  waiting_.insert(std::ranges::upper_bound(waiting_, uint64_t{0}, {}, &Waiting::arrival),
+                  std::make_move_iterator(ahead_.begin()), std::make_move_iterator(ahead_.end()));
+  ahead_.clear();
+}
+
+bool OwnRecords::has_waiting(uint64_t arrival) const {
+  const auto first = std::ranges::upper_bound(waiting_, uint64_t{0}, {}, &Waiting::arrival);
+  return first != waiting_.end() && first->arrival <= arrival;
+}
+
 void OwnRecords::add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom,
-                     bool is_reserved) {
+                     bool is_reserved, Queueing queueing) {
   const std::shared_ptr<WriteGroup> write =
       std::make_shared<SingleWrite>(std::move(transaction), deadline, std::move(done));
   write->allow_oom = allow_oom;
+  write->queueing = queueing;
   add(write, 0, Reader(write->transactions.view()).bytes(), is_reserved, {});
 }
 
@@ -83,11 +100,13 @@ bool OwnRecords::has_room(size_t records_max) const {
          in_flight_ < limits_.transactions_in_flight;
 }
 
-void OwnRecords::pack(Instant now, size_t records_max, const Send& send, const MemoryGate* gate) {
+void OwnRecords::pack(Instant now, size_t records_max, const Send& send, const MemoryGate* gate,
+                      Waiters* waiters) {
+  merge_ahead();
   while (!waiting_.empty() && has_room(records_max)) {
     Footprint first;
-    if (!admit_next(gate, first)) return;
-    send_next(now, first, waiting_count_, gate, send);
+    if (!admit_next(gate, waiters, first)) return;
+    send_next(now, first, waiting_count_, gate, waiters, send);
   }
 }
 
@@ -97,7 +116,7 @@ void OwnRecords::send_first(Instant now, HeadroomBuffer transaction, Done done, 
   ++waiting_count_;
   waiting_bytes_ += bytes.size();
   waiting_.push_front({{std::move(write), 0, 1}, bytes});
-  send_next(now, {}, 1, nullptr, send);
+  send_next(now, {}, 1, nullptr, nullptr, send);
 }
 
 [[gnu::always_inline]] inline OwnRecords::Next OwnRecords::peek_next() const {
@@ -115,11 +134,12 @@ void OwnRecords::send_first(Instant now, HeadroomBuffer transaction, Done done, 
   if (++run.begin == run.end) waiting_.pop_front();
 }
 
-bool OwnRecords::admit_next(const MemoryGate* gate, Footprint& footprint) {
+bool OwnRecords::admit_next(const MemoryGate* gate, Waiters* waiters, Footprint& footprint) {
   while (!waiting_.empty() && (!is_paused_ || waiting_.front().is_reserved)) {
-    if (gate == nullptr) return true;
     const Waiting& run = waiting_.front();
     const Next next = peek_next();
+    if (waiters != nullptr && waiters->holds(next.transaction, run.arrival, applied_)) break;
+    if (gate == nullptr) return true;
     const bool allow_oom = run.group->allow_oom;
     const int64_t overhead = run.survey.growth_overhead;
     const MemoryGate::Verdict verdict =
@@ -142,7 +162,7 @@ bool OwnRecords::admit_next(const MemoryGate* gate, Footprint& footprint) {
 }
 
 void OwnRecords::send_next(Instant now, Footprint next_footprint, size_t transactions_max,
-                           const MemoryGate* gate, const Send& send) {
+                           const MemoryGate* gate, Waiters* waiters, const Send& send) {
   machine::RecordWriter writer(self_, last_sent().next(), floor(), level_);
   Footprint all;
   uint32_t count = 0;
@@ -165,6 +185,7 @@ void OwnRecords::send_next(Instant now, Footprint next_footprint, size_t transac
     ++unanswered_.back().end;
     ++unanswered_.back().last;
     ++in_flight_;
+    if (waiters != nullptr) waiters->on_sent(next.transaction, last_sent());
     std::string_view& piece = pieces_.back().bytes;
     piece = {piece.data(), piece.size() + next.bytes};
     ++count;
@@ -173,7 +194,7 @@ void OwnRecords::send_next(Instant now, Footprint next_footprint, size_t transac
     all.add(next_footprint);
     footprint_.add(next_footprint);
     pop_next(next);
-  } while (count < transactions_max && admit_next(gate, next_footprint));
+  } while (count < transactions_max && admit_next(gate, waiters, next_footprint));
   writer.set(join_pieces(bytes), count);
   records_.push_back({last_sent(), writer.finish(), now, all, work});
   record_bytes_ += records_.back().bytes.size();
@@ -205,6 +226,7 @@ HeadroomBuffer OwnRecords::join_pieces(size_t bytes) {
 }
 
 std::vector<OwnRecords::Run> OwnRecords::take_waiting(FunctionRef<bool(const Waiting&)> matches) {
+  merge_ahead();
   std::vector<Run> taken;
   for (const Waiting& run : waiting_) {
     if (!matches(run)) continue;
@@ -305,23 +327,30 @@ void OwnRecords::on_reply_lost() {
   on_applied(nullptr);
 }
 
+Instant OwnRecords::deadline_of(const WriteGroup& group) const {
+  const Duration patience = group.queueing.patience;
+  if (patience <= Duration::zero()) return group.deadline;
+  return std::max(group.deadline, std::min(progress_at_, kNever - patience) + patience);
+}
+
 Instant OwnRecords::expire(Instant now) {
+  note_progress(now);
   if (now < next_deadline_) return next_deadline_;
   next_deadline_ = kNever;
   std::vector<Run> late =
-      take_waiting([now](const Waiting& run) { return run.group->deadline <= now; });
+      take_waiting([this, now](const Waiting& run) { return deadline_of(*run.group) <= now; });
   for (const Waiting& run : waiting_)
-    next_deadline_ = std::min(next_deadline_, run.group->deadline);
+    next_deadline_ = std::min(next_deadline_, deadline_of(*run.group));
   std::vector<Run> unknown;
   for (Unanswered& run : unanswered_) {
     if (run.has_failed) continue;
-    run.has_failed = run.group->deadline <= now;
+    run.has_failed = deadline_of(*run.group) <= now;
     if (run.has_failed) {
       const bool is_withdrawn = mistakes_.withdraws_whole_groups &&
                                 std::ranges::find(late, run.group, &Run::group) != late.end();
       (is_withdrawn ? late : unknown).push_back({run.group, run.begin, run.end});
     } else {
-      next_deadline_ = std::min(next_deadline_, run.group->deadline);
+      next_deadline_ = std::min(next_deadline_, deadline_of(*run.group));
     }
   }
   // Callbacks last: they may add writes.
@@ -371,10 +400,12 @@ void OwnRecords::check_invariants() const {
   RAM_CHECK(last == (unanswered_.empty() ? applied_ : unanswered_.back().last));
   size_t waiting = 0;
   size_t waiting_bytes = 0;
-  for (const Waiting& run : waiting_) {
+  const auto count = [&](const Waiting& run) {
     waiting += run.end - run.begin;
     waiting_bytes += run.bytes.size();
-  }
+  };
+  std::ranges::for_each(waiting_, count);
+  std::ranges::for_each(ahead_, count);
   RAM_CHECK(waiting == waiting_count_);
   RAM_CHECK(waiting_bytes == waiting_bytes_);
 }

@@ -57,7 +57,11 @@ class OwnRecords {
            bool is_reserved, const WriteSurvey& survey);
   // The same for a single write that costs little work.
   void add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom = false,
-           bool is_reserved = false);
+           bool is_reserved = false, Queueing queueing = {});
+  // Ordinary writes are numbered as they arrive; neighbours in a group may share a number.
+  uint64_t last_arrival() const { return last_arrival_; }
+  // Whether one of those up to `arrival` has not been packed.
+  bool has_waiting(uint64_t arrival) const;
   // While paused, only reserved writes are packed. The others have no number yet, and leave no gap.
   void set_paused(bool is_paused) { is_paused_ = is_paused; }
   bool has_reserved_writes() const { return !waiting_.empty() && waiting_.front().is_reserved; }
@@ -71,8 +75,9 @@ class OwnRecords {
   // usual.
   bool has_room(size_t records_max) const;
   // Packs what waits, while there is room, and sends it. `gate` may hold a write back, with all
-  // behind it, or refuse it; null: there is no memory limit.
-  void pack(Instant now, size_t records_max, const Send& send, const MemoryGate* gate = nullptr);
+  // behind it, or refuse it; null: there is no memory limit. `waiters` may hold a write back, too.
+  void pack(Instant now, size_t records_max, const Send& send, const MemoryGate* gate = nullptr,
+            Waiters* waiters = nullptr);
   // Sends `transaction` at once, before all that waits.
   void send_first(Instant now, HeadroomBuffer transaction, Done done, const Send& send);
   // What is in flight may be lost.
@@ -93,6 +98,11 @@ class OwnRecords {
   // The next of our writes was applied, but its reply is no longer known here.
   void on_reply_lost();
 
+  // Call it in each pass, before entries are applied. So the time that they take is not counted
+  // against Queueing::patience.
+  void note_progress(Instant now) {
+    if (std::exchange(progress_, applied_) != applied_) progress_at_ = now;
+  }
   // Ends what is past its deadline, and returns the next deadline, or kNever.
   Instant expire(Instant now);
   // Ends everything that still waits, as not applied.
@@ -126,6 +136,7 @@ class OwnRecords {
     bool is_reserved = false;
     WriteSurvey survey = {};  // of each write
     LogIndex log_last = {};   // at their arrival
+    uint64_t arrival = 0;     // 0: they are reserved, or go ahead
   };
   // In one record, so all of their replies come together.
   struct Unanswered : Run {
@@ -151,15 +162,18 @@ class OwnRecords {
     std::string_view bytes;
   };
 
+  Instant deadline_of(const WriteGroup& group) const;
+  // Moves ahead_ into waiting_.
+  void merge_ahead();
   Next peek_next() const;
   void pop_next(const Next& next);
   // Ends the first waiting writes, as long as `gate` refuses them. Returns whether the next one may
   // be sent, and then sets `footprint` to its own.
-  bool admit_next(const MemoryGate* gate, Footprint& footprint);
+  bool admit_next(const MemoryGate* gate, Waiters* waiters, Footprint& footprint);
   // Sends the first waiting write, whose footprint is `next_footprint`, and with it those that
   // `gate` admits.
   void send_next(Instant now, Footprint next_footprint, size_t transactions_max,
-                 const MemoryGate* gate, const Send& send);
+                 const MemoryGate* gate, Waiters* waiters, const Send& send);
   // Empties pieces_, which have `bytes` together, into one buffer.
   HeadroomBuffer join_pieces(size_t bytes);
   // Removes the waiting runs that `matches` selects, and returns them.
@@ -174,7 +188,9 @@ class OwnRecords {
   const CoreLimits limits_;
   const Mistakes mistakes_;
   Level level_ = kLevelZero;
-  std::deque<Waiting> waiting_;
+  std::deque<Waiting> waiting_;  // the reserved ones, those that go ahead, and the ordinary ones
+  std::vector<Waiting> ahead_;  // collected, because each insertion into waiting_ takes linear time
+  uint64_t last_arrival_ = 0;
   size_t waiting_count_ = 0;
   size_t waiting_bytes_ = 0;
   uint64_t refused_for_memory_ = 0;
@@ -191,6 +207,8 @@ class OwnRecords {
   LogIndex log_applied_;
   LogIndex log_last_;
   Sequence applied_;
+  Sequence progress_;  // applied_ as of progress_at_
+  Instant progress_at_ = Instant::min();
   Instant next_deadline_ = kNever;  // none is earlier
 };
 

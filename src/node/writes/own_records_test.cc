@@ -83,6 +83,42 @@ struct Letters final : WriteGroup {
   std::string calls;
 };
 
+TEST(OwnRecords, APatientWriteTimesOutOnlyWithoutProgress) {
+  Origin origin({.record_bytes = machine::kRecordHeaderBytes + 2});
+  const auto group = std::make_shared<Letters>("abcde");
+  group->deadline = at(2s);
+  group->queueing.patience = 2s;
+  origin.add_group(group);
+  origin.add(at(2s));
+  origin.pack(1);
+  EXPECT_EQ(origin.own.expire(at(1s)), at(2s));
+  for (int second = 1; second <= 3; ++second) {
+    origin.reply(static_cast<uint64_t>(second));
+    origin.pack(1);
+    origin.own.expire(at(second * 1s));
+  }
+  EXPECT_EQ(origin.ended[0], "unavailable");
+  EXPECT_EQ(origin.own.expire(at(4s)), at(5s));
+  EXPECT_EQ(std::exchange(group->calls, {}), "0 flush 1 flush 2 flush ");
+  origin.own.expire(at(5s));
+  EXPECT_EQ(group->calls, "4:unavailable 3:unknown outcome ");
+}
+
+TEST(OwnRecords, WritesThatGoAheadKeepTheirOwnOrder) {
+  Origin origin;
+  origin.add(kNever, "c");
+  for (const char* const letter : {"a", "b"}) {
+    const auto group = std::make_shared<Letters>(letter);
+    group->queueing.goes_ahead = true;
+    origin.add_group(group);
+    origin.pack(0);
+  }
+  EXPECT_FALSE(origin.own.has_waiting(0));
+  EXPECT_TRUE(origin.own.has_waiting(origin.own.last_arrival()));
+  origin.pack();
+  EXPECT_EQ(origin.contents(), std::vector<std::string>{"abc"});
+}
+
 TEST(OwnRecords, AnswersTheWritesOfAGroupWithEachOfTheirRecords) {
   Origin origin({.record_bytes = machine::kRecordHeaderBytes + 6});
   const auto first = std::make_shared<Letters>("abcd");

@@ -18,6 +18,7 @@
 #include "base/codec.h"
 #include "base/headroom_buffer.h"
 #include "base/raw_writer.h"
+#include "node/writes/queueing.h"
 #include "owners/owners.h"
 #include "ram/status.h"
 #include "value/answer.h"
@@ -58,6 +59,7 @@ class WriteGroup {
   HeadroomBuffer transactions;
   uint32_t count = 0;
   Instant deadline = kNever;
+  Queueing queueing;
   bool allow_oom = false;  // see Batch::allow_oom()
   owners::Writers writers;
   // Writes with the same series, unless that is 0, are never split over records: those that do not

@@ -203,6 +203,7 @@ void attempt(const std::shared_ptr<Change>& change) {
     std::vector<Node::Call> calls;
     calls.push_back({std::move(batch),
                      [change](const Result<BatchResult>& done) { end_attempt(change, done); }});
+    calls.back().restarts_timeout = true;
     change->node.commit(std::move(calls), {.timeout = change->options.timeout});
   });
 }

@@ -169,24 +169,35 @@ class WaitingPop final : public BlockingCommand {
       std::erase_if(keys, [&](string_view key) { return is_other_kind(moment, key); });
     }
     Batch batch;
+    asked_ttls_ = pop_.destination ? 0 : keys.size();
+    for (size_t i = 0; i < asked_ttls_; ++i) batch.end_time(table_, keys[i]);
     pop_.add_to(batch, table_, keys);
     return batch;
   }
   bool accept(BatchResult result) override {
     result_ = std::move(result);
-    return result_.outcome != Outcome::kApplied ||
-           std::ranges::any_of(result_.answers,
-                               [](const Answer& one) { return one.value.has_value(); });
+    if (result_.outcome != Outcome::kApplied) return true;
+    // The pop has taken from the first key that existed.
+    const auto pops = result_.answers.begin() + static_cast<ptrdiff_t>(asked_ttls_);
+    const auto first = std::find_if(result_.answers.begin(), pops,
+                                    [](const Answer& one) { return one.number != kKeyIsAbsent; });
+    if (first != pops) end_time_ = first->number;
+    result_.answers.erase(result_.answers.begin(), pops);
+    return popped_list(result_) != nullptr;
   }
   Batch give_back() override {
-    Batch batch;
-    if (result_.outcome != Outcome::kApplied || pop_.destination) return batch;
-    if (pop_.kind == Kind::kList) {
-      push_back_elements(batch, table_, pop_.list_end, *popped_list(result_));
-    } else {
-      add_back_members(batch, table_, popped_members(result_));
-    }
-    return batch;
+    if (result_.outcome != Outcome::kApplied || pop_.destination) return {};
+    const Answer& popped = *popped_list(result_);
+    value::Answer key;
+    RAM_CHECK(value::AnswerReader::of_list(popped).next(key));
+    const size_t bytes = popped.value ? popped.value->size() : 0;
+    return give_back_to(table_, key.value.value_or(""), end_time_, bytes, [&](Batch& batch) {
+      if (pop_.kind == Kind::kList) {
+        push_back_elements(batch, table_, pop_.list_end, popped);
+      } else {
+        add_back_members(batch, table_, popped_members(result_));
+      }
+    });
   }
   void write_reply(Reply& reply) override { reply_to_write(pop_.answer, result_, reply); }
   bool has_lasting_effect() const override {
@@ -203,6 +214,8 @@ class WaitingPop final : public BlockingCommand {
   const std::vector<std::string> keys_;
   const Pop pop_;
   bool is_blocked_ = false;
+  size_t asked_ttls_ = 0;            // the first answers to its last batch
+  int64_t end_time_ = kKeyHasNoTtl;  // of the key that it has popped
   BatchResult result_;
 };
 

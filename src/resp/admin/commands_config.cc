@@ -247,6 +247,7 @@ void set_key_events(Node& node, const std::string& letters, const WriteOptions& 
   commits.push_back({std::move(batch), [done = std::move(done)](const Result<BatchResult>& result) {
                        done(result.ok() ? Status() : result.status());
                      }});
+  commits.back().restarts_timeout = true;
   node.commit(std::move(commits), options);
 }
 

@@ -15,7 +15,7 @@ namespace ram::resp {
 inline Result<BatchResult> committed(Node& node, Batch batch, Duration timeout) {
   Waiter<Result<BatchResult>> done;
   std::vector<Node::Call> calls;
-  calls.push_back({std::move(batch), done.callback()});
+  calls.push_back({std::move(batch), done.callback(), /*restarts_timeout=*/true});
   node.commit(std::move(calls), {.timeout = timeout});
   return done.wait();
 }

@@ -33,8 +33,11 @@ class KeyWaitState {
     waiting_.stop();
   }
 
+  bool finish_without_waiting() { return command_->stop_when_blocked(waiting_); }
+
   // After the reply, or instead of it.
   void end() {
+    command_->forget_waiting();
     if (!std::exchange(is_over_, true)) return waiting_.cancel();
     // Not earlier: invalidations overtake the reply of a blocked command.
     if (is_tracked_ && connection_.client().tracked) {
@@ -79,6 +82,25 @@ class KeyWaitState {
 
 }  // namespace
 
+bool BlockingCommand::stop_when_blocked(const Waiting& waiting) {
+  const std::lock_guard lock(mutex_);
+  to_stop_ = waiting;
+  return !has_waited_;
+}
+
+void BlockingCommand::forget_waiting() {
+  const std::lock_guard lock(mutex_);
+  to_stop_ = Waiting(nullptr);
+}
+
+void BlockingCommand::on_blocked() {
+  std::unique_lock lock(mutex_);
+  has_waited_ = true;
+  const Waiting waiting = to_stop_;
+  lock.unlock();
+  waiting.stop();
+}
+
 void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, KeyWait options) {
   Connection& connection = call.connection();
   options.reads = call.read_options().reads;
@@ -94,7 +116,9 @@ void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, 
   connection.pipeline().block(std::make_unique<BlockedCommand>(BlockedCommand::Handlers{
       .cancel = [state] { state->end(); },
       .interrupt = [state](std::string_view error) { state->interrupt(error); },
-      .request = &state->request()}));
+      .request = &state->request(),
+      .finish_without_waiting = [state] { return state->finish_without_waiting(); },
+      .began = call.front().recent_time()}));
 }
 
 }  // namespace ram::resp

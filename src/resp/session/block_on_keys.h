@@ -5,6 +5,7 @@
 #pragma once
 
 #include <memory>
+#include <mutex>
 #include <string_view>
 #include <vector>
 
@@ -23,6 +24,18 @@ class BlockingCommand : public Consumer {
   virtual bool has_lasting_effect() const { return false; }
   // On the connection's thread, after it has ended. The keys whose contents a client may cache.
   virtual std::vector<Looked> keys_read() const { return {}; }
+
+  // On the connection's thread. Returns false if it has had to wait already. Otherwise `waiting` is
+  // stopped as soon as it has to. The caller must end that with forget_waiting().
+  bool stop_when_blocked(const Waiting& waiting);
+  void forget_waiting();
+
+ private:
+  void on_blocked() final;
+
+  std::mutex mutex_;
+  bool has_waited_ = false;
+  Waiting to_stop_{nullptr};  // which owns this
 };
 
 // Blocks the connection of `call`, and defers its reply. A timeout replies with a null array.

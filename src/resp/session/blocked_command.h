@@ -2,7 +2,9 @@
 //
 // When a client's input ends, the server cannot tell whether it has gone or only waits for its
 // replies, as `nc` does after a pipeline. So WAIT may still finish if that takes little time. A
-// command that waits for keys is cancelled at once, or it could pop an element that nobody reads.
+// command that waits for keys is cancelled, or it could pop an element that nobody reads. As in
+// Redis, it is answered if it need not wait. But after kGrace from its start, as during a failover,
+// the client has more likely given up.
 //
 // Loop thread only.
 #pragma once
@@ -35,6 +37,9 @@ class BlockedCommand {
     std::function<void(std::string_view error)> interrupt;
     // Of a command that waits for keys, so that its rights can be checked again; otherwise null.
     const Transaction* request = nullptr;
+    // Likewise. Has it end instead of waiting. Returns false if it has had to wait already.
+    std::function<bool()> finish_without_waiting = nullptr;
+    Instant began = {};
   };
 
   // `timeout` is the command's own, or empty if it has none.
@@ -51,7 +56,8 @@ class BlockedCommand {
 
   // When to cancel it, given that the input has ended by `now`; kNever: it ends by itself.
   Instant deadline_after_end(Instant now, bool owns_keys) {
-    if (waits_for_keys()) return now;
+    if (waits_for_keys())
+      return handlers_.finish_without_waiting() ? handlers_.began + kGrace : now;
     if (is_short_ && !owns_keys) return kNever;
     deadline_ = std::min(deadline_, now + kGrace);
     return deadline_;

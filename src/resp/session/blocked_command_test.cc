@@ -45,6 +45,31 @@ TEST_F(BlockedCommandTest, AWaitThatEndsSoonIsAnswered) {
   EXPECT_TRUE(one.wire.finished);
 }
 
+TEST_F(BlockedCommandTest, APopThatNeedNotWaitIsAnswered) {
+  say(two, "RPUSH q a b");
+  send_and_end("BLPOP q 0\r\nBLPOP q 0\r\nLLEN q\r\n");
+  settle();
+  EXPECT_EQ(heard(one), "*2 q a *2 q b :0");
+  EXPECT_TRUE(one.wire.finished);
+}
+
+TEST_F(BlockedCommandTest, APopThatHasToWaitIsCancelledAtOnce) {
+  send_and_end("BLPOP q 0\r\nSET a 1\r\n");
+  EXPECT_EQ(heard(one), "");
+  EXPECT_TRUE(one.wire.finished);
+}
+
+TEST_F(BlockedCommandTest, APopThatTheClusterDelaysIsCancelled) {
+  say(two, "RPUSH q a");
+  one.type("BLPOP q 0\r\n");
+  front_->turn();
+  pass_the_grace();
+  one.connection.end();
+  front_->turn();
+  EXPECT_EQ(heard(one), "");
+  EXPECT_TRUE(one.wire.finished);
+}
+
 TEST_F(BlockedCommandTest, AShortTimeoutIsWaitedOut) {
   send_and_end("WAIT 5 3000\r\n");
   pass_the_grace();

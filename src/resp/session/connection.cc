@@ -76,7 +76,8 @@ void Connection::pump() {
   if ((login_.user() == nullptr) != is_unauthenticated_) apply_login_limits();
   // Also before the run, which would hand a popped element to a client that has gone.
   if (ended_ && pipeline_.blocked() != nullptr && pipeline_.blocked()->waits_for_keys()) {
-    return cancel_blocked();
+    cancel_blocked();
+    if (closing_) return;
   }
   pipeline_.run(/*may_parse=*/!holds_output());
   if (pipeline_.blocked() != nullptr && (ended_ || stopped_)) cancel_blocked();

@@ -26,7 +26,10 @@ Waiting wait_for_keys(const Table& table, std::shared_ptr<Consumer> consumer, Ke
     {
       const Moment moment = node.moment();
       const auto has_some = [&](std::string_view key) { return one->available(moment, key) > 0; };
-      if (!one->start(moment) && std::ranges::none_of(keys, has_some)) return done(false);
+      if (!one->start(moment) && std::ranges::none_of(keys, has_some)) {
+        one->on_blocked();
+        return done(false);
+      }
       batch = one->take(moment, keys);
     }
     if (batch.empty()) return done(true);

@@ -1,0 +1,127 @@
+// The half of Waiters that keeps this node's writes from taking elements away from its waiters.
+#include <algorithm>
+#include <chrono>
+
+#include "node/blocking/element_effect.h"
+#include "node/blocking/waiters.h"
+#include "value/arguments.h"
+#include "value/collections/sorted_set.h"
+#include "value/operation_table.h"
+#include "value/transaction_codec.h"
+
+namespace ram::node {
+namespace {
+
+// A waiter that sees elements and never gets one must not stop the node's writes.
+constexpr Duration kHoldForWaiterMax = std::chrono::milliseconds(500);
+
+// Calls each(member) with the members of a kSortedSetAdd.
+template <class Each>
+void for_each_added_member(const value::Operation& add, Each each) {
+  for (value::ArgumentReader in(add); in.more();) {
+    in.next();  // the score
+    each(in.next());
+  }
+}
+
+}  // namespace
+
+void Waiters::Additions::add(const value::Operation& operation, uint64_t count) {
+  constexpr uint64_t kMembersListedMax = 1'024;
+  elements = std::min(elements + count, ElementEffect::kMany);
+  has_unlisted |= operation.kind != value::kSortedSetAdd || elements > kMembersListedMax;
+  if (has_unlisted) return;
+  for_each_added_member(operation, [this](std::string_view member) {
+    members.insert(std::hash<std::string_view>()(member));
+  });
+}
+
+uint64_t Waiters::Additions::exposed_to(const value::Operation& operation) const {
+  if (operation.kind != value::kSortedSetAdd || has_unlisted) return elements;
+  bool repeats = false;
+  for_each_added_member(operation, [&](std::string_view member) {
+    repeats |= members.contains(std::hash<std::string_view>()(member));
+  });
+  return repeats ? elements : 0;
+}
+
+template <class Each>
+void Waiters::for_each_edited(std::string_view transaction, Each each) {
+  value::TransactionReader reader(transaction);
+  value::Operation previous;
+  for (value::Operation operation; reader.next(operation);) {
+    if (!value::may_change(operation.kind)) continue;
+    const value::Names names = value::row_of(operation.kind).names;
+    // What it does not name is empty, so this is the first queue that it can concern.
+    for (auto queue = queues_.lower_bound(Name(operation.table, operation.key, false, {}));
+         queue != queues_.end(); ++queue) {
+      const std::string& key = std::get<1>(queue->first);
+      if (names != value::Names::kEverything && std::get<0>(queue->first) != operation.table) break;
+      if (names == value::Names::kOneKey && key != operation.key) break;
+      each(key, queue->second, operation, element_effect(operation, previous));
+    }
+    previous.kind = operation.kind;
+    previous.flags = operation.flags;
+  }
+}
+
+bool Waiters::holds(std::string_view transaction, uint64_t arrival, Sequence applied) {
+  bool awaits_additions = false;
+  bool awaits_pops = false;
+  uint64_t added = 0;  // by the transaction's earlier operations
+  const Queue* searched = nullptr;
+  Demand demand;
+  for_each_edited(transaction, [&](std::string_view key, Queue& queue,
+                                   const value::Operation& operation, ElementEffect effect) {
+    if (queue.additions.last <= applied) queue.additions = {};
+    if (effect.keeps != ElementEffect::kAll) {
+      if (std::exchange(searched, &queue) != &queue) demand = demand_of(key, queue, arrival);
+      const uint64_t in_flight = queue.additions.exposed_to(operation);
+      if (demand.exists && in_flight + demand.unclaimed + added > effect.keeps) {
+        awaits_additions |= in_flight > 0;
+        awaits_pops |= demand.unclaimed > 0;
+      }
+    }
+    added += effect.adds;
+  });
+  next_write_adds_ = added > 0;
+  if (arrival == 0) return false;
+  if (awaits_additions || !awaits_pops) {
+    hold_until_.reset();
+    return awaits_additions;
+  }
+  if (!hold_until_) hold_until_ = kNever;  // the next turn() knows the time
+  return turned_at_ < *hold_until_;
+}
+
+void Waiters::start_hold_timer(Instant now) {
+  if (hold_until_ == kNever) hold_until_ = now + kHoldForWaiterMax;
+}
+
+Waiters::Demand Waiters::demand_of(std::string_view key, const Queue& queue, uint64_t arrival) {
+  Demand demand;
+  for (const Place& place : queue.places) {
+    const Waiter& waiter = *place.waiter;
+    if (waiter.writes_before_ >= arrival) break;
+    if (waiter.result_) continue;
+    demand.exists = true;
+    // A reader is served in the pass that applies its element.
+    if (waiter.request_.count == 0) break;
+    if (place.is_popped) continue;
+    demand.unclaimed = std::min(waiter.available(key), ElementEffect::kMany);
+    break;
+  }
+  return demand;
+}
+
+void Waiters::on_sent(std::string_view transaction, Sequence sequence) {
+  if (!next_write_adds_) return;
+  for_each_edited(transaction, [sequence](std::string_view, Queue& queue,
+                                          const value::Operation& operation, ElementEffect effect) {
+    if (effect.adds == 0) return;
+    queue.additions.last = sequence;
+    queue.additions.add(operation, effect.adds);
+  });
+}
+
+}  // namespace ram::node

@@ -1,0 +1,15 @@
+// How a write waits among the other writes of its node.
+#pragma once
+
+#include "base/clock.h"
+
+namespace ram::node {
+
+struct Queueing {
+  // It outlasts its deadline until the node has applied none of its own writes for this long.
+  Duration patience{};
+  // It is sent before the ordinary writes that wait, so it must not depend on them.
+  bool goes_ahead = false;
+};
+
+}  // namespace ram::node
