@@ -1,5 +1,5 @@
-// A client of Redis Cluster, unchanged, with the options of docs/operating/clients.md. Run by
-// test_redis_cluster.py:
+// A client of Redis Cluster, unchanged, with the options of docs/operating/clients.md and a
+// shorter timeout. Run by test_redis_cluster.py:
 //
 //   NODE_PATH=.../node_modules node cluster.cjs ioredis|node-redis PORT
 //
