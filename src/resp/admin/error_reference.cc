@@ -120,9 +120,11 @@ compare-and-set to make it so.
 
 ## Timeouts
 
-A call waits for at most [`--request-timeout`](options.md#defaults). The default is long enough to
-wait out a usual failover. A write that times out is in doubt only if it had been sent. [Blocking
-commands](../concepts/lists.md#blocking-pops) wait for their own timeout instead.
+A Redis command times out when the cluster makes no progress for
+[`--request-timeout`](options.md#defaults). The default is long enough to wait out a usual failover.
+A C++ or Erlang call waits for at most its timeout. A write that times out is in doubt only if it
+had been sent. Scripts have [their own limit](limits.md#scripts), and
+[blocking commands](../concepts/lists.md#blocking-pops) their own timeout.
 
 A node that has not heard from its leader for an election timeout stops sending writes to it. Those
 writes go to the next leader. They fail as not applied once the node knows that there is no quorum.

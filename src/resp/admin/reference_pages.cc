@@ -73,7 +73,6 @@ Differences from Redis:
   that the same transaction or script has written replies with revision 0, because the revision is
   not known yet.
 - `FLUSHALL` and `FLUSHDB` count as a change of a watched key, even if that key is absent.
-- A key that one transaction or script creates and deletes again has not changed for `WATCH`.
 - Some transactions that write are
   [optimistic](../../concepts/transactions.md#optimistic-transactions-and-conflicts): they run again
   after a conflict, and fail with `TRYAGAIN` if they keep conflicting. These are the ones with a
