@@ -7,6 +7,10 @@
 
 #include <algorithm>
 #include <chrono>
+#include <list>
+#include <map>
+#include <mutex>
+#include <tuple>
 
 #include "api/stoppable_waiter.h"
 #include "api/table_access.h"
@@ -37,6 +41,53 @@ Status wait_ended(std::string_view key, const WaitOptions& options, const std::s
   return Status::unavailable("the wait for the lock '" + std::string(key) + "' " + how +
                              (obstacle.empty() ? "" : ": " + obstacle));
 }
+
+// A place in the queue of one node's waiters for one lock. Only the first of them competes, so a
+// release costs one write for each node, and not one for each waiter.
+class LockTurn {
+ public:
+  LockTurn(const Table& table, std::string_view key) {
+    const std::lock_guard guard(all().mutex);
+    queue_ = all().queues.try_emplace(Id(&TableAccess::node(table), table.name(), key)).first;
+    Queue& waiters = queue_->second;
+    place_ = waiters.emplace(waiters.end());
+    if (waiters.size() == 1) place_->set(true);
+  }
+  LockTurn(const LockTurn&) = delete;
+  LockTurn& operator=(const LockTurn&) = delete;
+  ~LockTurn() {
+    const std::lock_guard guard(all().mutex);
+    Queue& waiters = queue_->second;
+    waiters.erase(place_);
+    if (waiters.empty()) {
+      all().queues.erase(queue_);
+    } else {
+      waiters.front().set(true);
+    }
+  }
+
+  // Returns whether this waiter has become the first.
+  bool wait(const std::stop_token& stop, Duration timeout) const {
+    return place_->wait(stop, timeout).has_value();
+  }
+
+ private:
+  using Id = std::tuple<const Node*, std::string, std::string>;
+  using Queue = std::list<StoppableWaiter<bool>>;
+  struct All {
+    std::mutex mutex;
+    std::map<Id, Queue> queues;
+  };
+
+  // Never destroyed: a thread may still wait when the program exits.
+  static All& all() {
+    static auto* const instance = new All;
+    return *instance;
+  }
+
+  std::map<Id, Queue>::iterator queue_;
+  Queue::iterator place_;
+};
 
 }  // namespace
 
@@ -80,6 +131,11 @@ Result<Lock> Lock::acquire(const Table& table, std::string_view key, std::string
   }
   const Instant deadline = node.runtime->after(options.timeout.value_or(Duration::max()));
   const auto time_left = [&] { return deadline - node.runtime->now(); };
+
+  const LockTurn turn(table, key);
+  if (!turn.wait(options.stop, time_left())) {
+    return wait_ended(key, options, "an earlier caller at this node still waits for it");
+  }
 
   std::string obstacle;
   Duration loss_pause = kLossPauseMin;

@@ -7,6 +7,7 @@
 #include <atomic>
 #include <chrono>
 #include <future>
+#include <latch>
 #include <map>
 #include <memory>
 #include <mutex>
@@ -70,6 +71,34 @@ TEST_F(Locks, AWaiterDoesNotPoll) {
   EXPECT_THAT(waited.message(), HasSubstr("timed out"));
   // One try, and the check that its owner has left no key.
   EXPECT_LE(node_.status()->applied - before, 3U);
+}
+
+TEST_F(Locks, ManyWaitersCostAFewWritesEach) {
+  constexpr size_t kWaiters = 60;
+  const uint64_t before = node_.status()->writes;
+  std::latch started(kWaiters);
+  std::vector<std::jthread> waiters(kWaiters);
+  for (std::jthread& waiter : waiters) {
+    waiter = std::jthread([&] {
+      started.count_down();
+      Result<Lock> lock = Lock::acquire(table_, "k", "", {.timeout = kPatience});
+      started.wait();
+      EXPECT_TRUE(lock.ok() && lock->release().ok());
+    });
+  }
+  waiters.clear();
+  EXPECT_LE(node_.status()->writes - before, 6 * kWaiters);
+}
+
+TEST_F(Locks, AWaiterThatGivesUpLeavesTheQueue) {
+  Lock held = *Lock::acquire(table_, "k", "first");
+  auto waiter = start_waiter();
+  EXPECT_THAT(Lock::acquire(table_, "k", "", {.timeout = 1ms}).status().message(),
+              HasSubstr("timed out: an earlier caller"));
+  EXPECT_TRUE(Lock::acquire(table_, "other", "", {.timeout = kPatience}).ok());
+  ASSERT_TRUE(held.release().ok());
+  EXPECT_TRUE(waiter.get()->release().ok());
+  EXPECT_TRUE(Lock::acquire(table_, "k", "", {.timeout = kPatience}).ok());
 }
 
 TEST_F(Locks, AWaitEndsWhenItIsCancelledOrTheNodeStops) {
