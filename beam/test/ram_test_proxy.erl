@@ -57,9 +57,11 @@ connect(Client, Target, OsPid, Table) ->
     case {inet:peername(Client), gen_tcp:connect({127, 0, 0, 1}, Target, ?SOCKET_OPTIONS)} of
         {{ok, {_, SourcePort}}, {ok, Server}} ->
             {ok, {_, ProxyPort}} = inet:sockname(Client),
-            Ends = [OsPid | dialers(SourcePort, ProxyPort, Table)],
+            Pump = self(),
+            spawn_link(fun() -> Pump ! {dialers, dialers(SourcePort, ProxyPort, Table)} end),
             _ = [inet:setopts(Socket, [{active, true}]) || Socket <- [Client, Server]],
-            pump(#{Client => Server, Server => Client}, fun() -> is_cut(Ends, Table) end, intact);
+            pump(#{Client => Server, Server => Client}, fun() -> is_cut(OsPid, Table) end, intact),
+            exit(shutdown);
         _ ->
             closed
     end.
@@ -74,14 +76,20 @@ dialers(SourcePort, ProxyPort, Table) ->
                  {match, Found} -> Found;
                  nomatch -> []
              end,
-    [OsPid || [OsPid] <- ets:match(Table, {{vm, '$1'}}),
+    [OsPid || [Inode] <- Inodes, Inode =/= "0",
+              [OsPid] <- ets:match(Table, {{vm, '$1'}}),
               File <- filelib:wildcard("/proc/" ++ OsPid ++ "/fd/*"),
-              [Inode] <- Inodes,
               file:read_link(File) =:= {ok, "socket:[" ++ Inode ++ "]"}].
 
-is_cut(Ends, Table) ->
+%% Finding the dialer can take longer than a node waits for a new link. So only a partition waits
+%% for that search, and it ends with the connection.
+await_dialers() ->
+    get(dialers) =:= undefined andalso receive {dialers, Found} -> put(dialers, Found) end,
+    get(dialers).
+
+is_cut(Target, Table) ->
     try ets:lookup(Table, isolated) of
-        [{_, OsPid}] -> lists:member(OsPid, Ends);
+        [{_, OsPid}] -> OsPid =:= Target orelse lists:member(OsPid, await_dialers());
         [] -> false
     catch
         error:badarg -> exit(normal)  % the proxy has stopped
@@ -98,6 +106,6 @@ pump(Other, IsCut, Stream) ->
                     _ = gen_tcp:send(map_get(Socket, Other), Bytes),
                     pump(Other, IsCut, intact)
             end;
-        _ClosedOrFailed ->
+        Event when element(1, Event) =:= tcp_closed; element(1, Event) =:= tcp_error ->
             closed
     end.
