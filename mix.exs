@@ -6,7 +6,8 @@ defmodule Mix.Tasks.Compile.RamNif do
 
   @impl true
   def run(_arguments) do
-    arguments = ["--nif", Path.join(Mix.Project.app_path(), "priv")]
+    app = Mix.Project.app_path()
+    arguments = ["--nif", Path.join(app, "priv"), "--docs", Path.join(app, "doc")]
     options = [into: IO.stream(:stdio, :line), stderr_to_stdout: true]
 
     case System.cmd(Path.join(__DIR__, "beam/build"), arguments, options) do
@@ -30,7 +31,20 @@ defmodule Ram.MixProject do
       elixir: "~> 1.14",
       compilers: [:ram_nif | Mix.compilers()],
       erlc_paths: ["beam/src"],
-      elixirc_paths: ["beam/lib"]
+      elixirc_paths: ["beam/lib"],
+      package: package(),
+      docs: [main: "beam", extras: ["docs/beam.md", "docs/beam-applications.md"]]
+    ]
+  end
+
+  # beam/package adds third_party. Publishing also needs `licenses` and `links`.
+  defp package do
+    [
+      build_tools: ["mix", "rebar3"],
+      files: ~w(mix.exs rebar.config README.md CHANGELOG.md THIRD_PARTY_NOTICES.md licenses
+                CMakeLists.txt cmake include src third_party/libraft scripts/install_packages
+                beam/CMakeLists.txt beam/build beam/c_src beam/lib beam/src
+                docs/beam.md docs/beam-applications.md docs/operating/build.md)
     ]
   end
 
