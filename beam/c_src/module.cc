@@ -43,6 +43,7 @@ ErlNifFunc functions[] = {
     {"epoch", 0, enter<nif::epoch>, 0},
     {"fetch", 3, enter_without_callbacks<nif::fetch>, 0},
     {"read", 3, enter<nif::read>, 0},
+    {"ttl", 2, enter<nif::time_to_live>, 0},
     {"scan", 2, enter<nif::scan>, kDirtyCpu},
     {"range", 4, enter<nif::range>, 0},
     {"await_key", 4, enter<nif::await_key>, 0},

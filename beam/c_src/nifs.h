@@ -16,6 +16,7 @@ Term send_term(ErlNifEnv* env, const Term* arguments);
 Term epoch(ErlNifEnv* env, const Term* arguments);
 Term fetch(ErlNifEnv* env, const Term* arguments);
 Term read(ErlNifEnv* env, const Term* arguments);
+Term time_to_live(ErlNifEnv* env, const Term* arguments);
 Term scan(ErlNifEnv* env, const Term* arguments);
 Term range(ErlNifEnv* env, const Term* arguments);
 Term await_key(ErlNifEnv* env, const Term* arguments);

@@ -96,6 +96,21 @@ Term read(ErlNifEnv* env, const Term* arguments) {
                     enif_make_uint64(env, moment.last_change(table, key)));
 }
 
+Term time_to_live(ErlNifEnv* env, const Term* arguments) {
+  const std::string_view table = get_bytes(env, arguments[0]);
+  const std::string_view key = get_bytes(env, arguments[1]);
+  const PinnedNode node;
+  if (!node) return atoms.stopped;
+  const Moment moment = node->moment();
+  Term left = atoms.none;
+  if (const std::optional<Ending> ending = moment.ending(table, key)) {
+    left = enif_make_int64(env, std::max<int64_t>(0, ending->left.count()));
+  } else if (moment.find(table, key).exists()) {
+    left = make_atom(env, "infinity");
+  }
+  return make_tuple(env, left, enif_make_uint64(env, moment.last_change(table, key)));
+}
+
 Term scan(ErlNifEnv* env, const Term* arguments) {
   const std::string_view table = get_bytes(env, arguments[0]);
   uint64_t cursor = get_unsigned(env, arguments[1]);

@@ -64,6 +64,10 @@ bool add_operation(ErlNifEnv* env, std::span<const Term> operation, Batch& batch
     batch.put_keeping_end(table, bytes(2), bytes(3));
   } else if (is("set_ttl_if_none", 4)) {
     batch.expire(table, bytes(2), ttl(3), EndRule::kIfNone);
+  } else if (is("set_ttl", 4)) {
+    batch.expire(table, bytes(2), ttl(3));
+  } else if (is("remove_ttl", 3)) {
+    batch.persist(table, bytes(2));
   } else if (is("erase", 3)) {
     batch.erase(table, bytes(2));
   } else if (is("take", 3)) {
@@ -78,6 +82,8 @@ bool add_operation(ErlNifEnv* env, std::span<const Term> operation, Batch& batch
     Detail::add(batch, {.kind = value::kDropTable, .table = table});
   } else if (is("if_absent", 3)) {
     batch.if_absent(table, bytes(2));
+  } else if (is("if_present", 3)) {
+    batch.if_present(table, bytes(2));
   } else if (is("if_unchanged", 4)) {
     batch.if_unchanged(table, bytes(2), get_unsigned(env, operation[3]));
   } else if (is("if_unchanged", 3)) {

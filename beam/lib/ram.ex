@@ -16,22 +16,25 @@ defmodule Ram do
     * `:table` - an atom or a binary; default `"0"`. With `{:raw, table}`, keys and values are
       binaries and are not converted.
     * `:timeout` - in milliseconds, or `:infinity`; default 5000.
-    * `:ttl` - the lifetime of a written key, in milliseconds.
+    * `:ttl` - the lifetime of a written key, in milliseconds, or `:infinity`.
     * `:reads` - `:stale` reads what this node has, without waiting.
     * `:max_queue` - see `watch/2`.
 
   ## Errors
 
   A bad argument raises `ArgumentError`. Other failures raise `ErlangError`, whose `:original` is a
-  `t::ram.error/0`. Only after `{:timeout, _}` may a write have been applied.
+  `t::ram.error/0`, and whose message explains it. Only after `{:timeout, _}` may a write have been
+  applied.
   """
+
+  import Ram.Explained
 
   @type key :: :ram.key()
   @type value :: :ram.value()
   @type options :: [
           table: :ram.table(),
           timeout: timeout(),
-          ttl: pos_integer(),
+          ttl: :ram.ttl(),
           reads: :linearizable | :stale,
           max_queue: pos_integer()
         ]
@@ -59,15 +62,36 @@ defmodule Ram do
 
   ## Keys
 
+  @doc """
+  Returns the value of `key` in the default table, or `default` if there is none.
+
+  Options go into `get/3`. A `default` that consists of options, with `:table`, raises
+  `ArgumentError`.
+  """
+  @spec get(key(), default) :: value() | default when default: var
+  def get(key, default \\ nil) do
+    if is_list(default) and table_options?(default) do
+      raise ArgumentError,
+            "the second argument of Ram.get is the default value; " <>
+              "call Ram.get(key, nil, #{inspect(default)})"
+    end
+
+    get(key, default, [])
+  end
+
+  defp table_options?(list) do
+    Keyword.keyword?(list) and Keyword.has_key?(list, :table) and
+      Keyword.drop(list, [:table, :timeout, :ttl, :reads, :max_queue]) == []
+  end
+
   @doc "Returns the value of `key`, or `default` if there is none."
   @spec get(key(), default, options()) :: value() | default when default: var
-  def get(key, default \\ nil, options \\ [])
-  def get(key, default, []), do: :ram.get(key, default)
-  def get(key, default, options), do: :ram.get(key, default, Map.new(options))
+  def get(key, default, []), do: explained(:ram.get(key, default))
+  def get(key, default, options), do: explained(:ram.get(key, default, Map.new(options)))
 
   @doc "Returns the value of `key`, or `:error` if there is none."
   @spec fetch(key(), options()) :: {:ok, value()} | :error
-  def fetch(key, options \\ []), do: :ram.fetch(key, Map.new(options))
+  def fetch(key, options \\ []), do: explained(:ram.fetch(key, Map.new(options)))
 
   @doc "Returns the value of `key`, or raises `KeyError`."
   @spec fetch!(key(), options()) :: value()
@@ -80,26 +104,28 @@ defmodule Ram do
 
   @doc "Sets `key` to `value`. Without `:ttl`, the key loses any TTL that it had."
   @spec put(key(), value(), options()) :: :ok
-  def put(key, value, options \\ []), do: :ram.put(key, value, Map.new(options))
+  def put(key, value, options \\ []), do: explained(:ram.put(key, value, Map.new(options)))
 
   @doc "Sets `key` to `value` if it has no value, and returns whether it did."
   @spec put_new(key(), value(), options()) :: boolean()
-  def put_new(key, value, options \\ []), do: :ram.put_new(key, value, Map.new(options))
+  def put_new(key, value, options \\ []) do
+    explained(:ram.put_new(key, value, Map.new(options)))
+  end
 
   @doc "Deletes `key`, whether or not it exists."
   @spec delete(key(), options()) :: :ok
-  def delete(key, options \\ []), do: :ram.delete(key, Map.new(options))
+  def delete(key, options \\ []), do: explained(:ram.delete(key, Map.new(options)))
 
   @doc "Deletes `key` and returns the value that it had."
   @spec take(key(), options()) :: {:ok, value()} | :error
-  def take(key, options \\ []), do: :ram.take(key, Map.new(options))
+  def take(key, options \\ []), do: explained(:ram.take(key, Map.new(options)))
 
   @doc """
   Adds `by` to a 64-bit integer and returns the sum. An absent key counts as 0. `:ttl` applies only
   if the key has no TTL yet.
   """
   @spec incr(key(), integer(), options()) :: integer()
-  def incr(key, by \\ 1, options \\ []), do: :ram.incr(key, by, Map.new(options))
+  def incr(key, by \\ 1, options \\ []), do: explained(:ram.incr(key, by, Map.new(options)))
 
   @doc """
   Atomically replaces the value of `key` with `fun.(value)`. An absent key gets `default`, as in
@@ -107,7 +133,17 @@ defmodule Ram do
   """
   @spec update(key(), value(), (value() -> value()), options()) :: :ok
   def update(key, default, fun, options \\ []) do
-    :ram.update(key, default, fun, Map.new(options))
+    explained(:ram.update(key, default, fun, Map.new(options)))
+  end
+
+  @doc """
+  As `update/4`, but `fun` returns `{reply, new_value}`, and the call returns `reply`. For an absent
+  key, `fun` is called with `default`.
+  """
+  @spec get_and_update(key(), value(), (value() -> {reply, value()}), options()) :: reply
+        when reply: var
+  def get_and_update(key, default, fun, options \\ []) do
+    explained(:ram.get_and_update(key, default, fun, Map.new(options)))
   end
 
   @doc """
@@ -115,7 +151,44 @@ defmodule Ram do
   it and passes through. After a conflict `fun` runs again, so it should have no other side effects.
   """
   @spec transaction((() -> result), options()) :: result when result: var
-  def transaction(fun, options \\ []), do: :ram.transaction(fun, Map.new(options))
+  def transaction(fun, options \\ []), do: explained(:ram.transaction(fun, Map.new(options)))
+
+  ## Caches
+
+  @doc """
+  Returns the value of `key`. If there is none, one caller in the cluster runs its `fun`, in its own
+  process, and stores the result with `:ttl`. The others wait for the value until `:timeout`. If
+  `fun` raises or its process dies, the next caller runs its own.
+  """
+  @spec get_or_store(key(), (() -> value()), options()) :: value()
+  def get_or_store(key, fun, options \\ []) do
+    explained(:ram.get_or_store(key, fun, Map.new(options)))
+  end
+
+  @doc "Gives `key` a new TTL in milliseconds, or none with `:infinity`. Returns whether it exists."
+  @spec expire(key(), :ram.ttl(), options()) :: boolean()
+  def expire(key, ttl, options \\ []), do: explained(:ram.expire(key, ttl, Map.new(options)))
+
+  @doc "Returns the milliseconds that `key` has left, or `:error` if it does not exist."
+  @spec ttl(key(), options()) :: {:ok, timeout()} | :error
+  def ttl(key, options \\ []), do: explained(:ram.ttl(key, Map.new(options)))
+
+  @doc "Returns a lazy stream of `{key, value}` for `:table`: a snapshot only in a transaction."
+  @spec stream(options()) :: Enumerable.t()
+  def stream(options \\ []) do
+    :start |> Stream.unfold(&scan(&1, options)) |> Stream.concat()
+  end
+
+  defp scan(:done, _options), do: nil
+  defp scan(cursor, options), do: explained(:ram.scan(cursor, Map.new(options)))
+
+  @doc "Returns the number of keys in `:table`."
+  @spec size(options()) :: non_neg_integer()
+  def size(options \\ []), do: explained(:ram.size(Map.new(options)))
+
+  @doc "Deletes all keys of `:table` at once."
+  @spec clear(options()) :: :ok
+  def clear(options \\ []), do: explained(:ram.clear(Map.new(options)))
 
   ## Watches
 
@@ -124,11 +197,11 @@ defmodule Ram do
   watch ends with `{:ended, :overloaded}` when the mailbox holds `:max_queue` messages (10,000).
   """
   @spec watch(key(), options()) :: {:ok, reference()}
-  def watch(key, options \\ []), do: :ram.watch(key, Map.new(options))
+  def watch(key, options \\ []), do: explained(:ram.watch(key, Map.new(options)))
 
   @doc "As `watch/2`, for all keys of `table`."
   @spec watch_table(:ram.table(), options()) :: {:ok, reference()}
-  def watch_table(table, options \\ []), do: :ram.watch_table(table, Map.new(options))
+  def watch_table(table, options \\ []), do: explained(:ram.watch_table(table, Map.new(options)))
 
   @doc "Ends a watch, and removes its events from the caller's mailbox."
   @spec unwatch(reference()) :: :ok
@@ -138,15 +211,17 @@ defmodule Ram do
 
   @doc """
   Takes the cluster-wide lock `name`, calls `fun` with a fencing token, and releases the lock. It
-  waits for the lock until `:timeout`. A holder that is cut off gets the exit signal
-  `{:ram, {:name_lost, name}}`.
+  waits for the lock until `:timeout`; with 0 it tries once. A holder that is cut off gets the exit
+  signal `{:ram, {:name_lost, name}}`.
   """
   @spec with_lock(key(), (:ram.fencing_token() -> result), options()) :: result when result: var
-  def with_lock(name, fun, options \\ []), do: :ram.with_lock(name, fun, Map.new(options))
+  def with_lock(name, fun, options \\ []) do
+    explained(:ram.with_lock(name, fun, Map.new(options)))
+  end
 
   @doc "Returns the process that is registered as `{:via, Ram, name}`, or `nil`."
   @spec whereis(key()) :: pid() | nil
-  def whereis(name), do: with(:undefined <- :ram.whereis_name(name), do: nil)
+  def whereis(name), do: with(:undefined <- explained(:ram.whereis_name(name)), do: nil)
 
   @doc "Registers `pid` under `name` in the whole cluster, unless the name is taken."
   @spec register_name(key(), pid()) :: :yes | :no
@@ -178,7 +253,7 @@ defmodule Ram do
 
   @doc "Returns all members of the cluster."
   @spec nodes() :: [node()]
-  defdelegate nodes(), to: :ram
+  def nodes, do: explained(:ram.nodes())
 
   @doc "Returns when all `nodes` serve one cluster. Not needed with the setting `:expect`."
   @spec start_cluster([node()]) :: :ok | {:error, term()}

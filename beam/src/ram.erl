@@ -18,12 +18,15 @@
          restart_server/0, nodes/0, subcluster_nodes/0, await/1, status/0, recover/0, recover/1]).
 -export([get/1, get/2, get/3, fetch/1, fetch/2, put/2, put/3, put_new/2, put_new/3, delete/1,
          delete/2, take/1, take/2, incr/2, incr/3, update/3, update/4]).
+-export([get_and_update/3, get_and_update/4, get_or_store/2, get_or_store/3, expire/2, expire/3,
+         ttl/1, ttl/2, scan/2, size/1, clear/1]).
 -export([transaction/1, transaction/2]).
 -export([watch/1, watch/2, watch_table/1, watch_table/2, unwatch/1]).
 -export([register_name/2, unregister_name/1, whereis_name/1, send/2, with_lock/2, with_lock/3]).
--export_type([key/0, value/0, table/0, options/0, error/0, event/0, status/0, fencing_token/0]).
+-export_type([key/0, value/0, table/0, options/0, error/0, event/0, status/0, fencing_token/0,
+              ttl/0, cursor/0]).
 
--compile({no_auto_import, [get/1, put/2, nodes/0]}).
+-compile({no_auto_import, [get/1, put/2, nodes/0, size/1]}).
 
 -include("ram.hrl").
 
@@ -38,9 +41,15 @@
 %% A table exists as soon as it is written to. `users' and `<<"users">>' are the same table. With
 %% `raw', keys and values are binaries and are not converted.
 
+-type ttl() :: pos_integer() | infinity.
+%% A key's lifetime in milliseconds.
+
+-type cursor() :: ram_data:cursor().
+%% `start', or what {@link scan/2} has returned on this node.
+
 -type options() :: #{table => table(),
                      timeout => timeout(),
-                     ttl => pos_integer(),
+                     ttl => ttl(),
                      reads => linearizable | stale,
                      max_queue => pos_integer()}.
 %% `table' defaults to `<<"0">>', and `timeout' to 5000 ms. `ttl' is the lifetime of a written key
@@ -83,6 +92,12 @@
 
 -define(NAMES, <<"ram.names">>).
 -define(LOCKS, <<"ram.locks">>).
+
+%% Reports the errors of a call to telemetry.
+-define(REPORTED(Options, Call),
+        try Call
+        catch error:Reason:Stack -> ram_telemetry:reraise(?FUNCTION_NAME, Options, Reason, Stack)
+        end).
 
 %% The cluster
 
@@ -174,19 +189,20 @@ recover(Other) ->
 get(Key) ->
     get(Key, undefined).
 
-%% @equiv get(Key, Default, #{})
+%% @doc As {@link get/3}, in the default table. The second argument is never taken as options.
 -spec get(key(), Default) -> value() | Default.
 get(Key, Default) ->
-    case ram_data:fetch(Key) of
+    case ?REPORTED(#{}, ?IS_ISOLATING orelse ram_data:fetch(Key)) of
         {ok, Value} -> Value;
         {stored, Bytes} -> ram_value:decode(Bytes);
-        error -> Default
+        error -> Default;
+        true -> get(Key, Default, #{})
     end.
 
 %% @doc Returns the value of `Key', or `Default' if there is none.
 -spec get(key(), Default, options()) -> value() | Default.
 get(Key, Default, Options) ->
-    case fetch(Key, Options) of
+    case ?REPORTED(Options, ram_keys:fetch(Key, ram_options:parse(Options))) of
         {ok, Value} -> Value;
         error -> Default
     end.
@@ -194,18 +210,12 @@ get(Key, Default, Options) ->
 %% @equiv fetch(Key, #{})
 -spec fetch(key()) -> {ok, value()} | error.
 fetch(Key) ->
-    lookup(Key, #options{}).
+    fetch(Key, #{}).
 
 %% @doc Returns the value of `Key', or `error' if there is none.
 -spec fetch(key(), options()) -> {ok, value()} | error.
 fetch(Key, Options) ->
-    lookup(Key, ram_options:parse(Options)).
-
-lookup(Key, Options) ->
-    case ram_data:fetch(Key, Options) of
-        {stored, Bytes} -> {ok, ram_options:decode_value(Bytes, Options)};
-        Found -> Found
-    end.
+    ?REPORTED(Options, ram_keys:fetch(Key, ram_options:parse(Options))).
 
 %% @equiv put(Key, Value, #{})
 -spec put(key(), value()) -> ok.
@@ -215,9 +225,7 @@ put(Key, Value) ->
 %% @doc Sets `Key' to `Value'. Without the option `ttl', the key loses any TTL that it had.
 -spec put(key(), value(), options()) -> ok.
 put(Key, Value, Options) ->
-    {Table, Bytes, Parsed} = locate(Key, Options),
-    {ok, _, _} = ram_data:commit([put_operation(Table, Bytes, Value, Parsed)], Parsed),
-    ok.
+    ?REPORTED(Options, ram_keys:put(Key, Value, ram_options:parse(Options))).
 
 %% @equiv put_new(Key, Value, #{})
 -spec put_new(key(), value()) -> boolean().
@@ -227,14 +235,7 @@ put_new(Key, Value) ->
 %% @doc Sets `Key' to `Value' if it has no value, and returns whether it did.
 -spec put_new(key(), value(), options()) -> boolean().
 put_new(Key, Value, Options) ->
-    {Table, Bytes, Parsed} = locate(Key, Options),
-    Operations = [{if_absent, Table, Bytes}, put_operation(Table, Bytes, Value, Parsed)],
-    ram_data:commit(Operations, Parsed) =/= conflict.
-
-put_operation(Table, Key, Value, #options{ttl = none} = Options) ->
-    {put, Table, Key, ram_options:encode_value(Value, Options)};
-put_operation(Table, Key, Value, #options{ttl = Ttl} = Options) ->
-    {put, Table, Key, ram_options:encode_value(Value, Options), Ttl}.
+    ?REPORTED(Options, ram_keys:put_new(Key, Value, ram_options:parse(Options))).
 
 %% @equiv delete(Key, #{})
 -spec delete(key()) -> ok.
@@ -244,9 +245,7 @@ delete(Key) ->
 %% @doc Deletes `Key', whether or not it exists.
 -spec delete(key(), options()) -> ok.
 delete(Key, Options) ->
-    {Table, Bytes, Parsed} = locate(Key, Options),
-    {ok, _, _} = ram_data:commit([{erase, Table, Bytes}], Parsed),
-    ok.
+    ?REPORTED(Options, ram_keys:delete(Key, ram_options:parse(Options))).
 
 %% @equiv take(Key, #{})
 -spec take(key()) -> {ok, value()} | error.
@@ -256,11 +255,7 @@ take(Key) ->
 %% @doc Deletes `Key' and returns the value that it had. Of concurrent callers, one gets the value.
 -spec take(key(), options()) -> {ok, value()} | error.
 take(Key, Options) ->
-    {Table, Bytes, Parsed} = locate(Key, Options),
-    case ram_data:commit([{take, Table, Bytes}], Parsed) of
-        {ok, Value, _} when is_binary(Value) -> {ok, ram_options:decode_value(Value, Parsed)};
-        {ok, _, _} -> error
-    end.
+    ?REPORTED(Options, ram_keys:take(Key, ram_options:parse(Options))).
 
 %% @equiv incr(Key, By, #{})
 -spec incr(key(), integer()) -> integer().
@@ -271,15 +266,8 @@ incr(Key, By) ->
 %% conflicts. The value and the sum must be signed 64-bit integers. The option `ttl' applies only
 %% if the key has no TTL yet, which suits a rate limit.
 -spec incr(key(), integer(), options()) -> integer().
-incr(Key, By, Options) when ?IS_INT64(By) ->
-    {Table, Bytes, #options{ttl = Ttl} = Parsed} = locate(Key, Options),
-    Expire = [{set_ttl_if_none, Table, Bytes, Ttl} || Ttl =/= none],
-    case ram_data:commit([{add, Table, Bytes, By} | Expire], Parsed) of
-        {ok, Sum, _} when is_integer(Sum) -> Sum;
-        bad_number -> ram_error:badarg("the value or the sum is no 64-bit integer; key", Key)
-    end;
-incr(_, By, _) ->
-    ram_error:badarg("the increment is no 64-bit integer", By).
+incr(Key, By, Options) ->
+    ?REPORTED(Options, ram_keys:incr(Key, By, ram_options:parse(Options))).
 
 %% @equiv update(Key, Default, Fun, #{})
 -spec update(key(), value(), fun((value()) -> value())) -> ok.
@@ -292,21 +280,74 @@ update(Key, Default, Fun) ->
 %% `Fun' runs on this node, perhaps more than once and in another process, so it should be quick and
 %% have no side effects. If it raises an exception, so does this call, and nothing is written.
 -spec update(key(), value(), fun((value()) -> value()), options()) -> ok.
-update(Key, Default, Fun, Options) when is_function(Fun, 1) ->
-    {_, Bytes, Parsed} = locate(Key, Options),
-    Step =
-        fun(none) ->
-               {ok, ram_options:encode_value(Default, Parsed)};
-           (Old) ->
-               {ok, ram_options:encode_value(Fun(ram_options:decode_value(Old, Parsed)), Parsed)}
-        end,
-    ok = ram_data:modify(Bytes, Step, Parsed);
-update(_, _, Fun, _) ->
-    ram_error:badarg("not a fun of one argument", Fun).
+update(Key, Default, Fun, Options) ->
+    ?REPORTED(Options, ram_keys:update(Key, Default, Fun, ram_options:parse(Options))).
 
-locate(Key, Options) ->
-    #options{table = Table} = Parsed = ram_options:parse(Options),
-    {Table, ram_options:encode_key(Key, Parsed), Parsed}.
+%% @equiv get_and_update(Key, Default, Fun, #{})
+-spec get_and_update(key(), value(), fun((value()) -> {Reply, value()})) -> Reply.
+get_and_update(Key, Default, Fun) ->
+    get_and_update(Key, Default, Fun, #{}).
+
+%% @doc As {@link update/4}, but `Fun' returns `{Reply, NewValue}', and the call returns `Reply'.
+%% For an absent key, `Fun' is called with `Default'.
+-spec get_and_update(key(), value(), fun((value()) -> {Reply, value()}), options()) -> Reply.
+get_and_update(Key, Default, Fun, Options) ->
+    ?REPORTED(Options, ram_keys:get_and_update(Key, Default, Fun, ram_options:parse(Options))).
+
+%% Caches
+
+%% @equiv get_or_store(Key, Fun, #{})
+-spec get_or_store(key(), fun(() -> value())) -> value().
+get_or_store(Key, Fun) ->
+    get_or_store(Key, Fun, #{}).
+
+%% @doc Returns the value of `Key'. If there is none, one caller in the cluster runs its `Fun', in
+%% its own process, and stores the result with the option `ttl'.
+%%
+%% The other callers wait for the value until their `timeout', and then raise
+%% `{not_applied, conflict}'. If `Fun' raises an exception or its process dies, the next caller runs
+%% its own. A value that is written in the meantime stays, and is returned. In a transaction the
+%% call waits for nobody.
+-spec get_or_store(key(), fun(() -> value()), options()) -> value().
+get_or_store(Key, Fun, Options) ->
+    Table = case Options of #{table := Named} -> Named; _ -> ?DEFAULT_TABLE end,
+    ?REPORTED(Options, ram_keys:get_or_store(Key, Fun, Table, ram_options:parse(Options))).
+
+%% @equiv expire(Key, Ttl, #{})
+-spec expire(key(), ttl()) -> boolean().
+expire(Key, Ttl) ->
+    expire(Key, Ttl, #{}).
+
+%% @doc Gives `Key' a new TTL, or none with `infinity'. Returns whether the key exists.
+-spec expire(key(), ttl(), options()) -> boolean().
+expire(Key, Ttl, Options) ->
+    ?REPORTED(Options, ram_keys:expire(Key, Ttl, ram_options:parse(Options))).
+
+%% @equiv ttl(Key, #{})
+-spec ttl(key()) -> {ok, timeout()} | error.
+ttl(Key) ->
+    ttl(Key, #{}).
+
+%% @doc Returns the milliseconds that `Key' has left, or `error' if it does not exist.
+-spec ttl(key(), options()) -> {ok, timeout()} | error.
+ttl(Key, Options) ->
+    ?REPORTED(Options, ram_keys:ttl(Key, ram_options:parse(Options))).
+
+%% @doc Returns some keys and values of the option `table', perhaps none, and the next cursor. From
+%% `start' to `done', each key that exists throughout comes once.
+-spec scan(cursor(), options()) -> {[{key(), value()}], cursor() | done}.
+scan(Cursor, Options) ->
+    ?REPORTED(Options, ram_keys:scan(Cursor, ram_options:parse(Options))).
+
+%% @doc Returns the number of keys in the option `table'.
+-spec size(options()) -> non_neg_integer().
+size(Options) ->
+    ?REPORTED(Options, ram_data:size(ram_options:parse(Options))).
+
+%% @doc Deletes all keys of the option `table' at once.
+-spec clear(options()) -> ok.
+clear(Options) ->
+    ?REPORTED(Options, ram_keys:clear(ram_options:parse(Options))).
 
 %% Transactions
 
@@ -322,10 +363,9 @@ transaction(Fun) ->
 %% through. After a conflict `Fun' runs again, until the option `timeout', so it should have no
 %% other side effects. No run sees an inconsistent state. Transactions may be nested.
 -spec transaction(fun(() -> Result), options()) -> Result.
-transaction(Fun, Options) when is_function(Fun, 0) ->
-    ram_transaction:run(Fun, deadline(ram_options:parse(Options)));
-transaction(Fun, _) ->
-    ram_error:badarg("not a fun without arguments", Fun).
+transaction(Fun, Options) ->
+    ram_error:check_fun(Fun, 0),
+    ?REPORTED(none, ram_transaction:run(Fun, deadline(ram_options:parse(Options)))).
 
 %% Watches
 
@@ -341,8 +381,7 @@ watch(Key) ->
 %% with `unavailable' when this node stops or has missed changes. Then watch and read again.
 -spec watch(key(), options()) -> {ok, reference()}.
 watch(Key, Options) ->
-    {_, Bytes, Parsed} = locate(Key, Options),
-    ram_watch:start(Bytes, Parsed).
+    ?REPORTED(Options, ram_keys:watch(Key, ram_options:parse(Options))).
 
 %% @equiv watch_table(Table, #{})
 -spec watch_table(table()) -> {ok, reference()}.
@@ -352,7 +391,8 @@ watch_table(Table) ->
 %% @doc As {@link watch/2}, for all keys of `Table'.
 -spec watch_table(table(), options()) -> {ok, reference()}.
 watch_table(Table, Options) when is_map(Options) ->
-    ram_watch:start(all, ram_options:parse(Options#{table => Table}));
+    Named = Options#{table => Table},
+    ?REPORTED(Named, ram_watch:start(all, ram_options:parse(Named)));
 watch_table(_, Options) ->
     ram_error:badarg("the options must be a map", Options).
 
@@ -366,10 +406,11 @@ unwatch(Ref) ->
 %% @doc Registers `Pid' under `Name' in the whole cluster, unless the name is taken.
 %%
 %% The name goes when the process exits, or when its node dies or is cut off. A process that is cut
-%% off gets the exit signal `{ram, {name_lost, Name}}' before another can take the name.
+%% off gets the exit signal `{ram, {name_lost, Name}}' before another can take the name. A
+%% supervisor is stopped then, with its children. Under a supervisor, prefer {@link ram_singleton}.
 -spec register_name(key(), pid()) -> yes | no.
 register_name(Name, Pid) when is_pid(Pid), node(Pid) =:= node() ->
-    case ram_claim:acquire(?NAMES, Name, Pid, no_wait, deadline(#options{})) of
+    case ?REPORTED(none, ram_claim:acquire(?NAMES, Name, Pid, signal, no_wait)) of
         {ok, _, _} -> yes;
         taken -> no
     end;
@@ -381,7 +422,7 @@ register_name(_, Other) ->
 %% @doc Frees `Name', whichever process has it. That process's node must be reachable.
 -spec unregister_name(key()) -> ok.
 unregister_name(Name) ->
-    case ram_claim:revoke(?NAMES, Name, deadline(#options{})) of
+    case ?REPORTED(none, ram_claim:revoke(?NAMES, Name, deadline(#options{}))) of
         ok -> ok;
         {elsewhere, Node} -> on_node(Node, unregister_name, [Name])
     end.
@@ -398,8 +439,7 @@ on_node(Node, Function, Arguments) ->
 %% @doc Returns the process that is registered under `Name'.
 -spec whereis_name(key()) -> pid() | undefined.
 whereis_name(Name) ->
-    {Stored, _} = ram_node:read(?NAMES, ram_key:encode(Name), deadline(#options{})),
-    ram_claim:holder(Stored).
+    ?REPORTED(none, ram_claim:lookup(?NAMES, Name)).
 
 %% @doc Sends `Message' to the process that is registered under `Name'. If there is none, it exits
 %% with `{badarg, {Name, Message}}', as `global:send/2' does.
@@ -420,24 +460,27 @@ with_lock(Name, Fun) ->
 
 %% @doc Takes the cluster-wide lock `Name', runs `Fun' in the caller, and releases the lock.
 %%
-%% It waits for the lock until the option `timeout', and then raises `{not_applied, conflict}'. The
-%% lock is neither reentrant nor fair. A holder that is cut off gets the exit signal
+%% It waits for the lock until the option `timeout', and then raises `{not_applied, conflict}'.
+%% With a timeout of 0 it tries once. The write that takes the lock has at least 5 s of its own.
+%%
+%% The lock is neither reentrant nor fair. A holder that is cut off gets the exit signal
 %% `{ram, {name_lost, Name}}'. A VM that is paused cannot be told, so the protected resource should
 %% refuse a token lower than the highest that it has seen.
 -spec with_lock(key(), fun((fencing_token()) -> Result), options()) -> Result.
-with_lock(Name, Fun, Options) when is_function(Fun, 1) ->
-    case ram_claim:acquire(?LOCKS, Name, self(), wait, deadline(ram_options:parse(Options))) of
-        {ok, Keeper, Token} ->
-            try
-                Fun(Token)
-            after
-                ram_claim:release(Keeper)
-            end;
-        taken ->
-            ram_error:raise({not_applied, conflict}, "the lock was held until the timeout")
-    end;
-with_lock(_, Fun, _) ->
-    ram_error:badarg("not a fun of one argument", Fun).
+with_lock(Name, Fun, Options) ->
+    ram_error:check_fun(Fun, 1),
+    {Keeper, Token} = ?REPORTED(none, lock(Name, deadline(ram_options:parse(Options)))),
+    try
+        Fun(Token)
+    after
+        ram_claim:release(Keeper)
+    end.
+
+lock(Name, Deadline) ->
+    case ram_claim:acquire(?LOCKS, Name, self(), signal, Deadline) of
+        {ok, Keeper, Token} -> {Keeper, Token};
+        taken -> ram_error:raise({not_applied, conflict}, "the lock was held until the timeout")
+    end.
 
 deadline(#options{timeout = Timeout}) ->
     ram_deadline:in(Timeout).

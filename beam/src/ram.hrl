@@ -1,12 +1,17 @@
+-define(DEFAULT_TABLE, <<"0">>).
+-define(DEFAULT_TIMEOUT_MS, 5000).
+-define(TABLE_BYTES_MAX, 255).
+
 %% The options of one call, checked by ram_options.
 -record(options, {
-    table = <<"0">> :: binary(),
+    table = ?DEFAULT_TABLE :: binary(),
     %% Keys and values are binaries, and are stored as they are.
     raw = false :: boolean(),
     %% Keys have the encoding of an `ordered_set'.
     ordered = false :: boolean(),
-    timeout = 5000 :: non_neg_integer(),
-    ttl = none :: none | pos_integer(),
+    keypos = 1 :: pos_integer(),
+    timeout = ?DEFAULT_TIMEOUT_MS :: non_neg_integer(),
+    ttl = none :: none | infinity | pos_integer(),
     %% `lease' is a linearizable read; `now' takes what this node has applied.
     reads = lease :: ram_nif:read_mode(),
     max_queue = 10000 :: pos_integer()
@@ -14,5 +19,8 @@
 
 %% The key of a running transaction in the process dictionary.
 -define(TRANSACTION, '$ram_transaction').
+
+%% Whether the setting `test_isolation' is on.
+-define(IS_ISOLATING, persistent_term:get(ram_sandbox, false)).
 
 -define(IS_INT64(N), (is_integer(N) andalso N >= -(1 bsl 63) andalso N < 1 bsl 63)).

@@ -3,7 +3,7 @@
 -module(ram_admin).
 
 -export([start_cluster/1, stop_cluster/1, add_node/1, remove_node/1, restart_server/0]).
--export([nodes/0, status/0, recover/1]).
+-export([nodes/0, status/0, waiting_for/0, recover/1]).
 %% Called by other nodes.
 -export([enter/0, await/1]).
 
@@ -155,10 +155,20 @@ status() ->
               other_clusters => [], waiting_for => why_stopped()}
     end.
 
+%% @doc That field of the status. Never fails.
+-spec waiting_for() -> binary().
+waiting_for() ->
+    case ram_node:status() of
+        #{} = Status -> waiting_for(Status);
+        stopped -> why_stopped();
+        _ -> <<>>
+    end.
+
 waiting_for(#{waiting_for := <<"a join list", _/binary>>}) ->
     case ram_config:expect() of
         undefined ->
-            <<"a connected node that is in a cluster, or ram:start_cluster/1">>;
+            <<"a connected node that is in a cluster, or ram:start_cluster/1. To bootstrap a "
+              "cluster automatically, set expect to more than half of the number of nodes">>;
         Expect ->
             <<"a connected node that is in a cluster, or ", (integer_to_binary(Expect))/binary,
               " connected nodes with the same setting expect">>
@@ -170,7 +180,9 @@ why_stopped() ->
     case {whereis(ram_sup), ram_cluster:is_out(), ram_config:expect()} of
         {undefined, _, _} -> <<"ram:start()">>;
         {_, true, _} -> <<"ram:add_node/1, ram:start_cluster/1 or ram:restart_server()">>;
-        {_, _, Expect} when is_integer(Expect), Expect > 1 -> <<"Erlang distribution">>;
+        {_, _, Expect} when is_integer(Expect), Expect > 1 ->
+            <<"Erlang distribution, because the setting expect is above 1. Give this VM a node "
+              "name, or set expect only in production">>;
         _ -> <<"Erlang distribution, or the first call">>
     end.
 

@@ -1,5 +1,5 @@
 %% @private
-%% @doc The application and its supervisor.
+%% @doc The application and its supervisors.
 -module(ram_app).
 -behaviour(application).
 -behaviour(supervisor).
@@ -22,14 +22,19 @@ stop(_State) ->
     ok.
 
 %% The supervisor owns the tables, so they survive the crash of a child, as the node does.
--spec init([]) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
+-spec init([] | singleton) -> {ok, {supervisor:sup_flags(), [supervisor:child_spec()]}}.
 init([]) ->
     ok = ram_claim:create_table(),
     ok = ram_cluster:create_table(),
+    ok = ram_sandbox:create_table(),
     ok = ram_update:create_table(),
     ok = ram_watch:create_table(),
-    Children = [child(ram_log, 1000), child(ram_cluster, ?LEAVE_MS_MAX), child(ram_owner, 1000)],
-    {ok, {#{strategy => one_for_one, intensity => 5, period => 10}, Children}}.
+    Children = [child(ram_log, 1000), child(ram_cluster, ?LEAVE_MS_MAX), child(ram_owner, 1000),
+                child(ram_turns, 1000), child(ram_telemetry, 1000)],
+    {ok, {#{strategy => one_for_one, intensity => 5, period => 10}, Children}};
+%% For the child of a `ram_singleton', whose manager does the restarts.
+init(singleton) ->
+    {ok, {#{intensity => 0}, []}}.
 
 child(Module, Shutdown) ->
     #{id => Module, start => {Module, start_link, []}, shutdown => Shutdown}.

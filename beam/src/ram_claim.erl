@@ -6,22 +6,26 @@
 %% does all three, an erase cannot overtake the write, whenever the holder or the caller dies.
 %%
 %% A stored pid stops being this VM's when distribution starts or stops. So each keeper also lists
-%% its value in a local table, which is asked first.
+%% its value in a local table, which is asked first. From a release until the erase, that table also
+%% has `{{released, Value}}'.
 -module(ram_claim).
 
--export([create_table/0, acquire/5, release/1, holder/1, revoke/3]).
+-export([create_table/0, acquire/5, release/1, key/1, lookup/2, revoke/3]).
 %% Where a keeper wakes up.
 -export([hold/2]).
 
 -include("ram.hrl").
+
+%% What happens to a holder that loses its claim. `shutdown' is for the supervisor of a singleton.
+-type on_loss() :: signal | ignore | {shutdown, Singleton :: term()}.
 
 -record(claim, {
     table :: binary(),
     name :: term(),
     key :: binary(),
     holder :: pid(),
-    %% Whether to wait until the key is free.
-    waits :: boolean(),
+    on_loss :: on_loss(),
+    %% Until when to wait for another holder. Each try has its own timeout.
     deadline :: ram_deadline:t(),
     %% Set by the keeper: its monitor of the holder, and the key's value.
     monitor :: reference() | undefined,
@@ -34,24 +38,39 @@
 -define(KEY_BYTES_MAX, 65533).
 -define(ERASE_TIMEOUT_MS, 5000).
 -define(ERASE_PAUSE_MS, 100).
+-define(QUORUM_PAUSE_MS, 100).
 
 -spec create_table() -> ok.
 create_table() ->
     ?LOCAL_CLAIMS = ets:new(?LOCAL_CLAIMS, [named_table, public, {read_concurrency, true}]),
     ok.
 
-%% @doc Returns the keeper and the fencing token. With `wait', `taken' means taken until the
-%% deadline.
--spec acquire(binary(), term(), pid(), wait | no_wait, ram_deadline:t()) ->
+%% @doc Returns the keeper and the fencing token. With a deadline, `taken' means taken until then.
+%% `no_wait' waits for no holder, but for a quorum, as {@link lookup/2} does.
+-spec acquire(binary(), term(), pid(), on_loss(), ram_deadline:t() | no_wait) ->
     {ok, pid(), ram_nif:revision()} | taken.
-acquire(Table, Name, Holder, Wait, Deadline) ->
+acquire(Table, Name, Holder, OnLoss, Wait) ->
     is_alive() orelse ram_config:join() =:= [] orelse
         ram_error:badarg("names and locks need Erlang distribution, to tell the pids of VMs apart"),
-    Key = ram_key:encode(Name),
+    Key = key(Name),
     byte_size(Table) + byte_size(Key) =< ?KEY_BYTES_MAX orelse
         ram_error:badarg("the name is too long", Name),
-    Claim = #claim{table = Table, name = Name, key = Key, holder = Holder, waits = Wait =:= wait,
-                   deadline = Deadline},
+    Claim = #claim{table = Table, name = Name, key = Key, holder = Holder, on_loss = OnLoss,
+                   deadline = ram_deadline:in(0)},
+    case Wait of
+        no_wait ->
+            _ = lookup(Table, Name),
+            start_keeper(Claim);
+        Deadline ->
+            Start = fun() -> start_keeper(Claim#claim{deadline = Deadline}) end,
+            ram_turns:with({Table, Key}, Deadline, Start)
+    end.
+
+-spec key(term()) -> binary().
+key(Name) ->
+    ram_key:encode(ram_sandbox:name(Name)).
+
+start_keeper(Claim) ->
     Caller = self(),
     Ref = make_ref(),
     Keeper = ram_app:spawn_worker(fun() -> keep(Claim, Caller, Ref) end),
@@ -77,7 +96,23 @@ release(Keeper) ->
         {'DOWN', Ref, _, _, _} -> ok
     end.
 
-%% @doc The holder of a stored claim. A dead local holder counts as none, because a supervisor
+%% @doc Returns the holder. Without a quorum it fails only at its timeout, because a supervisor
+%% would use up all its restarts on a named process whose start fails at once.
+-spec lookup(binary(), term()) -> pid() | undefined.
+lookup(Table, Name) ->
+    lookup(Table, key(Name), ram_deadline:in(?DEFAULT_TIMEOUT_MS)).
+
+lookup(Table, Key, Deadline) ->
+    try ram_node:read(Table, Key, Deadline) of
+        {Stored, _} -> holder(Stored)
+    catch
+        error:{timeout, _} = Reason:Stack ->
+            timer:sleep(min(?QUORUM_PAUSE_MS, ram_deadline:left(Deadline))),
+            ram_deadline:passed(Deadline) andalso erlang:raise(error, Reason, Stack),
+            lookup(Table, Key, Deadline)
+    end.
+
+%% The holder of a stored claim. A dead local holder counts as none, because a supervisor
 %% restarts a process sooner than the erase commits.
 -spec holder(ram_node:stored()) -> pid() | undefined.
 holder(Stored) ->
@@ -92,7 +127,7 @@ holder(Stored) ->
 -spec revoke(binary(), term(), ram_deadline:t()) -> ok | {elsewhere, node()}.
 revoke(Table, Name, Deadline) ->
     IsLocal = fun({_, Keeper}) -> node(Keeper) =:= node() end,
-    case erase_if(IsLocal, Table, ram_key:encode(Name), Deadline) of
+    case erase_if(IsLocal, Table, key(Name), Deadline) of
         {erased, {_, Keeper}} -> release(Keeper);
         {kept, {_, Keeper}} -> {elsewhere, node(Keeper)};
         none -> ok
@@ -154,28 +189,42 @@ keep(#claim{holder = Holder} = Request, Caller, Ref) ->
     end.
 
 forget(#claim{value = Value}) ->
-    _ = local_claims(fun(Table) -> ets:delete(Table, Value) end),
+    Rows = [Value, {released, Value}],
+    _ = local_claims(fun(Table) -> [ets:delete(Table, Row) || Row <- Rows] end),
     ok.
 
-take(#claim{waits = Waits, deadline = Deadline} = Claim) ->
-    case {try_take(Claim), ram_deadline:passed(Deadline)} of
-        {taken, false} when Waits -> take_when_free(Claim);
-        {Result, _} -> Result
-    end.
+take(#claim{table = Table, key = Key, monitor = Monitor, deadline = Deadline} = Claim) ->
+    Try = fun() -> try_take(Claim, max(Deadline, ram_deadline:in(?DEFAULT_TIMEOUT_MS))) end,
+    ram_watch:retry(Try, [{Table, Key}], Monitor, Deadline).
 
-try_take(#claim{table = Table, key = Key, deadline = Deadline} = Claim) ->
-    {Stored, Conditions} = ram_node:read_for_update(Table, Key, Deadline),
-    case holder(Stored) =:= undefined andalso write(Claim, Conditions) of
+try_take(#claim{table = Table, key = Key} = Claim, Deadline) ->
+    {Stored, Conditions} = read_after_release(Table, Key, Deadline),
+    case holder(Stored) =:= undefined andalso write(Claim, Conditions, Deadline) of
         false ->
             taken;
         conflict ->
             ram_deadline:passed(Deadline) andalso ram_reservation:give_up(),
-            try_take(Claim);
+            try_take(Claim, Deadline);
         Taken ->
             Taken
     end.
 
-write(#claim{table = Table, key = Key, value = Value, deadline = Deadline}, Conditions) ->
+%% A claim that this VM has released is free, though its erase may still be under way.
+read_after_release(Table, Key, Deadline) ->
+    {Stored, _} = Read = ram_node:read_for_update(Table, Key, Deadline),
+    Released = fun(In) -> ets:member(In, {released, Stored}) orelse not ets:member(In, Stored) end,
+    case {decode(Stored), local_claims(Released)} of
+        {{_, Keeper}, true} when node(Keeper) =:= node() ->
+            Monitor = monitor(process, Keeper),
+            receive
+                {'DOWN', Monitor, _, _, _} -> ram_node:read_for_update(Table, Key, Deadline)
+            after ?ERASE_TIMEOUT_MS -> demonitor(Monitor, [flush]), Read
+            end;
+        _ ->
+            Read
+    end.
+
+write(#claim{table = Table, key = Key, value = Value}, Conditions, Deadline) ->
     {Number, Owner} = ram_owner:current(),
     Operations = Conditions ++ [{put, Table, Key, Value}, {own, Table, Key, Number}],
     try ram_node:commit(Operations, Deadline) of
@@ -191,48 +240,37 @@ write(#claim{table = Table, key = Key, value = Value, deadline = Deadline}, Cond
             end
     end.
 
-%% The watch starts before the next try, so no erase is missed.
-take_when_free(#claim{table = Table, key = Key, deadline = Deadline} = Claim) ->
-    Options = #options{table = Table, raw = true, timeout = ram_deadline:left(Deadline)},
-    {ok, Watch} = ram_watch:start(Key, Options),
-    Result = take_when_free(Claim, Watch),
-    ram_watch:stop(Watch),
-    case Result of
-        watch_ended -> take_when_free(Claim);
-        _ -> Result
-    end.
-
-take_when_free(Claim, Watch) ->
-    case try_take(Claim) of
-        taken -> await_erase(Claim, Watch);
-        Taken -> Taken
-    end.
-
-await_erase(#claim{monitor = Monitor, deadline = Deadline} = Claim, Watch) ->
-    receive
-        {ram, Watch, {put, _, _}} -> await_erase(Claim, Watch);
-        {ram, Watch, {edited, _}} -> await_erase(Claim, Watch);
-        {ram, Watch, {delete, _, _}} -> take_when_free(Claim, Watch);
-        {ram, Watch, {ended, _}} -> watch_ended;
-        {'DOWN', Monitor, _, _, _} -> taken
-    after ram_deadline:left(Deadline) -> taken
-    end.
-
 -spec hold(#claim{}, reference()) -> ok.
 hold(Claim, OwnerMonitor) ->
     _ = await_end(Claim, OwnerMonitor),
     forget(Claim).
 
-await_end(#claim{name = Name, holder = Holder, monitor = HolderMonitor} = Claim, OwnerMonitor) ->
+await_end(#claim{value = Value, monitor = HolderMonitor} = Claim, OwnerMonitor) ->
     receive
         {'DOWN', OwnerMonitor, _, _, _} ->
-            exit(Holder, {ram, {name_lost, Name}});
+            tell_loss(Claim);
         {'DOWN', HolderMonitor, _, _, _} ->
             clean_up(Claim, written);
         {release, Ref} ->
+            _ = local_claims(fun(Table) -> ets:insert(Table, {{released, Value}}) end),
             Ref ! {Ref, released},
             clean_up(Claim, written)
     end.
+
+%% A supervisor ignores the exit signal of any process but its parent.
+tell_loss(#claim{on_loss = signal, name = Name, holder = Holder}) ->
+    Reason = {ram, {name_lost, Name}},
+    exit(Holder, Reason),
+    _ = ram_tree:is_supervisor(Holder) andalso ram_tree:stop(Holder, Reason),
+    report_loss(Name);
+tell_loss(#claim{on_loss = {shutdown, Singleton}, holder = Holder}) ->
+    ram_tree:stop(Holder, shutdown),
+    report_loss(Singleton);
+tell_loss(#claim{on_loss = ignore}) ->
+    ok.
+
+report_loss(Name) ->
+    ram_telemetry:emit([name, lost], #{count => 1}, #{name => Name}).
 
 %% Retries until the key is gone. It goes by itself when this node is out of the cluster.
 clean_up(#claim{table = Table, key = Key} = Claim, Certainty) ->

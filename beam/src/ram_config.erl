@@ -2,7 +2,7 @@
 %% @doc Turns the application's environment into the node's options.
 -module(ram_config).
 
--export([check/0, node_options/0, identity/0, expect/0, join/0, bootstrap_delay/0]).
+-export([check/0, node_options/0, identity/0, expect/0, join/0, bootstrap_delay/0, loss_notice/0]).
 %% For tests.
 -export([default_secret/3]).
 
@@ -32,6 +32,7 @@ settings() ->
       leases => {one_of, [true, false]},
       clock_drift => float,
       hold_level => {integer, 0, 255},
+      test_isolation => {one_of, [true, false]},
       log_level => {one_of, [debug, info, warning, error]}}.
 
 %% @doc Checks the types of the settings. The node checks their ranges when it starts.
@@ -81,6 +82,11 @@ join() -> [text(Address) || Address <- application:get_env(ram, join, [])].
 
 -spec bootstrap_delay() -> non_neg_integer().
 bootstrap_delay() -> application:get_env(ram, bootstrap_delay, 1000).
+
+%% @doc How long a supervisor that has lost its name may take to stop. The node tells holders at
+%% least a fifth of `failover_after' before their names are free, and this is half of that.
+-spec loss_notice() -> non_neg_integer().
+loss_notice() -> application:get_env(ram, failover_after, 500) div 10.
 
 %% @doc What the options depend on that a running VM can change.
 -spec identity() -> {node(), Cookie :: binary()}.

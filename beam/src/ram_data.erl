@@ -4,6 +4,7 @@
 -module(ram_data).
 
 -export([fetch/1, fetch/2, read/2, commit/2, modify/3, scan/2, range/3, size/1]).
+-export([ttl/2, fold/3]).
 -export_type([cursor/0]).
 
 -compile({no_auto_import, [size/1]}).
@@ -46,6 +47,14 @@ read(Key, #options{table = Table, reads = Mode} = Options) ->
         {true, _} -> ram_transaction:read(Table, Key);
         {false, now} -> element(1, ram_node:read_now(Table, Key));
         {false, lease} -> element(1, ram_node:read(Table, Key, deadline(Options)))
+    end.
+
+-spec ttl(binary(), ram_options:t()) -> timeout() | none.
+ttl(Key, #options{table = Table} = Options) ->
+    case {read(Key, Options), ram_transaction:is_running()} of
+        {none, _} -> none;
+        {_, true} -> ram_transaction:ttl(Table, Key);
+        {_, false} -> element(1, ram_node:ttl_now(Table, Key))
     end.
 
 %% @doc Conditions must come first. Only the first edit's answer is returned, and only it may fail.
@@ -107,15 +116,19 @@ range(Range, Limit, #options{table = Table} = Options) ->
 -spec size(ram_options:t()) -> non_neg_integer().
 size(#options{table = Table} = Options) ->
     case ram_transaction:is_running() of
-        true -> count(start, Options, 0);
+        true -> fold(fun(_, Count) -> Count + 1 end, 0, Options);
         false -> ram_node:table_size(Table, deadline(Options))
     end.
 
-count(done, _, Count) ->
-    Count;
-count(Cursor, Options, Count) ->
+-spec fold(fun(({binary(), binary()}, Acc) -> Acc), Acc, ram_options:t()) -> Acc.
+fold(Fun, Acc, Options) ->
+    fold(Fun, Acc, start, Options).
+
+fold(_, Acc, done, _) ->
+    Acc;
+fold(Fun, Acc, Cursor, Options) ->
     {Rows, Next} = scan(Cursor, Options),
-    count(Next, Options, Count + length(Rows)).
+    fold(Fun, lists:foldl(Fun, Acc, Rows), Next, Options).
 
 deadline(#options{timeout = Timeout}) ->
     ram_deadline:in(Timeout).

@@ -2,7 +2,7 @@
 %% @doc Raises ram's errors, with an explanation that the shell and the logger print (EEP 54).
 -module(ram_error).
 
--export([raise/2, badarg/1, badarg/2, timeout/1, format_error/2]).
+-export([raise/2, badarg/1, badarg/2, check_fun/2, timeout/1, format_error/2]).
 
 %% How much of a bad argument is printed.
 -define(DEPTH_MAX, 4).
@@ -22,6 +22,11 @@ badarg(Text) ->
 badarg(Text, Culprit) ->
     Printed = io_lib:format("~0tP", [abridge(Culprit, ?DEPTH_MAX), 10], [{chars_limit, 200}]),
     raise(badarg, [Text, ": ", Printed]).
+
+-spec check_fun(term(), 0 | 1) -> ok.
+check_fun(Fun, Arity) when is_function(Fun, Arity) -> ok;
+check_fun(Other, 0) -> badarg("not a fun without arguments", Other);
+check_fun(Other, 1) -> badarg("not a fun of one argument", Other).
 
 %% `io_lib' converts an integer in full before it cuts the text, which can take hours.
 abridge(Integer, _) when is_integer(Integer),

@@ -10,23 +10,28 @@
 %% <li>Keys and objects have the limits of {@link ram:key()} and {@link ram:value()}, and calls can
 %% raise a {@link ram:error()}.</li>
 %% </ul>
-%% In a `set', the object `{Key, Value}' is what `ram:put(Key, Value, #{table => Table})' writes.
+%% With `keypos' 1, the object `{Key, Value}' is what `ram:put(Key, Value, #{table => Table})'
+%% writes.
 -module(ram_ets).
 
--export([new/2, delete/1, delete_all_objects/1, info/1, info/2]).
+-export([new/2, delete/1, delete_all_objects/1, info/1, info/2, all/0, whereis/1, safe_fixtable/2]).
 -export([insert/2, insert_new/2, lookup/2, lookup_element/3, lookup_element/4, member/2, delete/2,
-         take/2, update_counter/3, update_counter/4, update_element/3]).
+         delete_object/2, take/2, update_counter/3, update_counter/4, update_element/3]).
 -export([first/1, next/2, last/1, prev/2, foldl/3, foldr/3, tab2list/1]).
 -export([select/1, select/2, select/3, select_count/2, select_delete/2, match/2, match_object/2,
          match_delete/2, select_reverse/1, select_reverse/2, select_reverse/3]).
+-export([select_replace/2, match/1, match/3, match_object/1, match_object/3]).
 -export_type([table/0, option/0, counter_operation/0, continuation/0]).
+
+-compile({no_auto_import, [whereis/1]}).
 
 -include("ram.hrl").
 
 -type table() :: atom().
 
 -type option() :: set | ordered_set | {keypos, pos_integer()} | named_table | public
-                | {read_concurrency, boolean()} | {write_concurrency, boolean() | auto}.
+                | {read_concurrency, boolean()} | {write_concurrency, boolean() | auto}
+                | compressed | {decentralized_counters, boolean()} | {heir, none}.
 %% Only the type and `keypos' have an effect.
 
 -type counter_operation() ::
@@ -36,9 +41,6 @@
 
 -type continuation() :: ram_ets_select:continuation() | '$end_of_table'.
 %% For {@link select/1}, on the same node.
-
-%% Maps the name of each table to its key position, or to `{ordered_set, KeyPosition}'.
--define(CATALOG, #options{table = <<"ram.tables">>}).
 
 %% Tables
 
@@ -66,9 +68,11 @@ option({keypos, Position}, {Ordered, _}) when is_integer(Position), Position > 0
     {Ordered, Position};
 option(Type, {_, Position}) when Type =:= set; Type =:= ordered_set ->
     {Type =:= ordered_set, Position};
-option(Option, Chosen) when Option =:= named_table; Option =:= public ->
+option(Option, Chosen) when Option =:= named_table; Option =:= public; Option =:= compressed;
+                            Option =:= {heir, none} ->
     Chosen;
-option({Hint, _}, Chosen) when Hint =:= read_concurrency; Hint =:= write_concurrency ->
+option({Hint, _}, Chosen) when Hint =:= read_concurrency; Hint =:= write_concurrency;
+                               Hint =:= decentralized_counters ->
     Chosen;
 option(Option, _) ->
     ram_error:badarg("unsupported option; ram_ets has only public tables of type set and "
@@ -76,19 +80,29 @@ option(Option, _) ->
 
 %% Returns `false' if another process was first.
 define(Table, Ordered, KeyPosition) ->
-    Catalog = ?CATALOG#options.table,
-    Key = catalog_key(Table),
-    Definition = case Ordered of true -> {ordered_set, KeyPosition}; false -> KeyPosition end,
-    write([{if_absent, Catalog, Key}, {put, Catalog, Key, ram_value:encode(Definition)}
-           | [{create_ordered, ram_options:table_name(Table)} || Ordered]],
-          ?CATALOG).
+    write(ram_catalog:define(ram_options:table_name(Table), Ordered, KeyPosition), #options{}).
 
 %% @doc Deletes the table and its objects.
 -spec delete(table()) -> true.
 delete(Table) ->
-    {#options{table = Name, ordered = Ordered} = Options, _} = open(Table),
-    Empty = case Ordered of true -> {drop, Name}; false -> {clear, Name} end,
-    write([Empty, {erase, ?CATALOG#options.table, catalog_key(Table)}], Options).
+    {Options, _} = open(Table),
+    write(ram_catalog:undefine(Options), Options).
+
+%% @doc Returns the names of all tables.
+-spec all() -> [table()].
+all() ->
+    [binary_to_atom(Name) || Name <- ram_sandbox:visible(ram_catalog:names())].
+
+%% @doc Returns `Table' if it exists. A table has no other identifier than its name.
+-spec whereis(table()) -> table() | undefined.
+whereis(Table) ->
+    info(Table, name).
+
+%% @doc Has no effect: every traversal sees each object once that exists throughout.
+-spec safe_fixtable(table(), boolean()) -> true.
+safe_fixtable(Table, Fix) ->
+    _ = open(Table),
+    is_boolean(Fix) orelse ram_error:badarg("not a boolean", Fix).
 
 %% @doc Deletes all objects at once, at a cost that does not depend on their number.
 -spec delete_all_objects(table()) -> true.
@@ -106,7 +120,8 @@ info(Table) ->
                   || Item <- [name, type, keypos, size, named_table, protection]]
     end.
 
-%% @doc Returns one item of {@link info/1}.
+%% @doc Returns one item of {@link info/1}, or `memory': the size of the encoded keys and objects in
+%% words, for which it reads the whole table.
 -spec info(table(), atom()) -> term().
 info(Table, Item) ->
     case find(Table) of
@@ -119,33 +134,26 @@ item(type, _, {#options{ordered = true}, _}) -> ordered_set;
 item(type, _, _) -> set;
 item(keypos, _, {_, KeyPosition}) -> KeyPosition;
 item(size, _, {Options, _}) -> ram_data:size(Options);
+item(memory, _, {Options, _}) ->
+    Add = fun({Key, Value}, Bytes) -> Bytes + byte_size(Key) + byte_size(Value) end,
+    ceil(ram_data:fold(Add, 0, Options) / erlang:system_info(wordsize));
 item(named_table, _, _) -> true;
 item(protection, _, _) -> public;
 item(Other, _, _) -> ram_error:badarg("unsupported item", Other).
 
 find(Table) when is_atom(Table) ->
-    Name = ram_options:table_name(Table),
-    case ram_data:fetch(Name, ?CATALOG) of
-        {ok, Definition} -> defined_as(Definition, Name);
-        {stored, Bytes} -> defined_as(ram_value:decode(Bytes), Name);
-        error -> undefined
+    case ram_catalog:find(ram_options:table_name(Table)) of
+        undefined -> undefined;
+        Options -> {Options, Options#options.keypos}
     end;
 find(Other) ->
     ram_error:badarg("a table is named by an atom", Other).
-
-defined_as({ordered_set, KeyPosition}, Name) ->
-    {#options{table = Name, ordered = true}, KeyPosition};
-defined_as(KeyPosition, Name) ->
-    {#options{table = Name}, KeyPosition}.
 
 open(Table) ->
     case find(Table) of
         undefined -> ram_error:badarg("no such table; create it with ram_ets:new/2", Table);
         Found -> Found
     end.
-
-catalog_key(Table) ->
-    ram_key:encode(ram_options:table_name(Table)).
 
 write(Operations, Options) ->
     Operations =:= [] orelse ram_data:commit(Operations, Options) =/= conflict.
@@ -243,6 +251,15 @@ member(Table, Key) ->
 delete(Table, Key) ->
     {#options{table = Name} = Options, _} = open(Table),
     write([{erase, Name, ram_options:encode_key(Key, Options)}], Options).
+
+%% @doc Deletes exactly this object, if it is there.
+-spec delete_object(table(), tuple()) -> true.
+delete_object(Table, Object) ->
+    ram:transaction(fun() ->
+        {Options, KeyPosition} = open(Table),
+        Key = element_of(Object, KeyPosition),
+        find_object(Key, Options) =/= [Object] orelse delete(Table, Key)
+    end).
 
 %% @doc Deletes the object with `Key', and returns it as {@link lookup/2} would.
 -spec take(table(), ram:key()) -> [tuple()].
@@ -449,7 +466,31 @@ select_count(Table, Spec) ->
 %% number. An object is deleted only if it still matches at that moment.
 -spec select_delete(table(), ets:match_spec()) -> non_neg_integer().
 select_delete(Table, Spec) ->
-    ram_ets_select:delete(query(Table, Spec, forward)).
+    {#options{table = Name} = Options, KeyPosition} = open(Table),
+    Erase = fun(Key, Result) -> [{erase, Name, Key} || Result =:= true] end,
+    ram_ets_select:edit(Erase, ram_ets_select:new(Spec, KeyPosition, forward, Options)).
+
+%% @doc Replaces each object that matches with the result of the match specification, which must
+%% keep the key, and returns their number. It is atomic for each object.
+-spec select_replace(table(), ets:match_spec()) -> non_neg_integer().
+select_replace(Table, Spec) ->
+    {#options{table = Name} = Options, KeyPosition} = open(Table),
+    check_keeps_key(Spec, KeyPosition),
+    Replace = fun(Key, Object) ->
+        [{put_keeping_ttl, Name, Key, encode_object(Object, Key, KeyPosition, Options)}]
+    end,
+    ram_ets_select:edit(Replace, ram_ets_select:new(Spec, KeyPosition, forward, Options)).
+
+%% `ets' checks that before it looks at any object.
+check_keeps_key(Spec, KeyPosition) ->
+    Empty = ets:new(?MODULE, [{keypos, KeyPosition}]),
+    try ets:select_replace(Empty, Spec) of
+        _ -> ok
+    catch
+        error:badarg -> ram_error:badarg("not a match specification that keeps the key", Spec)
+    after
+        ets:delete(Empty)
+    end.
 
 %% @doc Returns the bindings of the pattern's variables for each object that matches.
 -spec match(table(), ets:match_pattern()) -> [[term()]].
@@ -460,6 +501,28 @@ match(Table, Pattern) ->
 -spec match_object(table(), ets:match_pattern()) -> [tuple()].
 match_object(Table, Pattern) ->
     select(Table, [{Pattern, [], ['$_']}]).
+
+%% @doc As {@link match/2}, but returns at most `Limit' results, and a continuation.
+-spec match(table(), ets:match_pattern(), pos_integer()) ->
+    {[[term()]], continuation()} | '$end_of_table'.
+match(Table, Pattern, Limit) ->
+    select(Table, [{Pattern, [], ['$$']}], Limit).
+
+%% @doc Continues a {@link match/3}.
+-spec match(continuation()) -> {[[term()]], continuation()} | '$end_of_table'.
+match(Continuation) ->
+    select(Continuation).
+
+%% @doc As {@link match_object/2}, but returns at most `Limit' results, and a continuation.
+-spec match_object(table(), ets:match_pattern(), pos_integer()) ->
+    {[tuple()], continuation()} | '$end_of_table'.
+match_object(Table, Pattern, Limit) ->
+    select(Table, [{Pattern, [], ['$_']}], Limit).
+
+%% @doc Continues a {@link match_object/3}.
+-spec match_object(continuation()) -> {[tuple()], continuation()} | '$end_of_table'.
+match_object(Continuation) ->
+    select(Continuation).
 
 %% @doc Deletes the objects that match the pattern.
 -spec match_delete(table(), ets:match_pattern()) -> true.

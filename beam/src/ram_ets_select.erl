@@ -2,7 +2,7 @@
 %% @doc Runs a match specification over a table, one chunk of rows at a time.
 -module(ram_ets_select).
 
--export([new/4, fold/3, page/2, next_page/1, delete/1]).
+-export([new/4, fold/3, page/2, next_page/1, edit/2]).
 -export_type([query/0, continuation/0]).
 
 -include("ram.hrl").
@@ -81,25 +81,27 @@ next_page({#query{} = Query, Pending, Limit}) ->
 next_page(Other) ->
     ram_error:badarg("not a continuation", Other).
 
-%% @doc Each chunk's matches are read again and deleted in a transaction of their own.
--spec delete(query()) -> non_neg_integer().
-delete(Query) ->
-    delete(Query, 0).
+%% @doc `Edit' returns at most one operation for the key and the result of a match. Each chunk's
+%% matches are read again and edited in a transaction of their own. Returns the number of edits.
+-spec edit(fun((binary(), term()) -> [ram_nif:operation()]), query()) -> non_neg_integer().
+edit(Edit, Query) ->
+    edit(Edit, Query, 0).
 
-delete(#query{source = done}, Count) ->
+edit(_, #query{source = done}, Count) ->
     Count;
-delete(Query, Count) ->
+edit(Edit, #query{options = Options} = Query, Count) ->
     {Rows, Rest} = next_rows(Query),
-    Keys = selected_keys(Rows, Query),
-    delete(Rest, Count + ram:transaction(fun() -> delete_if_selected(Keys, Query) end)).
+    Keys = [element(3, Operation) || Operation <- edits(Edit, Rows, Query)],
+    Commit = fun() ->
+        Operations = edits(Edit, read_rows(Keys, Options), Query),
+        {ok, _, _} = ram_data:commit(Operations, Options),
+        length(Operations)
+    end,
+    edit(Edit, Rest, Count + ram:transaction(Commit)).
 
-delete_if_selected(Candidates, #query{options = #options{table = Table} = Options} = Query) ->
-    Keys = selected_keys(read_rows(Candidates, Options), Query),
-    {ok, _, _} = ram_data:commit([{erase, Table, Key} || Key <- Keys], Options),
-    length(Keys).
-
-selected_keys(Rows, Query) ->
-    [Key || {Key, _} = Row <- Rows, match(Row, Query) =:= [true]].
+edits(Edit, Rows, Query) ->
+    [Operation || {Key, _} = Row <- Rows, Result <- match(Row, Query),
+                  Operation <- Edit(Key, Result)].
 
 next_rows(#query{source = {keys, Keys}, options = Options} = Query) ->
     {read_rows(Keys, Options), Query#query{source = done}};

@@ -31,7 +31,16 @@ handle_cast(_, []) ->
 
 -spec handle_info(term(), []) -> {noreply, []}.
 handle_info({log, Severity, Line}, []) ->
-    log(element(Severity + 1, {debug, info, warning, error}), ram_wording:translate(Line)),
+    log(element(Severity + 1, {debug, info, warning, error}), reword(Line)),
     {noreply, []};
 handle_info(_, []) ->
     {noreply, []}.
+
+%% Discovery is this application's, so the node does not know what it waits for.
+reword(<<"waiting: ", _/binary>> = Line) ->
+    case ram_admin:waiting_for() of
+        <<>> -> ram_wording:translate(Line);
+        Text -> ["waiting: ", Text]
+    end;
+reword(Line) ->
+    ram_wording:translate(Line).

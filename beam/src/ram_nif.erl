@@ -10,7 +10,7 @@
 
 -export([encode_key/1, encode_key_dirty/1, encode_ordered_key/1, encode_ordered_key_dirty/1]).
 -export([encode_term_dirty/1, decode_term/1, send_dirty/2]).
--export([epoch/0, fetch/3, read/3, scan/2, range/4, await_key/4, fence/2, table_size/3]).
+-export([epoch/0, fetch/3, read/3, ttl/2, scan/2, range/4, await_key/4, fence/2, table_size/3]).
 -export([commit/3, commit_dirty/3, reserve/4, release/1, new_owner/1, drop_owner/0, watch/2]).
 -export([start/1, stop/0, available_memory/0, set_join/1, status/1, members/1, evict/3, recover/2]).
 -export_type([read_mode/0, epoch/0, revision/0, operation/0, outcome/0, failure/0]).
@@ -26,8 +26,8 @@
 -type operation() ::
     {put | put_keeping_ttl, binary(), binary(), Value :: binary()}
     | {put, binary(), binary(), Value :: binary(), Ttl :: milliseconds()}
-    | {set_ttl_if_none, binary(), binary(), Ttl :: milliseconds()}
-    | {erase | take | if_absent, binary(), binary()}
+    | {set_ttl | set_ttl_if_none, binary(), binary(), Ttl :: milliseconds()}
+    | {erase | take | remove_ttl | if_absent | if_present, binary(), binary()}
     | {add, binary(), binary(), integer()}
     | {clear | create_ordered | drop, binary()}
     | {if_unchanged, binary(), binary(), revision()}
@@ -91,6 +91,10 @@ fetch(_Table, _Key, _Mode) -> ?NIF.
 -spec read(binary(), binary(), read_mode()) ->
     {binary() | none, revision()} | wait | stopped | failure().
 read(_Table, _Key, _Mode) -> ?NIF.
+
+%% @doc As {@link read/3} with `now', for the time that the key has left.
+-spec ttl(binary(), binary()) -> {milliseconds() | infinity | none, revision()} | stopped.
+ttl(_Table, _Key) -> ?NIF.
 
 %% @doc Returns some rows, the next cursor (0 at the end), and the table's last change.
 -spec scan(binary(), non_neg_integer()) ->

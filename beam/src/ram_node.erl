@@ -3,8 +3,8 @@
 %% still joining, and raise its failures as errors. They know nothing of transactions.
 -module(ram_node).
 
--export([read/3, read_for_update/3, read_now/2, scan/2, range/4, range_now/3, fence/1]).
--export([table_size/2, commit/2, watch/3]).
+-export([read/3, read/4, read_for_update/3, read_now/2, scan/2, range/4, range_now/3, fence/1]).
+-export([ttl_now/2, table_size/2, commit/2, watch/3]).
 -export([status/0, members/0, ask/1, no_cluster/0]).
 -export_type([stored/0]).
 
@@ -14,12 +14,17 @@
 %% @doc A linearizable read. Also returns the revision that last changed the key.
 -spec read(binary(), binary(), ram_deadline:t()) -> {stored(), ram_nif:revision()}.
 read(Table, Key, Deadline) ->
+    read(read, Table, Key, Deadline).
+
+%% @doc With `write' it fails as a write that was not applied.
+-spec read(read | write, binary(), binary(), ram_deadline:t()) -> {stored(), ram_nif:revision()}.
+read(Kind, Table, Key, Deadline) ->
     case ram_nif:read(Table, Key, lease) of
         {_, _} = Found ->
             Found;
         _ ->
             Await = fun(Ref, Timeout) -> ram_nif:await_key(Ref, Timeout, Table, Key) end,
-            ok = call(read, Await, Deadline),
+            ok = call(Kind, Await, Deadline),
             read_now(Table, Key)
     end.
 
@@ -40,6 +45,10 @@ read_now(Table, Key) ->
         {error, Code, Text} -> fail(read, Code, Text);
         Found -> Found
     end.
+
+-spec ttl_now(binary(), binary()) -> {timeout() | none, ram_nif:revision()}.
+ttl_now(Table, Key) ->
+    running(ram_nif:ttl(Table, Key)).
 
 -spec scan(binary(), non_neg_integer()) ->
     {[{binary(), binary()}], non_neg_integer(), ram_nif:revision()}.
@@ -118,7 +127,8 @@ ask(Start) ->
 
 -spec no_cluster() -> no_return().
 no_cluster() ->
-    ram_error:raise(noproc, "this node is in no ram cluster; ram:status() says what it waits for").
+    Why = [["; it waits for ", Text] || <<_, _/binary>> = Text <- [ram_admin:waiting_for()]],
+    ram_error:raise(noproc, ["this node is in no ram cluster" | Why]).
 
 running(stopped) -> no_cluster();
 running(Result) -> Result.

@@ -8,6 +8,8 @@
 
 -export([start_link/0, current/0, give_up/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
+%% Where an owner wakes up.
+-export([await_loss/0]).
 
 -type owner() :: {pos_integer(), pid()}.
 
@@ -83,8 +85,13 @@ await_exit(Pid, Deadline) ->
     after ram_deadline:left(Deadline) -> demonitor(Monitor, [flush])
     end.
 
+-spec await_loss() -> ok.
+await_loss() ->
+    receive owner_lost -> ok end.
+
+%% Without a stack, a purge of this module does not kill the owner.
 new_owner() ->
-    Pid = spawn_link(fun() -> receive owner_lost -> ok end end),
+    Pid = spawn_link(erlang, hibernate, [?MODULE, await_loss, []]),
     case ram_nif:new_owner(Pid) of
         {ok, Number} ->
             {Number, Pid};

@@ -1,10 +1,10 @@
 %% @private
-%% @doc The retry policy of updates and transactions. After a conflict they pause and run again.
+%% @doc The retry policy of updates and transactions. After a conflict they run again.
 %% Those that keep conflicting get a reservation: the cluster holds back all other writes during
 %% one run. The node decides when a caller gets one.
 -module(ram_reservation).
 
--export([retry/2, unwrap/1, commit/3, give_up/0]).
+-export([retry/3, unwrap/1, commit/3, give_up/0]).
 -export_type([t/0, ending/0]).
 
 -record(conflicts, {
@@ -22,16 +22,17 @@
 
 %% @doc Makes attempts until one is done, raises, or conflicts at its deadline. `Plan' describes the
 %% next attempt. Its `Prepare' is called before any reservation, so it may wait for the cluster.
--spec retry(Plan, State) -> {ending(), State}
+%% `at_once' is for a caller that others queue behind, whose pause would delay them all.
+-spec retry(back_off | at_once, Plan, State) -> {ending(), State}
     when Plan :: fun((State) -> {State, ram_deadline:t(), Prepare :: fun(() -> run())}).
-retry(Plan, State) ->
-    retry(Plan, State, #conflicts{}).
+retry(Pace, Plan, State) ->
+    retry(Pace, Plan, State, #conflicts{}).
 
-retry(Plan, Before, Conflicts) ->
+retry(Pace, Plan, Before, Conflicts) ->
     {State, Deadline, Prepare} = Plan(Before),
-    try attempt(Prepare(), Deadline, Conflicts) of
+    try attempt(Pace, Prepare(), Deadline, Conflicts) of
         {done, Result} -> {{returned, Result}, State};
-        {again, More} -> retry(Plan, State, More)
+        {again, More} -> retry(Pace, Plan, State, More)
     catch
         Class:Reason:Stack -> {{raised, Class, Reason, Stack}, State}
     end.
@@ -40,12 +41,12 @@ retry(Plan, Before, Conflicts) ->
 unwrap({returned, Result}) -> Result;
 unwrap({raised, Class, Reason, Stack}) -> erlang:raise(Class, Reason, Stack).
 
-attempt(Run, Deadline, Before) ->
+attempt(Pace, Run, Deadline, Before) ->
     case with(Before, Deadline, Run) of
         {{done, Result}, _} ->
             {done, Result};
         {{conflict, How, RunMs}, Conflicts} ->
-            ram_deadline:back_off(Conflicts#conflicts.count, Deadline),
+            Pace =:= back_off andalso ram_deadline:back_off(Conflicts#conflicts.count, Deadline),
             ram_deadline:passed(Deadline) andalso give_up(Conflicts),
             {again, after_conflict(How, RunMs, Conflicts)}
     end.

@@ -7,7 +7,7 @@
 %% a few conflicts it runs in a reservation.
 -module(ram_transaction).
 
--export([run/2, is_running/0, read/2, scan/2, range/3, own_writes/1, write/1]).
+-export([run/2, is_running/0, read/2, peek/2, ttl/2, scan/2, range/3, own_writes/1, write/1]).
 
 -include("ram.hrl").
 
@@ -47,7 +47,8 @@ nested(Fun, #run{edits = Edits, written = Written}) ->
 
 outermost(Fun, Epoch, Deadline) ->
     Run = fun(Reservation) -> attempt(Fun, Epoch, Reservation, Deadline) end,
-    {Ending, _} = ram_reservation:retry(fun(_) -> {none, Deadline, fun() -> Run end} end, none),
+    Plan = fun(_) -> {none, Deadline, fun() -> Run end} end,
+    {Ending, _} = ram_reservation:retry(back_off, Plan, none),
     ram_reservation:unwrap(Ending).
 
 attempt(Fun, Epoch, Reservation, Deadline) ->
@@ -102,6 +103,14 @@ condition(Table, Change) -> {if_unchanged, Table, Change}.
 
 -spec read(binary(), binary()) -> ram_node:stored().
 read(Table, Key) ->
+    read(Table, Key, fun guard/2).
+
+%% @doc A read on which the commit does not depend.
+-spec peek(binary(), binary()) -> ram_node:stored().
+peek(Table, Key) ->
+    read(Table, Key, fun(_, _) -> ok end).
+
+read(Table, Key, Guard) ->
     case written(Table) of
         {_, #{Key := Stored}} ->
             Stored;
@@ -109,8 +118,29 @@ read(Table, Key) ->
             none;
         {false, _} ->
             {Stored, Change} = ram_node:read_now(Table, Key),
-            guard({Table, Key}, Change),
+            Guard({Table, Key}, Change),
             Stored
+    end.
+
+%% @doc Requires that the key exists. A TTL that this transaction has set starts at its commit.
+-spec ttl(binary(), binary()) -> timeout().
+ttl(Table, Key) ->
+    ttl(Table, Key, (get(?TRANSACTION))#run.edits).
+
+ttl(Table, Key, []) ->
+    {Left, Change} = ram_node:ttl_now(Table, Key),
+    guard({Table, Key}, Change),
+    case Left of none -> infinity; _ -> Left end;
+ttl(Table, Key, [Edit | Earlier]) ->
+    case Edit of
+        {put, Table, Key, _, Ttl} -> Ttl;
+        {set_ttl, Table, Key, Ttl} -> Ttl;
+        {set_ttl_if_none, Table, Key, Ttl} ->
+            case ttl(Table, Key, Earlier) of infinity -> Ttl; Left -> Left end;
+        {put, Table, Key, _} -> infinity;
+        {_EraseOrRemoveTtl, Table, Key} -> infinity;
+        {_ClearOrDrop, Table} -> infinity;
+        _ -> ttl(Table, Key, Earlier)
     end.
 
 %% @doc The stored rows, as this transaction's writes have left them. The keys that it has added are
@@ -185,6 +215,11 @@ write([{if_absent, Table, Key} | Rest]) ->
         none -> write(Rest);
         _ -> conflict
     end;
+write([{if_present, Table, Key} | Rest]) ->
+    case read(Table, Key) of
+        none -> conflict;
+        _ -> write(Rest)
+    end;
 write([{take, Table, Key} | Rest]) ->
     case read(Table, Key) of
         none -> answer(0, Rest);
@@ -223,6 +258,7 @@ buffer(Edit) ->
 %% Only an empty table becomes ordered.
 apply_edit({Kind, _}, _) when Kind =:= clear; Kind =:= drop; Kind =:= create_ordered ->
     {true, #{}};
-apply_edit({set_ttl_if_none, _, _, _}, Table) -> Table;
+apply_edit({Kind, _, _, _}, Table) when Kind =:= set_ttl; Kind =:= set_ttl_if_none -> Table;
+apply_edit({remove_ttl, _, _}, Table) -> Table;
 apply_edit({erase, _, Key}, {Cleared, Keys}) -> {Cleared, Keys#{Key => none}};
 apply_edit(Put, {Cleared, Keys}) -> {Cleared, Keys#{element(3, Put) => element(4, Put)}}.

@@ -7,11 +7,13 @@
 -module(ram_update).
 
 -export([create_table/0, modify/5, edit/4]).
+%% A busy combiner moves to new code here.
+-export([await_request/1]).
 -export_type([step/0]).
 
 %% Gets the stored value, and returns the caller's result and the new value.
 -type step() :: fun((ram_node:stored()) -> {term(), binary() | keep}).
--type ttl() :: none | pos_integer().
+-type ttl() :: none | infinity | pos_integer().
 
 -record(request, {
     step :: step(),
@@ -41,6 +43,7 @@ modify(Table, Key, Step, Ttl, Deadline) ->
 %% @doc The operation that stores a step's value. Without a TTL the key keeps the one it has.
 -spec edit(binary(), binary(), binary(), ttl()) -> ram_nif:operation().
 edit(Table, Key, Value, none) -> {put_keeping_ttl, Table, Key, Value};
+edit(Table, Key, Value, infinity) -> {put, Table, Key, Value};
 edit(Table, Key, Value, Ttl) -> {put, Table, Key, Value, Ttl}.
 
 %% The read is linearizable, so endings that write nothing need no commit.
@@ -130,6 +133,7 @@ in_doubt() ->
 start_combiner(Id) ->
     ets:insert_new(?COMBINERS, {Id, self()}) andalso await_request(Id).
 
+-spec await_request({binary(), binary()}) -> true.
 await_request(Id) ->
     receive
         #request{} = Request -> combine(Id, Request);
@@ -138,11 +142,12 @@ await_request(Id) ->
     end.
 
 combine(Id, First) ->
-    {Ending, Requests} = ram_reservation:retry(fun(Waiting) -> plan(Id, Waiting) end, [First]),
+    Plan = fun(Waiting) -> plan(Id, Waiting) end,
+    {Ending, Requests} = ram_reservation:retry(at_once, Plan, [First]),
     Endings = case Ending of {returned, Each} -> Each; _ -> [Ending || _ <- Requests] end,
     Reply = fun({#request{reply_to = Ref}, Its}) -> Ref ! {Ref, Its} end,
     lists:foreach(Reply, lists:zip(Requests, Endings)),
-    await_request(Id).
+    ?MODULE:await_request(Id).
 
 %% Each attempt takes in the requests that have arrived, and drops those that have timed out.
 plan(Id, Waiting) ->

@@ -4,7 +4,7 @@
 -module(ram_value).
 
 -export([encode/1, raw/1, decode/1, encode_object/2, encode_with_key/1, decode_object/2,
-         key_of_object/3, check_size/1]).
+         has_key/1, key_of_object/3, check_size/1]).
 
 -include("ram.hrl").
 
@@ -86,6 +86,10 @@ encode_object(Object, _) -> encode_with_key(Object).
 -spec encode_with_key(tuple()) -> binary().
 encode_with_key(Object) ->
     raw(list_to_binary([?OBJECT, serialize(Object)])).  % this copy yields
+
+-spec has_key(ram_node:stored()) -> boolean().
+has_key(<<?OBJECT, _/binary>>) -> true;
+has_key(_) -> false.
 
 -spec decode_object(Key :: term(), binary()) -> tuple().
 decode_object(Key, <<?OBJECT, _/binary>> = Bytes) ->

@@ -6,7 +6,7 @@
 %% each relay has a guard, also hibernating, which tells the subscriber if the relay is killed.
 -module(ram_watch).
 
--export([create_table/0, start/2, stop/1]).
+-export([create_table/0, start/2, stop/1, retry/4]).
 %% Where the two processes wake up.
 -export([relay/1, guard/2]).
 
@@ -50,6 +50,43 @@ stop(Ref) when is_reference(Ref) ->
     flush(Ref);
 stop(Other) ->
     ram_error:badarg("not the reference of a watch", Other).
+
+%% @doc Calls `Try', and again after each change of one of the keys, for as long as it returns
+%% `taken'. The deadline ends the wait, and so does the `DOWN' message of `Monitor'.
+-spec retry(fun(() -> Result), [{binary(), binary()}], reference() | none, ram_deadline:t()) ->
+    Result | taken.
+retry(Try, Keys, Monitor, Deadline) ->
+    case {Try(), ram_deadline:passed(Deadline)} of
+        {taken, false} ->
+            %% The watches start before the next try, so no change is missed.
+            case watching(Keys, #{}, fun(Refs) -> try_watched(Try, Refs, Monitor, Deadline) end) of
+                watch_ended -> retry(Try, Keys, Monitor, Deadline);
+                Result -> Result
+            end;
+        {Result, _} ->
+            Result
+    end.
+
+%% The caller's other messages must not end these watches.
+watching([], Refs, Fun) ->
+    Fun(Refs);
+watching([{Table, Key} | Keys], Refs, Fun) ->
+    {ok, Ref} = start(Key, #options{table = Table, raw = true, max_queue = 1 bsl 58}),
+    try watching(Keys, Refs#{Ref => true}, Fun) after stop(Ref) end.
+
+try_watched(Try, Refs, Monitor, Deadline) ->
+    case {Try(), ram_deadline:left(Deadline)} of
+        {taken, Left} when Left > 0 ->
+            receive
+                {ram, Ref, {ended, _}} when is_map_key(Ref, Refs) -> watch_ended;
+                {ram, Ref, _} when is_map_key(Ref, Refs) ->
+                    try_watched(Try, Refs, Monitor, Deadline);
+                {'DOWN', Monitor, _, _, _} -> taken
+            after Left -> taken
+            end;
+        {Result, _} ->
+            Result
+    end.
 
 kill(Pid) ->
     Monitor = monitor(process, Pid),

@@ -230,6 +230,7 @@ contended_funs_commit_in_a_reservation(_) ->
     ?assert(ram:get(hot) < 0).
 
 a_transaction_too_long_for_a_reservation_is_told_why(_) ->
+    ok = restart_with([{hold_level, 2}]),
     ok = ram:await(infinity),
     Slow = fun() ->
         _ = ram:get(first),
@@ -405,12 +406,12 @@ the_nif_survives_any_term(_) ->
     ok = ram:put(key, value),
     Operation = fun() ->
         Kind = ram_test:pick([put, add, own, take, clear, if_unchanged, set_ttl_if_none,
-                              in_reservation]),
+                              in_reservation, set_ttl, remove_ttl, if_present]),
         list_to_tuple([Kind, <<"fuzz">> | [argument() || _ <- lists:seq(1, rand:uniform(4) - 1)]])
     end,
     Nifs = [{fetch, 3}, {read, 3}, {scan, 2}, {await_key, 4}, {fence, 2}, {table_size, 3},
             {commit, 3}, {watch, 2}, {new_owner, 1}, {evict, 3}, {start, 1}, {decode_term, 1},
-            {reserve, 4}, {release, 1}],
+            {reserve, 4}, {release, 1}, {ttl, 2}],
     lists:foreach(
       fun(_) ->
           {Nif, Arity} = ram_test:pick(Nifs),
@@ -580,7 +581,7 @@ a_weak_cookie_is_no_secret_beyond_loopback(_) ->
     ?assertMatch({error, _}, ram_config:default_secret(Long, Outside, ["inet6_tls"])).
 
 the_manuals_examples_run(_) ->
-    Examples = [Code || Page <- ["README.md", "docs/beam.md"],
+    Examples = [Code || Page <- ["README.md", "docs/beam.md", "docs/beam-applications.md"],
                         {ok, Text} <- [file:read_file(os:getenv("RAM_SOURCE_DIR") ++ "/" ++ Page)],
                         {match, Blocks} <- [re:run(Text, "```erlang\n(.*?)```",
                                                    [global, dotall, {capture, [1], list}])],

@@ -15,7 +15,7 @@ all() ->
      no_cluster_is_started_beside_a_paused_member,
      a_survivor_recovers, nothing_read_before_a_recovery_is_used_after_it,
      a_bootstrap_logs_no_warning, distribution_may_start_after_the_application,
-     names_survive_the_start_of_distribution,
+     names_survive_the_start_of_distribution, the_error_and_the_log_say_what_to_set,
      a_non_voting_node_is_no_founder_and_adopts_the_limit,
      redis_clients_share_the_data, a_vm_halts_under_load, join_lists_are_chosen_safely].
 
@@ -134,6 +134,7 @@ a_survivor_recovers(_) ->
     eventually(fun() -> map_get(state, status(A)) =:= no_quorum end),
     ?assertError({timeout, {ram, _}}, call(A, ram, get, [key, none, #{timeout => 100}])),
     ?assertError({not_applied, unavailable}, call(A, ram, put, [key, other])),
+    ?assertError({not_applied, unavailable}, call(A, ram, put, [key, other, #{table => named}])),
     ?assertEqual(value, call(A, ram, get, [key, none, #{reads => stale}])),
     {error, {refused, Advice}} = call(A, fun ram:recover/0),
     ?assert(string:find(Advice, "ram:recover(#{others_are_dead => true})") =/= nomatch, Advice),
@@ -203,6 +204,21 @@ distribution_may_start_after_the_application(_) ->
     [true = call(Vm, erlang, set_cookie, [changed]) || Vm <- [A, Late]],
     connect([Late, A]),
     await_members([A, Late#{node := Name}]).
+
+the_error_and_the_log_say_what_to_set(_) ->
+    call(start(a, #{failover_after => 100}), fun() ->
+        Test = self(),
+        Tell = fun(#{meta := #{application := ram}, msg := {_, [Line]}}, _) -> Test ! Line, stop;
+                  (_, _) -> stop
+               end,
+        ok = logger:add_primary_filter(test, {Tell, []}),
+        ok = logger:set_primary_config(level, info),
+        ok = ram:start(),
+        {'EXIT', {noproc, Stack}} = (catch ram:fetch(key, #{timeout => 0})),
+        #{general := Text} = ram_error:format_error(noproc, Stack),
+        ?assertNotEqual(nomatch, string:find(Text, "set expect to")),
+        eventually(fun() -> string:find(ram_test:messages(), "set expect to") =/= nomatch end)
+    end).
 
 names_survive_the_start_of_distribution(_) ->
     Name = list_to_atom("named_" ++ os:getpid() ++ "@127.0.0.1"),

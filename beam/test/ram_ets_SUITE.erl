@@ -14,7 +14,10 @@ all() ->
      a_traversal_in_a_transaction_may_write_ahead, pairs_are_shared_with_ram,
      concurrent_counters_add_up, large_objects_match_as_in_ets, large_results_are_not_copied,
      large_ordered_sets_keep_their_order, a_walk_in_a_transaction_meets_no_phantom,
-     a_bound_beginning_reads_only_its_range, an_ordered_set_is_created_with_its_definition].
+     a_bound_beginning_reads_only_its_range, an_ordered_set_is_created_with_its_definition,
+     ram_reaches_the_objects_of_an_ordered_set, ram_keeps_objects_whole,
+     rows_that_0_3_put_into_an_ordered_set_stay_reachable, tuning_options_and_table_calls_work,
+     each_function_of_ets_is_present_or_listed].
 
 init_per_suite(Config) ->
     ok = ram:start(),
@@ -86,7 +89,7 @@ pages(_, _, '$end_of_table') -> [];
 pages(Module, Select, {Page, Rest}) -> Page ++ pages(Module, Select, Module:Select(Rest)).
 
 call() ->
-    case rand:uniform(34) of
+    case rand:uniform(39) of
         N when N =< 8 -> {insert, [objects()]};
         N when N =< 10 -> {insert_new, [objects()]};
         11 -> {lookup, [key()]};
@@ -109,6 +112,12 @@ call() ->
         32 -> pick([{delete_all_objects, []}, {match_delete, [pattern()]}, {insert, [no_tuple]},
                     {insert, [[{1, 2} | 3]]}, {select, [[no_clause]]}, {select, [[]]},
                     {next, [absent]}]);
+        33 -> {delete_object, [pick([object(), no_tuple | ets:tab2list(model)])]};
+        34 -> {pages, [pick([match, match_object]), pattern(), rand:uniform(3)]};
+        N when N =< 37 ->
+            Head = pick([{'$1', '$2'}, {'$1', '$2', '_'}, {a, '$2', '$1'}]),
+            Body = pick([{'$1', '$2', 7}, {'$1', '$2'}, {'$2', '$1'}, {a, '$2'}]),
+            {select_replace, [[{Head, guards(), [{Body}]}]]};
         _ ->
             case ets:info(model, type) of
                 set -> call();
@@ -286,6 +295,69 @@ pairs_are_shared_with_ram(_) ->
     true = ram_ets:insert(pairs, {key, 1}),
     ?assertEqual(3, ram:incr(key, 2, #{table => pairs})),
     ?assertEqual([{key, 3}], ram_ets:lookup(pairs, key)).
+
+ram_reaches_the_objects_of_an_ordered_set(_) ->
+    In = #{table => ram_ets:new(reached, [ordered_set])},
+    lists:foreach(
+      fun(Key) ->
+          {ok, Ref} = ram:watch(Key, In),
+          true = ram_ets:insert(reached, {Key, 1}),
+          ?assert({ram, Ref, {put, Key, 1}} == ram_test:next_message()),
+          ok = ram:unwatch(Ref),
+          ?assertEqual({{ok, 1}, false}, {ram:fetch(Key, In), ram:put_new(Key, 0, In)}),
+          ok = ram:put(Key, 2, In),
+          ok = ram:update(Key, 0, fun(N) -> N * 10 end, In),
+          ?assertEqual(21, ram:transaction(fun() -> ram:incr(Key, 1, In) end)),
+          ?assertEqual({true, {ok, infinity}}, {ram:expire(Key, infinity, In), ram:ttl(Key, In)}),
+          ?assert({[{Key, 21}], 1} == {ram_ets:tab2list(reached), ram_ets:info(reached, size)}),
+          ?assert({[{Key, 21}], done} == ram:scan(start, In)),
+          ?assertEqual({ok, 21}, ram:take(Key, In)),
+          3 = ram:get_or_store(Key, fun() -> 3 end, In),
+          ?assertEqual(3, ram_ets:lookup_element(reached, Key, 2)),
+          ok = ram:delete(Key, In),
+          ?assertEqual(0, ram:size(In))
+      end, [1, 2.0, atom, <<"binary">>, {a, 1}, "text"]).
+
+ram_keeps_objects_whole(_) ->
+    true = ram_ets:insert(ram_ets:new(wide, []), {9, "n", 1}),
+    ok = ram:update(9, x, fun(Object) -> setelement(3, Object, 2) end, #{table => wide}),
+    ?assertEqual([{9, "n", 2}], ram_ets:lookup(wide, 9)),
+    In = #{table => ram_ets:new(records, [{keypos, 2}])},
+    ok = ram:put(7, {user, 7}, In),
+    [?assertError(badarg, apply(ram, Call, Arguments ++ [In]))
+     || {Call, Arguments} <- [{put, [7, x]}, {put_new, [8, {user, 8.0}]}, {incr, [8, 1]},
+                              {update, [7, x, fun(_) -> {user, 8} end]},
+                              {get_or_store, [8, fun() -> x end]}]],
+    ?assertEqual({[{user, 7}], {user, 7}}, {ram_ets:tab2list(records), ram:get(7, none, In)}).
+
+rows_that_0_3_put_into_an_ordered_set_stay_reachable(_) ->
+    In = #{table => ram_ets:new(mixed, [ordered_set])},
+    true = ram_ets:insert(mixed, {key, object}),
+    ok = ram:put(ram_key:encode(key), <<"1">>, #{table => {raw, mixed}}),
+    ?assertEqual(2, ram:incr(key, 1, In)),
+    ?assertEqual({ok, 2}, ram:fetch(key, In)),
+    ok = ram:delete(key, In),
+    ?assertEqual({1, {ok, object}}, {ram:size(In), ram:fetch(key, In)}).
+
+tuning_options_and_table_calls_work(_) ->
+    ?assertEqual(undefined, ram_ets:whereis(tuned)),
+    tuned = ram_ets:new(tuned, [compressed, {decentralized_counters, true}, {heir, none}]),
+    true = ram_ets:insert(ram_ets:whereis(tuned), {<<"12345678">>, <<0:6400>>}),
+    ?assertEqual(101, ram_ets:info(tuned, memory)),
+    ?assert(ram_ets:safe_fixtable(tuned, true)),
+    ?assert(lists:member(tuned, ram_ets:all())).
+
+each_function_of_ets_is_present_or_listed(_) ->
+    {ok, Guide} = file:read_file(os:getenv("RAM_SOURCE_DIR") ++ "/docs/beam.md"),
+    Own = ram_ets:module_info(exports),
+    IsListed = fun(Name, Arity) ->
+        Text = lists:concat([Name | [lists:concat(["/", Arity]) || lists:keymember(Name, 1, Own)]]),
+        string:find(Guide, ["`", Text, "`"]) =/= nomatch
+    end,
+    ?assertEqual([], [{Name, Arity} || {Name, Arity} <- ets:module_info(exports) -- Own,
+                                       not lists:prefix("internal_", atom_to_list(Name)),
+                                       not lists:member(Name, [filter, match_spec_run_r]),  % hidden
+                                       not IsListed(Name, Arity)]).
 
 concurrent_counters_add_up(_) ->
     counters = ram_ets:new(counters, []),

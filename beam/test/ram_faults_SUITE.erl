@@ -13,6 +13,8 @@
 
 all() ->
     [concurrent_updates_give_the_exact_sum, hand_offs_are_never_stale, a_name_is_won_once,
+     lock_waiters_cost_a_few_writes_each, a_lock_can_be_tried, a_stampede_causes_one_run,
+     supervisors_survive_the_loss_of_the_quorum,
      updates_survive_a_kill, updates_survive_a_pause, updates_survive_a_partition,
      a_node_that_is_cut_off_serves_nothing_stale, a_node_that_was_paused_serves_nothing_stale,
      a_holder_is_told_before_its_name_is_taken, a_killed_nodes_names_and_locks_are_freed,
@@ -114,6 +116,84 @@ a_name_is_won_once(_) ->
     yes = call(B, ram, register_name, [later, Remote]),
     ?assertEqual([undefined, Remote, Remote],
                  [call(B, ram, whereis_name, [Name]) || Name <- [freed, kept, later]]).
+
+%% Runs `Count' callers on each VM. Returns their distinct results, and the number of writes.
+stampede(Count, Call) ->
+    Writes = fun() -> lists:sum(on_all(vms(), fun() -> map_get(writes, ram:status()) end)) end,
+    Before = Writes(),
+    Results = on_all(vms(), fun() -> parallel(lists:duplicate(Count, Call)) end),
+    {lists:usort(lists:append(Results)), Writes() - Before}.
+
+%% Each node tries once for each release.
+lock_waiters_cost_a_few_writes_each(_) ->
+    {Tokens, Writes} = stampede(40, fun() -> ram:with_lock(herd, fun(T) -> T end, ?PATIENT) end),
+    ?assertEqual(120, length(Tokens)),
+    ?assert(Writes =< 5 * 120, Writes).
+
+a_lock_can_be_tried(_) ->
+    Try = fun(Fun) -> ram:with_lock({tried, node()}, Fun, #{timeout => 0}) end,
+    Again = fun(_) -> ?assertError({not_applied, conflict}, Try(fun(_) -> twice end)) end,
+    on_all(vms(), fun() -> [ok = Try(Again) || _ <- lists:seq(1, 10)] end).
+
+a_stampede_causes_one_run(_) ->
+    Nodes = name(vms()),
+    Queued = fun(Node) ->
+        lists:sum([gb_trees:size(Queue) || Queue <- maps:values(sys:get_state({ram_turns, Node}))])
+    end,
+    Load = fun() ->
+        eventually(fun() -> lists:sum(lists:map(Queued, Nodes)) =:= 1001 end),
+        ram:incr(runs, 1)
+    end,
+    {Values, Writes} = stampede(334, fun() -> ram:get_or_store(page, Load, ?PATIENT) end),
+    ?assertEqual({[1], 1}, {Values, call(hd(vms()), ram, get, [runs])}),
+    ?assert(Writes =< 20, Writes).
+
+%% Supervisors
+
+supervisors_survive_the_loss_of_the_quorum(_) ->
+    [Other, Victim, _] = leader_first(vms()),
+    Names = lists:seq(1, 50),
+    ok = call(Victim, logger, set_module_level, [[supervisor, gen_server, proc_lib], none]),
+    Supervise = fun(Vm, Child, More) ->
+        call(Vm, fun() ->
+            Singletons = [ram_singleton:child_spec(N, fun(_) -> Child(N) end) || N <- Names],
+            {ok, Supervisor} = supervisor:start_link(ram_test_child, Singletons ++ More),
+            unlink(Supervisor),
+            Supervisor
+        end)
+    end,
+    AwaitOn = fun(Vm) ->
+        eventually(fun() ->
+            Pids = call(Other, lists, map, [fun ram_singleton:whereis/1, Names]),
+            lists:usort([node(Pid) || Pid <- Pids]) =:= [name(Vm)] andalso Pids
+        end)
+    end,
+    Named = #{id => named,
+              start => {supervisor, start_link, [{via, ram, named}, ram_test_child, []]}},
+    Stubborn = fun(_) -> ram_test_child:spec(stubborn) end,
+    First = Supervise(Victim, Stubborn, [Named]),
+    Old = AwaitOn(Victim),
+    OldNamed = call(Victim, ram, whereis_name, [named]),
+    Successor = fun(N) ->
+        erpc:call(name(Victim), erlang, is_process_alive, [lists:nth(N, Old)]) andalso
+            persistent_term:put(overlap, N),
+        ram_test_child:spec(polite)
+    end,
+    Second = Supervise(Other, Successor, []),
+    with_fault(partition, Victim, fun() ->
+        AwaitOn(Other),
+        %% Until then a read would wait in any case.
+        eventually(fun() -> map_get(state, call(Victim, fun ram:status/0)) =:= no_quorum end),
+        ?assertNot(call(Victim, erlang, is_process_alive, [OldNamed]))
+    end),
+    ?assertEqual(none, call(Other, persistent_term, get, [overlap, none])),
+    eventually(fun() ->
+        not lists:member(call(Other, ram, whereis_name, [named]), [undefined, OldNamed])
+    end),
+    ok = call(Other, gen_server, stop, [Second]),
+    Last = AwaitOn(Victim),
+    ?assert(call(Victim, erlang, is_process_alive, [First])),
+    call(Victim, fun() -> [exit(Pid, kill) || Pid <- [First | Last]] end).
 
 %% Updates through a fault of the leader
 

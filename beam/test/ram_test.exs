@@ -1,10 +1,65 @@
 # The Elixir modules, on a cluster of one in this VM.
 
-ExUnit.start()
+ExUnit.start(max_cases: 21)
 Logger.configure(level: :warning)
+
+# The async modules run first, all at once, with the same key, table, name and lock.
+Application.put_env(:ram, :test_isolation, true)
+:ok = :ram.start()
+Ram.Table.insert(Ram.Table.new(:at_boot, type: :ordered_set), {:shared})
+
+defmodule Isolated do
+  import ExUnit.Assertions
+
+  def check(n) do
+    assert Ram.put_new(:key, n) and Ram.Table.insert(:at_boot, {n})
+    assert :ram_ets.all() == [:at_boot]
+    {:ok, agent} = Agent.start_link(fn -> Ram.get(:key) end, name: {:via, Ram, :name})
+    spec = {Ram.Singleton, name: :one, child: &{Agent, fn -> {&1, Ram.get(:key)} end}}
+    ExUnit.Callbacks.start_supervised!(spec)
+
+    Ram.with_lock(:lock, fn _ -> await_the_others() end, timeout: 0)
+
+    assert {Ram.whereis(:name), Agent.get(agent, & &1)} == {agent, n}
+    assert {token, ^n} = Agent.get(eventually(fn -> Ram.Singleton.whereis(:one) end), & &1)
+    assert is_integer(token)
+    assert Task.await(Task.async(fn -> Ram.Table.to_list(:at_boot) end)) == [{n}]
+    assert outside(fn -> Ram.get(:key) end) == nil
+    assert outside(fn -> Ram.get(:key) end, &Ram.Test.allow/1) == n
+  end
+
+  def outside(fun, prepare \\ & &1) do
+    {pid, monitor} = spawn_monitor(fn -> receive do: (:go -> exit({:result, fun.()})) end)
+    prepare.(pid)
+    send(pid, :go)
+    assert_receive {:DOWN, ^monitor, _, _, {:result, result}}, 60_000
+    result
+  end
+
+  defp await_the_others do
+    outside(fn -> Ram.incr(:arrived) && eventually(fn -> Ram.get(:arrived) == 20 end) end)
+  end
+
+  defp eventually(fun), do: fun.() || (Process.sleep(50) && eventually(fun))
+end
+
+for n <- 1..20 do
+  defmodule Module.concat(Isolated, "Test#{n}") do
+    use ExUnit.Case, async: true
+    setup do: Ram.Test.isolate()
+    test "has its own data", do: Isolated.check(unquote(n))
+  end
+end
 
 defmodule RamTest do
   use ExUnit.Case
+
+  setup_all do
+    assert :ram_catalog.names() == ["at_boot"]
+    assert :ets.tab2list(:ram_sandbox) == []
+    Application.delete_env(:ram, :test_isolation)
+    :ram.stop()
+  end
 
   setup do
     :ok = :ram.start()
@@ -30,6 +85,36 @@ defmodule RamTest do
     assert %ErlangError{original: :noproc} = assert_raise(ErlangError, fn -> Ram.get(:key) end)
     assert %{state: :stopped, leader: nil} = Ram.status()
     assert Ram.recover() == {:error, :no_cluster}
+  end
+
+  test "the explanation survives rescue" do
+    :ok = :ram.stop()
+    Application.put_env(:ram, :expect, 2)
+    on_exit(fn -> Application.delete_env(:ram, :expect) end)
+    assert_raise ErlangError, ~r/waits for ram:start/, fn -> Ram.Table.lookup(:table, 1) end
+    :ok = :ram.start()
+    assert_raise ErlangError, ~r/expect only in production/, fn -> Ram.fetch(1, timeout: 0) end
+    assert_raise ArgumentError, ~r/test_isolation/, &Ram.Test.isolate/0
+  end
+
+  test "a table is not taken for the default value" do
+    assert_raise ArgumentError, ~r/nil, \[table: :s\]/, fn -> Ram.get(:key, table: :s) end
+    assert Ram.get(:key, [table: :s], []) == [table: :s]
+
+    for default <- [[], [timeout: 1], [table: 1, chair: 4], [1 | 2]] do
+      assert Ram.get(:key, default) == default
+    end
+  end
+
+  test "cache calls" do
+    assert Ram.get_or_store(:key, fn -> nil end, ttl: 600_000) == nil
+    assert Ram.get_or_store(:key, fn -> flunk("nil is a value") end) == nil
+    assert {Ram.expire(:key, :infinity), Ram.ttl(:key)} == {true, {:ok, :infinity}}
+    assert Ram.get_and_update(:n, 5, &{&1, &1 + 1}) == 5
+    stream = Ram.stream(table: :many)
+    Ram.transaction(fn -> for n <- 1..600, do: Ram.put(n, -n, table: :many) end)
+    assert Enum.sort(stream) == for(n <- 1..600, do: {n, -n})
+    assert {Ram.clear(table: :many), Ram.size(table: :many), Ram.size()} == {:ok, 0, 2}
   end
 
   test "an exception aborts a transaction" do

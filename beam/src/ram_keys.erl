@@ -1,0 +1,162 @@
+%% @private
+%% @doc The calls of `ram' on keys and tables, which documents them. The options are parsed.
+-module(ram_keys).
+
+-export([fetch/2, put/3, put_new/3, delete/2, take/2, incr/3, update/4, get_and_update/4]).
+-export([get_or_store/4, expire/3, ttl/2, scan/2, clear/1, watch/2]).
+
+-include("ram.hrl").
+
+%% Only a miss needs the catalog.
+-spec fetch(ram:key(), ram_options:t()) -> {ok, ram:value()} | error.
+fetch(Key, #options{ordered = Ordered} = Options) ->
+    case ram_data:fetch(Key, Options) of
+        {stored, Bytes} ->
+            {ok, ram_options:decode_value(Bytes, Options)};
+        error when not Ordered ->
+            case ram_catalog:describe(read, Options) of
+                #options{ordered = true} = Described -> fetch(Key, Described);
+                _ -> error
+            end;
+        Found ->
+            Found
+    end.
+
+-spec put(ram:key(), ram:value(), ram_options:t()) -> ok.
+put(Key, Value, Options) ->
+    {ok, _, _} = ram_data:commit([put_operation(Key, Value, Options)], Options),
+    ok.
+
+-spec put_new(ram:key(), ram:value(), ram_options:t()) -> boolean().
+put_new(Key, Value, #options{table = Table} = Options) ->
+    Put = put_operation(Key, Value, Options),
+    ram_data:commit([{if_absent, Table, element(3, Put)}, Put], Options) =/= conflict.
+
+put_operation(Key, Value, #options{table = Table, ttl = Ttl} = Options) ->
+    {Bytes, Described} = ram_catalog:locate(write, Key, Options),
+    Encoded = ram_options:encode_value(Key, Value, none, Described),
+    case is_integer(Ttl) of
+        true -> {put, Table, Bytes, Encoded, Ttl};
+        false -> {put, Table, Bytes, Encoded}
+    end.
+
+-spec delete(ram:key(), ram_options:t()) -> ok.
+delete(Key, #options{table = Table} = Options) ->
+    {Bytes, _} = ram_catalog:locate(write, Key, Options),
+    {ok, _, _} = ram_data:commit([{erase, Table, Bytes}], Options),
+    ok.
+
+-spec take(ram:key(), ram_options:t()) -> {ok, ram:value()} | error.
+take(Key, #options{table = Table} = Options) ->
+    {Bytes, Described} = ram_catalog:locate(write, Key, Options),
+    case ram_data:commit([{take, Table, Bytes}], Options) of
+        {ok, Value, _} when is_binary(Value) -> {ok, ram_options:decode_value(Value, Described)};
+        {ok, _, _} -> error
+    end.
+
+-spec incr(ram:key(), integer(), ram_options:t()) -> integer().
+incr(Key, By, #options{table = Table, ttl = Ttl} = Options) when ?IS_INT64(By) ->
+    {Bytes, #options{keypos = KeyPosition}} = ram_catalog:locate(write, Key, Options),
+    KeyPosition =:= 1 orelse
+        ram_error:badarg("the table's keypos is not 1; use ram_ets:update_counter/3"),
+    Expire = [{set_ttl_if_none, Table, Bytes, Ttl} || is_integer(Ttl)],
+    case ram_data:commit([{add, Table, Bytes, By} | Expire], Options) of
+        {ok, Sum, _} when is_integer(Sum) -> Sum;
+        bad_number -> ram_error:badarg("the value or the sum is no 64-bit integer; key", Key)
+    end;
+incr(_, By, _) ->
+    ram_error:badarg("the increment is no 64-bit integer", By).
+
+-spec update(ram:key(), ram:value(), fun((ram:value()) -> ram:value()), ram_options:t()) -> ok.
+update(Key, Default, Fun, Options) ->
+    ram_error:check_fun(Fun, 1),
+    ok = modify(Key, fun({ok, Old}) -> {ok, Fun(Old)}; (error) -> {ok, Default} end, Options).
+
+-spec get_and_update(ram:key(), ram:value(), fun((ram:value()) -> {Reply, ram:value()}),
+                     ram_options:t()) -> Reply.
+get_and_update(Key, Default, Fun, Options) ->
+    ram_error:check_fun(Fun, 1),
+    modify(Key, fun({ok, Old}) -> Fun(Old); (error) -> Fun(Default) end, Options).
+
+modify(Key, Change, Options) ->
+    {Bytes, Described} = ram_catalog:locate(read, Key, Options#options{reads = lease}),
+    Step = fun(Old) ->
+        case Change(decode(Old, Described)) of
+            {Reply, New} -> {Reply, ram_options:encode_value(Key, New, Old, Described)};
+            Other -> ram_error:badarg("the fun must return {Reply, NewValue}", Other)
+        end
+    end,
+    ram_data:modify(Bytes, Step, Described).
+
+decode(none, _) -> error;
+decode(Bytes, Options) -> {ok, ram_options:decode_value(Bytes, Options)}.
+
+%% @doc `Table' is the table as the caller named it, for telemetry.
+-spec get_or_store(ram:key(), fun(() -> ram:value()), ram:table(), ram_options:t()) -> ram:value().
+get_or_store(Key, Fun, Table, Options) ->
+    ram_error:check_fun(Fun, 0),
+    case fetch(Key, Options) of
+        {ok, Value} ->
+            Value;
+        error ->
+            Store = Options#options{reads = lease, timeout = ?DEFAULT_TIMEOUT_MS},
+            Fill = fun() -> store(Key, timed(Fun, Table), Store) end,
+            {Bytes, Described} = ram_catalog:locate(write, Key, Options),
+            case ram_transaction:is_running() of
+                true -> Fill();
+                false -> ram_fill:once(Bytes, Described, Fill)
+            end
+    end.
+
+timed(Fun, Table) ->
+    Began = erlang:monotonic_time(),
+    Value = Fun(),
+    Duration = erlang:monotonic_time() - Began,
+    ram_telemetry:emit([fill, stop], #{duration => Duration}, #{table => Table}),
+    Value.
+
+%% A value that was written in the meantime may be newer, so it stays.
+store(Key, Value, Options) ->
+    case put_new(Key, Value, Options) orelse fetch(Key, Options) of
+        {ok, Newer} -> Newer;
+        _ -> Value
+    end.
+
+-spec expire(ram:key(), ram:ttl(), ram_options:t()) -> boolean().
+expire(Key, Ttl, #options{table = Table} = Options) ->
+    {Bytes, _} = ram_catalog:locate(write, Key, Options),
+    Edit =
+        case ram_options:ttl(Ttl) of
+            infinity -> {remove_ttl, Table, Bytes};
+            _ -> {set_ttl, Table, Bytes, Ttl}
+        end,
+    ram_data:commit([{if_present, Table, Bytes}, Edit], Options) =/= conflict.
+
+-spec ttl(ram:key(), ram_options:t()) -> {ok, timeout()} | error.
+ttl(Key, Options) ->
+    {Bytes, _} = ram_catalog:locate(read, Key, Options),
+    case ram_data:ttl(Bytes, Options) of
+        none -> error;
+        Left -> {ok, Left}
+    end.
+
+-spec scan(ram_data:cursor(), ram_options:t()) ->
+    {[{ram:key(), ram:value()}], ram_data:cursor() | done}.
+scan(Cursor, Options) when Cursor =:= start; tuple_size(Cursor) =:= 2, is_map(element(2, Cursor)) ->
+    Described = ram_catalog:describe(read, Options),
+    {Rows, Next} = ram_data:scan(Cursor, Options),
+    {[{ram_options:decode_key(Key, Described), ram_options:decode_value(Value, Described)}
+      || {Key, Value} <- Rows],
+     Next};
+scan(Other, _) ->
+    ram_error:badarg("not a cursor", Other).
+
+-spec clear(ram_options:t()) -> ok.
+clear(#options{table = Table} = Options) ->
+    {ok, _, _} = ram_data:commit([{clear, Table}], Options),
+    ok.
+
+-spec watch(ram:key(), ram_options:t()) -> {ok, reference()}.
+watch(Key, Options) ->
+    Described = ram_catalog:describe(read, Options#options{reads = lease}),
+    ram_watch:start(ram_options:encode_key(Key, Described), Described).

@@ -1,0 +1,111 @@
+%% @doc Gives a test its own tables, names and locks, so that tests can run concurrently in one VM.
+%% It needs the setting `test_isolation'. In Elixir, use `Ram.Test'.
+%%
+%% A sandbox covers the process that called {@link isolate/0}, those that have it in `$callers' or
+%% `$ancestors', and those that it allows.
+-module(ram_sandbox).
+
+-export([isolate/0, allow/1, clear/1]).
+-export([create_table/0, table/1, name/1, visible/1]).
+-export_type([t/0]).
+
+-include("ram.hrl").
+
+-opaque t() :: binary().
+
+%% Has `{Pid, Sandbox}', and `{{Sandbox, Table}}' for each table that was named in a sandbox. A
+%% sandbox is the prefix of its tables.
+-define(TABLE, ?MODULE).
+-define(PREFIX, "ram.test.").
+
+%% @doc Puts the caller into a new, empty sandbox. The tables of `ram_ets' that exist outside are
+%% created there too.
+-spec isolate() -> t().
+isolate() ->
+    ?IS_ISOLATING orelse
+        ram_error:badarg("test isolation is off; set test_isolation to true before ram starts"),
+    Shared = [Found || Name <- visible(none, ram_catalog:names()),
+                       #options{} = Found <- [ram_catalog:find(Name)]],
+    Sandbox = <<?PREFIX, (binary:encode_hex(crypto:strong_rand_bytes(6)))/binary, ".">>,
+    true = ets:insert(?TABLE, {self(), Sandbox}),
+    _ = [ram_data:commit(ram_catalog:define(table(Name), Ordered, KeyPosition), #options{})
+         || #options{table = Name, ordered = Ordered, keypos = KeyPosition} <- Shared],
+    Sandbox.
+
+%% @doc Puts a local process into the caller's sandbox. Raises `badarg' if it is in another.
+-spec allow(pid()) -> ok.
+allow(Pid) when is_pid(Pid), node(Pid) =:= node() ->
+    Sandbox = current(),
+    Sandbox =/= none orelse ram_error:badarg("the caller is in no sandbox; call isolate first"),
+    ets:insert_new(?TABLE, {Pid, Sandbox}) orelse find([Pid]) =:= Sandbox orelse
+        ram_error:badarg("the process is in the sandbox of another test", Pid),
+    ok;
+allow(Other) ->
+    ram_error:badarg("not a local pid", Other).
+
+%% @doc Ends a sandbox and deletes its tables. Any process may call this.
+-spec clear(t()) -> ok.
+clear(Sandbox) ->
+    true = ets:match_delete(?TABLE, {'_', Sandbox}),
+    _ = [ram_data:commit(ram_catalog:undefine(Options), Options)
+         || [Table] <- ets:match(?TABLE, {{Sandbox, '$1'}}),
+            Options <- [ram_catalog:describe(write, #options{table = Table})]],
+    true = ets:match_delete(?TABLE, {{Sandbox, '_'}}),
+    ok.
+
+%% @private
+-spec create_table() -> ok.
+create_table() ->
+    ?TABLE = ets:new(?TABLE, [named_table, public, {read_concurrency, true}]),
+    persistent_term:put(?MODULE, application:get_env(ram, test_isolation, false) =:= true).
+
+%% @private
+%% @doc The stored name of the caller's table.
+-spec table(binary()) -> binary().
+table(Name) ->
+    case current() of
+        none ->
+            Name;
+        Sandbox when byte_size(Sandbox) + byte_size(Name) > ?TABLE_BYTES_MAX ->
+            ram_error:badarg("the table's name is too long for a sandbox", Name);
+        Sandbox ->
+            Table = <<Sandbox/binary, Name/binary>>,
+            true = ets:insert(?TABLE, {{Sandbox, Table}}),
+            Table
+    end.
+
+%% @private
+%% @doc The stored form of the caller's name or lock.
+-spec name(ram:key()) -> ram:key().
+name(Name) ->
+    case current() of
+        none -> Name;
+        Sandbox -> {Sandbox, Name}
+    end.
+
+%% @private
+%% @doc Selects the caller's tables from stored names, and returns what the caller calls them.
+-spec visible([binary()]) -> [binary()].
+visible(Tables) ->
+    visible(current(), Tables).
+
+visible(none, Tables) ->
+    Tables -- [Table || <<?PREFIX, _/binary>> = Table <- Tables];
+visible(Sandbox, Tables) ->
+    Size = byte_size(Sandbox),
+    [Name || <<Prefix:Size/binary, Name/binary>> <- Tables, Prefix =:= Sandbox].
+
+current() ->
+    case ?IS_ISOLATING andalso ets:whereis(?TABLE) =/= undefined of
+        true -> find(lists:flatten([self(), get('$callers'), get('$ancestors')]));
+        false -> none
+    end.
+
+%% An ancestor that is registered is listed by its name.
+find([]) ->
+    none;
+find([Process | Rest]) ->
+    case ets:lookup(?TABLE, if is_atom(Process) -> whereis(Process); true -> Process end) of
+        [{_, Sandbox}] -> Sandbox;
+        [] -> find(Rest)
+    end.

@@ -1,0 +1,236 @@
+%% Locks under contention, supervisors, singletons, caches and telemetry, on a cluster of one.
+-module(ram_applications_SUITE).
+
+-compile([export_all, nowarn_export_all]).
+
+-include_lib("stdlib/include/assert.hrl").
+
+-import(ram_test, [eventually/1, parallel/1, next_message/0, messages/0, idle_process/0]).
+
+-define(PATIENT, #{timeout => 60000}).
+
+all() ->
+    [a_waiter_that_dies_or_times_out_leaves_the_queue, holders_survive_a_purge,
+     only_a_supervisor_is_ended_by_force, a_singleton_outlives_crashes_and_the_cluster,
+     a_singleton_is_killed_while_it_starts, a_killed_managers_child_keeps_the_lock_until_it_ends,
+     ttls_are_read_and_renewed, get_and_update_replies_to_each_caller,
+     the_next_caller_fills_after_a_failure, waiters_take_a_value_that_is_put,
+     a_fill_is_part_of_a_transaction, telemetry_gets_each_event, the_shell_has_documentation,
+     a_prebuilt_nif_needs_its_checksum].
+
+init_per_testcase(_, Config) ->
+    logger:set_primary_config(level, none),
+    ok = ram:start(),
+    ok = ram:await(infinity),
+    Config.
+
+end_per_testcase(_, _) ->
+    ram:stop().
+
+queued() ->
+    lists:sum([gb_trees:size(Queue) || Queue <- maps:values(sys:get_state(ram_turns))]).
+
+%% Returns when the call is the `Place'th that waits. Its result comes as a message.
+start_waiter(Place, Call) ->
+    Test = self(),
+    eventually(fun() -> queued() =:= Place - 1 end),
+    Pid = spawn(fun() -> Test ! Call() end),
+    eventually(fun() -> queued() =:= Place end),
+    Pid.
+
+%% Names and locks
+
+a_waiter_that_dies_or_times_out_leaves_the_queue(_) ->
+    Lock = fun(Result, Options) -> ram:with_lock(lock, fun(_) -> Result end, Options) end,
+    ram:with_lock(lock, fun(_) ->
+        [First, _, Third, _] = [start_waiter(N, fun() -> Lock(N, ?PATIENT) end)
+                                || N <- lists:seq(1, 4)],
+        ?assertError({not_applied, conflict}, Lock(late, #{timeout => 1})),
+        [exit(Pid, kill) || Pid <- [Third, First]]
+    end),
+    ?assertEqual([2, 4], lists:sort([next_message(), next_message()])),
+    eventually(fun() -> {sys:get_state(ram_turns), ets:tab2list(ram_claims)} =:= {#{}, []} end).
+
+holders_survive_a_purge(_) ->
+    yes = ram:register_name(name, idle_process()),
+    {_, Owner} = ram_owner:current(),
+    eventually(fun() -> process_info(Owner, status) =:= {status, waiting} end),
+    {module, _} = code:load_file(ram_owner),
+    code:purge(ram_owner),
+    ?assert(is_process_alive(Owner)).
+
+only_a_supervisor_is_ended_by_force(_) ->
+    process_flag(trap_exit, true),
+    Inner = #{id => inner, type => supervisor,
+              start => {supervisor, start_link, [ram_test_child, [ram_test_child:spec(stubborn)]]}},
+    {ok, _} = supervisor:start_link({via, ram, tree}, ram_test_child, [Inner]),
+    {started, Worker} = next_message(),
+    Tree = ram:whereis_name(tree),
+    yes = ram:register_name(trapping, self()),
+    ok = ram:stop_cluster([node()]),
+    eventually(fun() -> not lists:any(fun is_process_alive/1, [Tree, Worker]) end),
+    eventually(fun() -> lists:keymember({ram, {name_lost, trapping}}, 3, messages()) end).
+
+%% Singletons
+
+a_singleton_outlives_crashes_and_the_cluster(_) ->
+    ok = ram:stop(),
+    Test = self(),
+    Spec = ram_test_child:spec(polite),
+    Child = fun(Token) ->
+        Test ! Token,
+        case ram:incr(starts, 1) of
+            2 -> Spec#{start := {erlang, error, [cannot_start]}};
+            _ -> Spec
+        end
+    end,
+    {ok, Manager} = ram_singleton:start_link(one, Child),
+    ok = ram:start(),
+    [First, {started, Crashing}] = [next_message() || _ <- [1, 2]],
+    eventually(fun() -> ram_singleton:whereis(one) =:= Crashing end),
+    exit(Crashing, kill),
+    [Second, Third, {started, Losing}] = [next_message() || _ <- [1, 2, 3]],
+    ?assert(First < Second andalso Second < Third),
+    ok = ram:stop(),
+    eventually(fun() -> not is_process_alive(Losing) end),
+    ok = ram:start(),
+    [_, {started, Last}] = [next_message() || _ <- [1, 2]],
+    ok = gen_server:stop(Manager),
+    ?assertEqual({false, undefined}, {is_process_alive(Last), ram_singleton:whereis(one)}),
+    ?assertError(badarg, ram_singleton:start_link(one, #{id => no_start})).
+
+a_singleton_is_killed_while_it_starts(_) ->
+    {ok, Manager} = ram_singleton:start_link(one, ram_test_child:spec(never_starts)),
+    {started, Child} = next_message(),
+    ok = ram:stop_cluster([node()]),
+    eventually(fun() -> not is_process_alive(Child) end),
+    ok = gen_server:stop(Manager).
+
+a_killed_managers_child_keeps_the_lock_until_it_ends(_) ->
+    {ok, Killed} = ram_singleton:start_link(one, ram_test_child:spec(stubborn)),
+    {started, Child} = next_message(),
+    eventually(fun() -> ram_singleton:whereis(one) =:= Child end),
+    unlink(Killed),
+    exit(Killed, kill),
+    {ok, Manager} = ram_singleton:start_link(one, ram_test_child:spec(polite)),
+    eventually(fun() -> ets:info(ram_watches, size) =:= 1 end),  % it waits
+    ?assertEqual([], messages()),
+    exit(Child, kill),
+    {started, _} = next_message(),
+    ok = gen_server:stop(Manager).
+
+%% Caches
+
+ttls_are_read_and_renewed(_) ->
+    Hour = 3600000,
+    Hours = fun() ->
+        case ram:ttl(key) of {ok, Ms} when is_integer(Ms) -> round(Ms / Hour); Other -> Other end
+    end,
+    Same = fun(N) -> N end,
+    Never = {ok, infinity},
+    Steps = [{expire, [key, Hour], false, error},
+             {put, [key, 1, #{ttl => Hour}], ok, 1},
+             {expire, [key, 2 * Hour], true, 2},
+             {incr, [key, 1, #{ttl => Hour}], 2, 2},
+             {expire, [key, infinity], true, Never},
+             {expire, [key, infinity], true, Never},
+             {incr, [key, 1, #{ttl => Hour}], 3, 1},
+             {update, [key, 0, Same, #{ttl => infinity}], ok, Never},
+             {update, [key, 0, Same, #{ttl => Hour}], ok, 1},
+             {put, [key, 1, #{ttl => infinity}], ok, Never},
+             {expire, [key, Hour], true, 1},
+             {clear, [#{}], ok, error},
+             {incr, [key, 1, #{ttl => infinity}], 1, Never},
+             {delete, [key], ok, error}],
+    Check = fun({Call, Arguments, _, _} = Step) ->
+        Result = apply(ram, Call, Arguments),
+        ?assertEqual(Step, {Call, Arguments, Result, Hours()})
+    end,
+    lists:foreach(Check, Steps),
+    ram:transaction(fun() -> lists:foreach(Check, Steps) end),
+    [ram:transaction(fun() -> Check(Step) end) || Step <- Steps],
+    ?assertError(badarg, ram:expire(key, 0)).
+
+get_and_update_replies_to_each_caller(_) ->
+    Take = fun() -> ram:get_and_update(key, 1, fun(N) -> {N, N + 1} end, ?PATIENT) end,
+    ?assertEqual(lists:seq(1, 100), lists:sort(parallel(lists:duplicate(100, Take)))),
+    ?assertError(badarg, ram:get_and_update(key, 1, fun(N) -> N end)).
+
+%% The filler runs the fun that it is sent.
+start_filler(Key) ->
+    Test = self(),
+    Fill = fun() -> Test ! self(), (next_message())() end,
+    Filler = spawn(fun() -> Test ! ram:get_or_store(Key, Fill) end),
+    Filler = next_message().
+
+the_next_caller_fills_after_a_failure(_) ->
+    lists:foreach(
+      fun({Key, Failure}) ->
+          Filler = start_filler(Key),
+          Get = fun(Timeout) ->
+              ram:get_or_store(Key, fun() -> next end, #{timeout => Timeout, ttl => 600000})
+          end,
+          ?assertError({not_applied, conflict}, Get(20)),
+          start_waiter(1, fun() -> Get(infinity) end),
+          Filler ! Failure,
+          ?assertEqual(next, next_message()),
+          ?assertMatch({ok, Ms} when is_integer(Ms), ram:ttl(Key))
+      end, [{raises, fun() -> exit(normal) end}, {dies, fun() -> exit(self(), kill) end}]).
+
+waiters_take_a_value_that_is_put(_) ->
+    Filler = start_filler(key),
+    [start_waiter(N, fun() -> ram:get_or_store(key, fun() -> N end, ?PATIENT) end) || N <- [1, 2]],
+    ok = ram:put(key, newer),
+    ?assertEqual([newer, newer], [next_message(), next_message()]),
+    ok = ram_owner:give_up(),  % the loss of its claim does not end the filler
+    Filler ! fun() -> older end,
+    ?assertEqual({newer, newer}, {next_message(), ram:get(key)}).
+
+a_fill_is_part_of_a_transaction(_) ->
+    Fills = fun() -> throw([ram:get_or_store(key, fun() -> N end) || N <- [1, 2]]) end,
+    ?assertThrow([1, 1], ram:transaction(Fills)),
+    ?assertEqual(error, ram:fetch(key)).
+
+%% Tools
+
+telemetry_gets_each_event(Config) ->
+    Stub = filename:join(proplists:get_value(priv_dir, Config), "telemetry.erl"),
+    ok = file:write_file(Stub, "-module(telemetry). -export([execute/3]).\n"
+                               "execute(A, B, C) -> catch listener ! {A, B, C}.\n"),
+    {ok, telemetry, Code} = compile:file(Stub, [binary]),
+    {module, _} = code:load_binary(telemetry, Stub, Code),
+    register(listener, self()),
+    ok = ram:stop(),
+    ok = ram:start(),
+    Events = fun(Name) ->
+        [{Numbers, About} || {[ram | N], Numbers, About} <- messages(), N =:= Name]
+    end,
+    [text = ram:get_or_store(key, fun() -> text end, #{table => t}) || _ <- [miss, hit]],
+    ?assertMatch([{#{duration := _}, #{table := t}}], Events([fill, stop])),
+    ?assertError(badarg, ram:transaction(fun() -> ram:incr(key, 1, #{table => t}) end)),
+    ?assertError(mine, ram:transaction(fun() -> error(mine) end)),
+    ?assertMatch([{_, #{call := incr, table := t, reason := badarg}}], Events([call, exception])),
+    eventually(fun() -> [{#{memory := _, writes := _}, _} | _] = Events([status]) end),
+    Change = fun() -> element(2, lists:last(Events([state, changed]))) end,
+    eventually(fun() -> #{state := ok, voters := [_]} = Change() end),
+    yes = ram:register_name(name, idle_process()),
+    ok = ram:stop_cluster([node()]),
+    eventually(fun() -> [{_, #{name := name}}] = Events([name, lost]) end),
+    eventually(fun() -> #{state := stopped, old_state := _} = Change() end).
+
+the_shell_has_documentation(_) ->
+    {ok, Docs} = code:get_doc(ram),
+    ?assertNotEqual(nomatch, string:find(shell_docs:render(ram, put, 3, Docs), "loses")).
+
+a_prebuilt_nif_needs_its_checksum(Config) ->
+    Folder = proplists:get_value(priv_dir, Config),
+    ok = file:write_file(filename:join(Folder, "given.so"), "library"),
+    Build = fun(Sum) ->
+        os:cmd(lists:flatten(io_lib:format("cd '~ts' && RAM_NIF=$PWD/given.so RAM_NIF_SHA256=~s "
+                                           "\"$RAM_SOURCE_DIR/beam/build\" --nif .",
+                                           [Folder, Sum]))),
+        file:read_file(filename:join(Folder, "ram_nif.so"))
+    end,
+    Sums = [binary:encode_hex(crypto:hash(sha256, Bytes)) || Bytes <- ["another", "library"]],
+    ?assertEqual([{error, enoent}, {error, enoent}, {ok, <<"library">>}],
+                 [Build(Sum) || Sum <- ["" | Sums]]).
