@@ -22,6 +22,8 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   const Result<std::string> text = plain_text(bytes);
   if (!text.ok()) return 0;
   RAM_CHECK(text->find('\r') == std::string::npos && text->find('\0') == std::string::npos);
+  RAM_CHECK(("\n" + *text).find("\n\uFEFF") == std::string::npos);
+  (void)doubtful_comment(*text);
   const Result<std::vector<std::string>> secrets = tls::parse_secrets(*text);
   if (!secrets.ok()) return 0;
   RAM_CHECK(!secrets->empty() && secrets->size() <= tls::kSecretsMax);
@@ -29,7 +31,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   for (const std::string& secret : *secrets) {
     RAM_CHECK(secret.size() >= tls::kSecretBytesMin && secret.size() <= tls::kSecretBytesMax);
     RAM_CHECK(tls::find_shown(*secrets, tls::identity_of(secret, "1"))->name == "1");
-    again += secret + "\r\n";
+    again += " " + secret + "\r\n";  // after a space, a secret may begin with a byte order mark
   }
   RAM_CHECK(*tls::parse_secrets(*plain_text("\xEF\xBB\xBF" + again)) == *secrets);
   return 0;

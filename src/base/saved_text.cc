@@ -8,12 +8,12 @@
 #include <cerrno>
 #include <cstdint>
 #include <cstring>
+#include <span>
 #include <utility>
 
 namespace ram {
 namespace {
 
-constexpr std::string_view kUtf8Mark = "\xEF\xBB\xBF";
 constexpr std::string_view kLittleMark = "\xFF\xFE";
 constexpr std::string_view kBigMark = "\xFE\xFF";
 
@@ -64,18 +64,64 @@ bool is_unmarked_utf16(std::string_view bytes, bool little) {
   return bytes.size() >= 2 && bytes[little ? 1 : 0] == '\0' && bytes[little ? 0 : 1] != '\0';
 }
 
+// The size of the one among `characters` that `text` begins with, or 0.
+size_t leading_size(std::string_view text, std::span<const std::string_view> characters) {
+  for (const std::string_view character : characters) {
+    if (text.starts_with(character)) return character.size();
+  }
+  return 0;
+}
+
+std::string_view without_invisible_start(std::string_view line) {
+  // Each of several files that were joined may have had a mark.
+  while (line.starts_with(kUtf8Mark)) line.remove_prefix(kUtf8Mark.size());
+  for (std::string_view rest = line;;) {
+    const size_t first = rest.find_first_not_of(" \t\v\f");
+    if (first == std::string_view::npos || rest[first] == '#') return rest;
+    rest.remove_prefix(first);
+    const size_t size =
+        leading_size(rest, kUnusualSpaces) + leading_size(rest, kZeroWidthCharacters);
+    if (size == 0) return line;
+    rest.remove_prefix(size);
+  }
+}
+
 std::string with_plain_lines(std::string_view text) {
   std::string lines;
   lines.reserve(text.size());
-  for (size_t at = 0; at < text.size(); ++at) {
-    const bool ends = text[at] == '\r';
-    lines.push_back(ends ? '\n' : text[at]);
-    if (ends && at + 1 < text.size() && text[at + 1] == '\n') ++at;
+  for (;;) {
+    const size_t end = text.find_first_of("\r\n");
+    lines.append(without_invisible_start(text.substr(0, end)));
+    if (end == std::string_view::npos) return lines;
+    lines.push_back('\n');
+    text.remove_prefix(end + (text.substr(end).starts_with("\r\n") ? 2 : 1));
   }
-  return lines;
 }
 
 }  // namespace
+
+std::string_view invisible_character(std::string_view text) {
+  const auto is_ascii = [text](size_t at) { return static_cast<uint8_t>(text[at]) < 0x80; };
+  for (size_t at = 0; at < text.size(); ++at) {
+    if (text[at] == '\x1B') return "a terminal escape code";
+    if (is_ascii(at)) continue;
+    const std::string_view rest = text.substr(at);
+    const bool is_latin1_space = text[at] == '\xA0' && (at == 0 || is_ascii(at - 1));
+    if (is_latin1_space || rest.starts_with("\u00A0")) return "a no-break space";
+    if (rest.starts_with(kUtf8Mark)) return "a byte order mark";
+    if (leading_size(rest, kUnusualSpaces) != 0) return "a typographic space";
+    if (leading_size(rest, kZeroWidthCharacters) != 0) return "a zero-width character";
+  }
+  return {};
+}
+
+bool is_utf16(std::string_view head) {
+  const auto has_two_letters = [head](bool little) {
+    return is_unmarked_utf16(head, little) && is_unmarked_utf16(head.substr(2), little);
+  };
+  return head.starts_with(kLittleMark) || head.starts_with(kBigMark) || has_two_letters(true) ||
+         has_two_letters(false);
+}
 
 Result<std::string> plain_text(std::string_view bytes) {
   std::string decoded;
@@ -88,7 +134,6 @@ Result<std::string> plain_text(std::string_view bytes) {
     bytes = decoded;
     break;
   }
-  if (bytes.starts_with(kUtf8Mark)) bytes.remove_prefix(kUtf8Mark.size());
   if (bytes.find('\0') != std::string_view::npos) {
     return Status::invalid("is not a text file: it contains zero bytes");
   }
@@ -132,6 +177,10 @@ std::string doubtful_comment(std::string_view text) {
     text.remove_prefix(std::min(line.size() + 1, text.size()));
     line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
     const size_t after = line.find_first_not_of('#');
+    if (const std::string_view odd = invisible_character(line); after == 0 && !odd.empty()) {
+      return "line " + std::to_string(number) + " has " + std::string(odd) +
+             ", which counts as part of the password or secret; remove it unless you mean that";
+    }
     if (after == 0 || after == std::string_view::npos || line[after] == ' ' ||
         line[after] == '\t') {
       continue;

@@ -33,6 +33,13 @@ TEST(SavedText, IsTheSameHoweverItWasSaved) {
   EXPECT_EQ(text_of(""), "");
 }
 
+TEST(SavedText, InvisibleCharactersHideNoCommentOrBlankLine) {
+  EXPECT_EQ(text_of("\uFEFFnew\r\n\uFEFF\uFEFFold\r\uFEFF# a\n"), "new\nold\n# a\n");
+  EXPECT_EQ(text_of("\u00A0\u200B# a\n\u3000\n  # b\n \u00A0c"), "# a\n\n  # b\n \u00A0c");
+  EXPECT_EQ(doubtful_comment("# a\u00A0b\nvoil\u00E0\n"), "");
+  EXPECT_TRUE(doubtful_comment("a\nnew\uFEFFold\n").starts_with("line 2 has a byte order mark"));
+}
+
 TEST(SavedText, SaysWhatIsNoText) {
   EXPECT_EQ(text_of("ab\0c"s), "! is not a text file: it contains zero bytes");
   for (const std::string& broken :

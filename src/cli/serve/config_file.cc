@@ -90,8 +90,8 @@ std::string with_plain_punctuation(std::string text) {
     }
   };
   replace({"\u201C", "\u201D", "\u201E", "\u2018", "\u2019", "\u201A", "\u00AB", "\u00BB"}, "\"");
-  replace({"\u00A0", "\u2002", "\u2003", "\u2007", "\u2009", "\u202F", "\u3000"}, " ");
-  replace({"\u00AD", "\u200B", "\u2060", "\uFEFF"}, "");
+  for (const std::string_view space : kUnusualSpaces) replace({space}, " ");
+  for (const std::string_view character : kZeroWidthCharacters) replace({character}, "");
   replace({"\u2010", "\u2011", "\u2013"}, "-");
   replace({"\uFF1D"}, "=");
   return text;
