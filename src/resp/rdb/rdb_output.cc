@@ -17,14 +17,18 @@ constexpr size_t kPlainBytesMax = 20;
 // Compressing more would delay other clients.
 constexpr size_t kCompressedBytesMax = size_t{1} << 20;
 
-constexpr std::array<uint64_t, 256> kCrcTable = [] {
-  std::array<uint64_t, 256> sums{};
-  for (uint64_t byte = 0; byte < sums.size(); ++byte) {
+// Entry 256 * n + b is the CRC of the byte b and n zero bytes ("slicing by 8").
+constexpr auto kCrcTable = [] {
+  std::array<uint64_t, size_t{8} * 256> sums{};
+  for (uint64_t byte = 0; byte < 256; ++byte) {
     uint64_t sum = byte;
     for (int bit = 0; bit < 8; ++bit) {
       sum = (sum & 1U) != 0 ? sum >> 1U ^ 0x95ac9329ac4bc9b5 : sum >> 1U;
     }
     sums[byte] = sum;
+  }
+  for (size_t i = 256; i < sums.size(); ++i) {
+    sums[i] = sums[sums[i - 256] & 255U] ^ sums[i - 256] >> 8U;
   }
   return sums;
 }();
@@ -59,6 +63,15 @@ bool append_compressed(std::string& out, std::string_view value) {
 
 uint64_t crc64(uint64_t sum, std::string_view bytes) {
   const uint64_t* const table = kCrcTable.data();
+  for (; bytes.size() >= 8; bytes.remove_prefix(8)) {
+    const char* const eight = bytes.data();
+    uint64_t next = 0;
+#pragma GCC unroll 8
+    for (size_t i = 0; i < 8; ++i) {
+      next ^= table[256 * (7 - i) + ((sum >> (8 * i) ^ static_cast<uint8_t>(eight[i])) & 255U)];
+    }
+    sum = next;
+  }
   for (const char byte : bytes) sum = table[(sum ^ static_cast<uint8_t>(byte)) & 255U] ^ sum >> 8U;
   return sum;
 }
