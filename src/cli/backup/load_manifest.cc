@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
-#include <fstream>
 #include <iterator>
 #include <map>
 #include <sstream>
 #include <system_error>
 
+#include "base/saved_text.h"
 #include "base/text.h"
 #include "resp/protocol/parser.h"
 
@@ -82,31 +82,39 @@ Result<fs::path> manifest_in(const fs::path& directory) {
   return Status::invalid("this directory has several append-only files; name one's manifest");
 }
 
-// The NUMBER of the part `name`, if that is an incr file of the append-only file `prefix`; else 0.
-uint64_t incr_number(const fs::path& name, const fs::path& prefix) {
-  if (!name.string().ends_with(".incr.aof") || name.stem().stem().stem() != prefix) return 0;
+// The NAME of a part. A base file that the server took over from Redis 6 is called just that.
+fs::path aof_name(const fs::path& part) {
+  return is_aof_part(part.string()) ? part.stem().stem().stem() : part;
+}
+
+// The NUMBER of the part `name`, if that is an incr file; else 0.
+uint64_t incr_number(const fs::path& name) {
+  if (!name.string().ends_with(".incr.aof")) return 0;
   const std::string digits = name.stem().stem().extension().string();  // with the dot
   uint64_t number = 0;
   if (!digits.empty()) std::from_chars(digits.data() + 1, digits.data() + digits.size(), number);
   return number;
 }
 
-// A manifest that was cut at the end of a line is well-formed, so only the files beside it show
-// that. A server that crashes may leave an empty file that it has not listed yet.
-Status check_no_later_part(const fs::path& manifest, std::string_view text,
-                           const std::vector<std::string>& listed) {
-  const fs::path prefix = fs::path(listed.front()).stem().stem().stem();
-  const uint64_t last = incr_number(listed.back(), prefix);
+// A manifest that has lost whole lines is well-formed, so only the files beside it show that. A
+// server that crashes may leave an empty file that it has not listed yet, or replaced parts.
+Status check_no_unlisted_part(const fs::path& manifest, std::string_view text,
+                              const std::vector<std::string>& listed) {
+  const bool has_base = incr_number(listed.front()) == 0;
+  const uint64_t first_incr = incr_number(listed[has_base && listed.size() > 1 ? 1 : 0]);
   const Result<std::vector<fs::path>> entries = entries_of(manifest.parent_path() / ".");
   if (!entries.ok()) return {};
   for (const fs::path& entry : *entries) {
     const std::string name = entry.filename().string();
-    std::error_code ignored;
+    // These two differ if the manifest was renamed.
+    if (aof_name(name) != manifest.stem() && aof_name(name) != aof_name(listed.back())) continue;
+    const uint64_t number = incr_number(name);
     // The text also names the parts that a rewrite has replaced.
-    if (incr_number(name, prefix) <= last || text.find(name) != std::string_view::npos ||
-        fs::is_empty(entry, ignored)) {
-      continue;
-    }
+    const bool is_named = std::ranges::find(listed, name) != listed.end() ||
+                          (number != 0 && text.find(name) != std::string_view::npos);
+    const bool is_needed = number == 0 ? !has_base : number > first_incr;
+    std::error_code ignored;
+    if (is_named || !is_needed || fs::is_empty(entry, ignored)) continue;
     return Status::invalid(printable(manifest.filename().string()) + " does not list " +
                            printable(name) +
                            ", so it is truncated or outdated; copy it again, or move that part "
@@ -117,17 +125,20 @@ Status check_no_later_part(const fs::path& manifest, std::string_view text,
 
 Result<std::vector<fs::path>> read_manifest(const fs::path& manifest) {
   const std::string name = printable(manifest.filename().string());
-  std::ifstream file(manifest, std::ios::binary);
-  std::string text(kManifestBytesMax, '\0');
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!file.eof()) return Status::invalid(name + " cannot be read, or is too large");
-  text.resize(static_cast<size_t>(file.gcount()));
-  const Result<std::vector<std::string>> names = parse_manifest(text);
+  const Result<std::string> text = read_text_file(manifest, kManifestBytesMax);
+  if (!text.ok()) return Status::invalid(name + " " + text.status().message());
+  const Result<std::vector<std::string>> names = parse_manifest(*text);
   if (!names.ok()) return Status::invalid(name + ": " + names.status().message());
-  if (Status whole = check_no_later_part(manifest, text, *names); !whole.ok()) return whole;
+  if (Status whole = check_no_unlisted_part(manifest, *text, *names); !whole.ok()) return whole;
   std::vector<fs::path> parts;
   for (const std::string& part : *names) parts.push_back(manifest.parent_path() / part);
   return parts;
+}
+
+// Other programs also put a FILE.manifest beside a FILE.
+bool is_aof_manifest(const fs::path& path) {
+  const Result<std::string> text = read_text_file(path, kManifestBytesMax);
+  return text.ok() && parse_manifest(text->substr(0, text->find('\n'))).ok();
 }
 
 // A line is pairs of words, quoted as a command is: file NAME seq 1 type b
@@ -178,9 +189,11 @@ Result<std::vector<fs::path>> find_aof_parts(const fs::path& path) {
     return read_manifest(*manifest);
   }
   if (is_manifest(path)) return read_manifest(path);
-  if (!is_aof_part(path.filename().string())) return std::vector<fs::path>();
 
-  const fs::path manifest = path.parent_path() / path.stem().stem().stem().concat(kManifestSuffix);
+  const fs::path manifest = path.parent_path() / aof_name(path.filename()).concat(kManifestSuffix);
+  if (!is_aof_part(path.filename().string()) && !is_aof_manifest(manifest)) {
+    return std::vector<fs::path>();
+  }
   const auto refuse = [&manifest](std::string_view why) {
     return Status::invalid("this is one part of a multi-part append-only file, and " +
                            printable(manifest.filename().string()) + std::string(why) +
