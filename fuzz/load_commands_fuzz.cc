@@ -10,6 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "base/saved_text.h"
+#include "cli/backup/load_acl_check.h"
 #include "cli/backup/load_commands.h"
 #include "cli/backup/load_logged.h"
 #include "cli/backup/load_manifest.h"
@@ -59,23 +61,24 @@ Read read(const std::string& bytes, size_t piece) {
 
 void check_survey(const Read& all) {
   ram::cli::Surveyor surveyor;
+  ram::cli::AclCheck users;
   for (const std::vector<std::string>& command : all.commands) {
     const std::vector<std::string_view> words(command.begin(), command.end());
     if (!surveyor.add(words).ok()) return;
+    (void)users.add({.words = words});
     (void)ram::cli::translate_logged(words, /*final_ms=*/1'000);
   }
-  const Result<ram::cli::Survey> found = surveyor.finish({.is_cut = all.end != Next::kEnd});
-  if (!found.ok()) return;
-  if (found->commands != all.commands.size()) std::abort();
-  if (found->whole && (found->time.empty() || all.end != Next::kEnd)) std::abort();
+  const ram::cli::Survey found = surveyor.finish({.is_cut = all.end != Next::kEnd});
+  if (found.commands != all.commands.size()) std::abort();
+  if (found.whole && (found.time.empty() || all.end != Next::kEnd)) std::abort();
   // Of a transaction nothing counts that no EXEC follows.
   ram::cli::CommandPlace place;
   bool some_counts = false;
   for (const std::vector<std::string>& command : all.commands) {
     const std::vector<std::string_view> words(command.begin(), command.end());
     (void)place.step(words);
-    if (some_counts && found->discarded.contains(place.number())) std::abort();
-    some_counts = place.in_transaction() && (some_counts || found->counts(place));
+    if (some_counts && found.discarded.contains(place.number())) std::abort();
+    some_counts = place.in_transaction() && (some_counts || found.counts(place));
   }
   if (some_counts) std::abort();
 }
@@ -124,6 +127,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   if (!(read(bytes, 1) == whole)) std::abort();
   check_survey(whole);
   (void)ram::cli::parse_manifest(bytes);
+  (void)ram::is_utf16(bytes);
   check_word(bytes);
   if (replies_in(bytes, 1) != replies_in(bytes, size)) std::abort();
   return 0;

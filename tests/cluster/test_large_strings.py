@@ -140,7 +140,7 @@ class LargeStrings(unittest.TestCase):
 
         address = f"127.0.0.1:{node.client_port}"
         dump = subprocess.run([nodes.BINARY, "dump", address], capture_output=True, check=True)
-        self.assertIn(b"ram dump 1", dump.stdout[:200])
+        self.assertIn(b"ram dump 3", dump.stdout[:200])
         self.assertEqual(self.client.call("DELIFEQ", "b", value[:-1] + b"x"), 0)
         self.assertEqual(self.client.call("DELIFEQ", "b", value), 1)
         self.client.call("FLUSHALL")

@@ -446,7 +446,7 @@ class Import(unittest.TestCase):
         self.run_in_ram("ACL", "SETUSER", "backup", "on", ">secret", "%R~*", "+ram.dump")
         self.addCleanup(self.run_in_ram, "ACL", "DELUSER", "backup")
         file = self.dump("--user", "backup", "--password-file", str(self.write(b"secret\n")))
-        self.assertIn(b"ram dump 2 of", file.read_bytes()[:50])
+        self.assertIn(b"ram dump 3 of", file.read_bytes()[:50])
         self.assert_bootstraps(file, expected)
         self.run_in_ram("RPUSH", "list:long", "replaced by the load")
         self.load(file)
@@ -467,16 +467,13 @@ class Import(unittest.TestCase):
         self.assertIn("something was removed", self.load(self.write(part), code=2))
         self.assertEqual(self.run_in_ram("RAM.TABLES"), [])
 
-    def test_the_second_dump_format_stays_readable_and_is_still_written(self):
+    def test_the_second_dump_format_stays_readable(self):
         golden = SAVED.parent.parent / "cluster" / "dump-2.ram"
         run = self.run_in_ram
         self.addCleanup(run, "ACL", "DELUSER", "reader")
         for table in ("sorted", "vacant"):
             self.addCleanup(run, "RAM.DROP", table)
         self.load("--users", golden)
-        # The head has the time, and the order of keys is arbitrary.
-        self.assertCountEqual(*(file.read_bytes().split(b"\r\n*")[1:]
-                                for file in (self.dump(), golden)))
         with self.node.connect() as client:
             for table, rows in (("sorted", [b"a", b"1", b"b", b"2"]), ("vacant", [])):
                 client.call("SELECT", table)
@@ -495,12 +492,6 @@ class Import(unittest.TestCase):
         self.run_in_ram("RAM.IN", "queues", "RPUSH", "list", "x")
         support.run("sh", "-c", f"redis-cli -p {self.node.client_port} --pipe < {self.dump()}")
         self.assertEqual(self.run_in_ram("RAM.IN", "queues", "LPOP", "list", 5), [b"x"])
-
-    def test_only_strings_are_dumped_in_the_released_format(self):
-        self.run_in_ram("SET", "a", "1")
-        self.run_in_ram("SADD", "s", "1")
-        self.run_in_ram("SREM", "s", "1")
-        self.assertIn(b"ram dump 1 of", self.dump().read_bytes()[:50])
 
     def test_no_cluster_bootstraps_from_a_file_that_ram_cannot_load_completely(self):
         for file, cause in ((SAVED / "redis8" / "newer.rdb", "1 of type array"),

@@ -15,6 +15,7 @@
 #include "access/password.h"
 #include "base/ascii.h"
 #include "base/text.h"
+#include "cli/backup/load_acl_check.h"
 #include "cli/backup/load_feed.h"
 #include "cli/backup/load_redis.h"
 #include "cli/backup/load_redis_check.h"
@@ -117,6 +118,17 @@ Status nothing_there() {
   return Status::invalid("it contains no commands");
 }
 
+// A shell does not report that the command before a pipe has failed.
+Status with_pipe_advice(const LoadSource& source, const Status& why) {
+  const bool ends_early =
+      why.message() == nothing_there().message() || why.message().starts_with("it is truncated");
+  if (!source.is_pipe() || !ends_early) return why;
+  return Status::invalid(
+      why.message() +
+      "; the command before the pipe has probably failed. Valkey aborts valkey-cli --rdb if a hash "
+      "field has a TTL: in that case run SAVE, and load the server's RDB file");
+}
+
 // Ok, or why the file is not to be taken.
 Status judge(const Survey& survey, const LoadFlags& flags) {
   if (survey.commands == 0 && !survey.source.is_cut) return nothing_there();
@@ -124,6 +136,9 @@ Status judge(const Survey& survey, const LoadFlags& flags) {
     return Status::invalid("--from: its last command is number " + std::to_string(survey.commands));
   }
   if (flags.partial) return {};
+  if (!survey.damage.empty()) {
+    return Status::invalid(survey.damage + ", so nothing was loaded; --partial loads it as it is");
+  }
   if (survey.source.is_of_redis && survey.is_truncated()) {
     return Status::invalid(
         "this append-only file is truncated within its last command or transaction, so nothing "
@@ -167,7 +182,11 @@ Result<std::optional<Survey>> survey_source(const LoadFlags& flags, const LoadSo
   if (!source.can_be_read_twice() || flags.from.starts_with(kStreamMark)) {
     return std::optional<Survey>();
   }
-  Result<Survey> found = survey(source, [&progress](uint64_t commands) {
+  AclCheck users;
+  uint64_t commands = 0;
+  Result<Survey> found = survey(source, [&](const SourceCommand& command) {
+    if (Status valid = flags.users ? users.add(command) : Status(); !valid.ok()) return valid;
+    ++commands;
     if (progress.due()) progress.show("checking: " + std::to_string(commands) + " commands");
     return asked_to_stop();
   });
@@ -186,7 +205,10 @@ Counts cut_off(const SourceInfo& source, const CommandPlace& place) {
 
 // Ok, or why the dump that was taken is not all of one.
 Status check_end(const CommandPlace& place, const DumpCheck& dump) {
-  if (!place.in_dump() && (dump.time().empty() || dump.is_whole())) return dump.end();
+  if (const Status intact = dump.end(); !intact.ok()) {
+    return Status::invalid(intact.message() + "; it was loaded as it is");
+  }
+  if (!place.in_dump()) return {};
   return Status::invalid("this dump is incomplete: it is truncated after " +
                          std::to_string(place.number()) +
                          " commands; those were loaded, and an unknown number is missing");
@@ -214,10 +236,10 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
     if (interrupt_signal() != 0) exit_by_interrupt();
     return fail("load", Status(why.code(), flags.source + ": " + why.message()));
   };
-  const Result<LoadSource> source = LoadSource::open(flags.source);
+  const Result<LoadSource> source = LoadSource::open(flags.source, /*copies_text=*/flags.users);
   if (!source.ok()) return refuse(source.status());
   const Result<std::optional<Survey>> surveyed = survey_source(flags, *source, progress);
-  if (!surveyed.ok()) return refuse(surveyed.status());
+  if (!surveyed.ok()) return refuse(with_pipe_advice(*source, surveyed.status()));
   const Survey* const known = surveyed->has_value() ? &surveyed->value() : nullptr;
 
   uint64_t from = 0;
@@ -252,7 +274,9 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   const Result<SourceInfo> read = source->read([&](const SourceCommand& next) {
     if (Status wish = asked_to_stop(); !wish.ok()) return halted(Halt::kTarget, wish);
     const FileCommand command = place.step(next);
-    if (Status bad = dump.step(place, command.words); !bad.ok()) return halted(Halt::kBadDump, bad);
+    if (Status bad = dump.step(place, next.words, command.words); !bad.ok()) {
+      return halted(Halt::kBadDump, bad);
+    }
     if (place.in_dump() && is_doubtful_nopass(next.words)) last_users.doubt_nopass();
     if (progress.due()) {
       progress.show(std::to_string(place.number()) +
@@ -288,11 +312,16 @@ int load_file(const LoadFlags& flags, LoadTarget& target, Progress& progress) {
   if (halt == Halt::kBadDump && from == 1) (void)target.end();  // there is nothing to resume
   if (!read.ok()) return refuse(read.status());
   if (Status done = target.end(); !done.ok()) return stop(done);
-  if (!read->is_cut && place.number() == 0) return refuse(nothing_there());
+  if (!read->is_cut && place.number() == 0) {
+    return refuse(with_pipe_advice(*source, nothing_there()));
+  }
   Counts left_out = cut_off(*read, place);
   Status all = check_end(place, dump);
   const bool went_on = from > 1 && !resp::parse_u64(flags.from);
   if (all.ok() && went_on) all = check_kept(dump, target);
+  if (place.number() > 0 && feed.skipped_users() == place.number()) {
+    all = Status::invalid("it has only users, so nothing was loaded; add --users");
+  }
   progress.clear();
   last_users.take(target, left_out);
   const int told = end(flags, target, std::move(left_out), feed.skipped_users());
@@ -406,7 +435,7 @@ Verb add_load(CLI::App& ram) {
       ->check(check_not_empty)
       ->type_name("POSITION");
   app->add_flag("--partial", flags->partial,
-                "Accept a truncated dump or append-only file, or a Redis\n"
+                "Accept a truncated or damaged file, or a Redis\n"
                 "that has only part of the data");
   app->add_flag("--users", flags->users, "Also load the users, replacing those of the same names");
   app->add_option("--source-password-file", flags->source_password_file,
@@ -425,8 +454,7 @@ Verb add_load(CLI::App& ram) {
       "load\n"
       "from a pipe resumes only with the --from that it printed; without it, an INCR counts "
       "twice.\n"
-      "From a pipe, a truncated dump is loaded as far as it goes, and then reported as a "
-      "failure.\n\n"
+      "From a pipe, a truncated or damaged dump is loaded, and then reported as a failure.\n\n"
       "Examples:\n"
       "  ram load backup.ram\n"
       "  ram load dump.rdb 10.0.0.1:6379\n"

@@ -1,6 +1,6 @@
 // Reads commands from a file. A command is either a RESP array, as in a dump or an append-only
-// file, or a line of text. Lines end with LF or CRLF. A line whose first word begins with # is a
-// comment.
+// file, or a line of text (load_line.h). Lines end with LF or CRLF, and all those of one array end
+// alike: otherwise a CR could pass for the last byte of a value.
 //
 //   file    = command*
 //   command = "*" count EOL, count times "$" size EOL, size bytes, EOL  |  words between blanks EOL
@@ -78,8 +78,12 @@ class CommandReader {
   // Consumes a line, and sets `line` to its text without the terminator. False: it has no
   // terminator.
   bool take_line(std::string_view& line, size_t bytes_max);
-  // Consumes a line of the form "<mark><digits>".
+  // Consumes a line of the form "<mark><digits>". The line with * sets line_end_.
   bool take_number(char mark, size_t& number);
+  // Explains why take_number() has failed.
+  Next bad_number(char mark);
+  // Whether the array that was just read seems to end within `last`, its last argument.
+  bool ends_within(Part last);
   bool skip(size_t bytes);
   bool take_end_of_line();
 
@@ -90,6 +94,9 @@ class CommandReader {
   uint64_t bytes_ = 0;  // bytes already dropped from buffer_
   uint64_t line_ = 0;
   uint64_t lines_ended_ = 0;
+  std::string_view line_end_;  // of the current array
+  uint64_t arrays_ = 0;        // that were read completely
+  bool has_gaps_ = false;      // an array was followed by a blank line or a line of text
   bool has_arrays_ = false;
   bool expects_arrays_ = false;
   bool ended_ = false;

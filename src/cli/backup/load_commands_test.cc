@@ -6,6 +6,8 @@
 #include <string>
 #include <vector>
 
+#include "resp/protocol/dump_format.h"
+
 namespace ram::cli {
 namespace {
 namespace load_commands_test {
@@ -57,6 +59,35 @@ TEST(LoadCommands, ReadsArraysAndLinesWithEitherEnd) {
   }
   EXPECT_EQ(read_all(reader_of("\xEF\xBB\xBFget a\n")).commands.at(0), "get|a|");
   EXPECT_EQ(read_all(reader_of("")).end, Next::kEnd);
+}
+
+TEST(LoadCommands, ConvertedLineEndsNeverChangeAValue) {
+  const auto converted = [](const std::string& bytes, std::string_view end) {
+    std::string out;
+    for (size_t at = 0; at < bytes.size(); ++at) {
+      if (bytes.compare(at, 2, "\r\n") == 0) ++at;
+      out.append(bytes[at] == '\n' ? end : std::string_view(&bytes[at], 1));
+    }
+    return out;
+  };
+  // Every value of up to four of these parts.
+  const std::vector<std::string> parts = {"", "a", "\n", "\r\n"};
+  for (size_t number = 0; number < 256; ++number) {
+    std::string value;
+    for (size_t rest = number; rest > 0; rest /= 4) value += parts[rest % 4];
+    std::string bytes;
+    resp::append_command(bytes, {"SELECT", "0"});
+    resp::append_command(bytes, {"ECHO", value});
+    resp::append_command(bytes, {"DEL", "k"});
+    const Read intact = read_all(reader_of(bytes, 1000));
+    ASSERT_EQ(intact.commands.size(), 3U);
+    for (const std::string_view end : {"\n", "\r\n"}) {
+      const Read read = read_all(reader_of(converted(bytes, end), 1000));
+      const bool is_same = converted(value, end) == value;
+      EXPECT_EQ(read.end, is_same ? Next::kEnd : Next::kMalformed) << number;
+      EXPECT_EQ(read.commands, is_same ? intact.commands : std::vector{intact.commands[0]});
+    }
+  }
 }
 
 TEST(LoadCommands, KnowsWhereverAFileWasCut) {

@@ -1,5 +1,6 @@
 #include "cli/backup/load_feed.h"
 
+#include <algorithm>
 #include <array>
 #include <optional>
 #include <string_view>
@@ -7,6 +8,8 @@
 #include <vector>
 
 #include "base/ascii.h"
+#include "base/limits.h"
+#include "base/saved_text.h"
 #include "cli/backup/load_logged.h"
 #include "cli/backup/load_tables.h"
 #include "cli/common/wall_clock.h"
@@ -33,10 +36,17 @@ bool outlasts_its_table(const FileCommand& command, const TableHistory& tables) 
   return (is("EVAL") || is("EVALSHA") || is("FCALL")) && command.number > tables.last_flush_all();
 }
 
+// The first word of a line that is no command may contain a password, after a > or a <.
+std::string shown_name(std::string_view word) {
+  constexpr size_t kShownMax = 64;
+  const size_t size = std::min(word.find_first_of(" ><"), kShownMax);
+  return to_upper(word.substr(0, size)) + (size < word.size() ? "..." : "");
+}
+
 // Why `words` cannot be run in `table`; empty: they can.
 std::string why_not(std::string_view table, resp::Words words, SourceCommand::Fault fault) {
   if (fault == SourceCommand::Fault::kLeftOut) return std::string(words[1]);
-  const std::string name = to_upper(words[0].substr(0, 64));
+  const std::string name = shown_name(words[0]);
   if (fault == SourceCommand::Fault::kTooLarge)
     return name + " (too large, see docs/reference/limits.md)";
   if (!resp::is_clients_table(table)) return name + " (invalid table name)";
@@ -57,6 +67,10 @@ std::string origin_of(const FileCommand& command) {
   const resp::Command* const known = resp::find_command(command.words);
   if (known != nullptr && known->keys.first == 1 && command.words.size() > 1) {
     origin.append(", key ").append(command.words[1].substr(0, 64));
+  }
+  for (const std::string_view word : command.words) {
+    const std::string_view invisible = invisible_character(word.substr(0, 256));
+    if (!invisible.empty()) return origin.append(" (the line has ").append(invisible).append(")");
   }
   return origin;
 }
@@ -94,11 +108,16 @@ Status Feed::take(FileCommand command, bool in_dump) {
 Status Feed::translate(const FileCommand& command, bool in_dump) {
   // Typed text is no log: its conditions may fail.
   const bool is_logged = command.line == 0 && command.fault == SourceCommand::Fault::kNone;
-  const std::optional<Translation> translation =
+  std::optional<Translation> translation =
       is_logged ? translate_logged(command.words, is_snapshot_ ? began_ms_ : 0) : std::nullopt;
   if (!translation) return send(command, in_dump, command.number + 1);
 
-  const std::vector<std::vector<std::string>>& commands = translation->commands;
+  std::vector<std::vector<std::string>>& commands = translation->commands;
+  if (translation->if_pending_in && command.number >= options_.from) {
+    Status asked = keep_pending_ids(command.table, *translation->if_pending_in, commands.front());
+    if (!asked.ok()) return asked;
+    if (commands.front().size() == 2) commands.erase(commands.begin());
+  }
   if (!translation->left_out.empty() && command.number >= options_.from) {
     sink_.leave_out(std::string(translation->left_out), translation->left_out_count,
                     std::to_string(command.number + (commands.empty() ? 1 : 0)), "");
@@ -110,6 +129,31 @@ Status Feed::translate(const FileCommand& command, bool in_dump) {
     const uint64_t next = command.number + (&each == &commands.back() ? 1 : 0);
     if (Status sent = send(translated, in_dump, next); !sent.ok()) return sent;
   }
+  return {};
+}
+
+Status Feed::keep_pending_ids(std::string_view table, std::string_view group,
+                              std::vector<std::string>& deletion) {
+  constexpr size_t kReadsAtOnce = 1'000;
+  const std::string& key = deletion[1];
+  // The cluster would refuse the reads. It refuses the XDEL too, and that is reported.
+  if (!resp::is_clients_table(table) || key.size() > kKeyBytesMax) return {};
+  if (Status flushed = sink_.flush(); !flushed.ok()) return flushed;
+  std::vector<std::string> kept = {deletion[0], key};
+  for (size_t first = 2; first < deletion.size(); first += kReadsAtOnce) {
+    LoadSink::Reads reads;
+    for (size_t i = first; i < std::min(first + kReadsAtOnce, deletion.size()); ++i) {
+      std::string& id = deletion[i];
+      if (id.find('-') == std::string::npos) id += "-0";  // a range would take any sequence number
+      reads.push_back({"XPENDING", key, group, id, id, "1"});
+    }
+    const Result<std::vector<bool>> pending = sink_.find(table, reads);
+    if (!pending.ok()) return pending.status();
+    for (size_t i = 0; i < reads.size(); ++i) {
+      if ((*pending)[i]) kept.push_back(deletion[first + i]);
+    }
+  }
+  deletion = std::move(kept);
   return {};
 }
 

@@ -20,6 +20,8 @@ using Command = std::vector<std::string>;
 constexpr std::string_view kAcked = "deletion of stream entries with ACKED (the entries stay)";
 constexpr std::string_view kDelRef =
     "deletion of stream entries with DELREF (they stay pending in their groups)";
+constexpr std::string_view kDuplicate =
+    "XADD IDMP with the id * (that is how a server logs a duplicate, so no entry is added)";
 
 bool is_any(std::string_view word, std::initializer_list<std::string_view> names) {
   return std::ranges::any_of(names, [word](std::string_view name) { return is_word(word, name); });
@@ -31,17 +33,23 @@ Command join(std::initializer_list<std::string_view> head, Words rest) {
   return command;
 }
 
-// The words from `from` on, split at "FIELDS n" or "IDS n". `items` is empty without those.
+// The words from `from` on: a list "FIELDS n ..." or "IDS n ...", with options on either side. Of
+// several lists, the last one counts. `items` is empty if there is no valid list.
 struct Listed {
-  Words options;
+  std::vector<std::string_view> options;
   Words items;
 
-  Listed(Words words, size_t from, std::string_view keyword) {
-    for (size_t at = from; at + 2 < words.size(); ++at) {
-      if (!is_word(words[at], keyword)) continue;
-      options = words.subspan(from, at - from);
-      items = words.subspan(at + 2);
-      return;
+  Listed(Words words, size_t from, std::string_view keyword, size_t item_words = 1) {
+    for (size_t at = from; at < words.size(); ++at) {
+      if (!is_word(words[at], keyword) || at + 1 == words.size()) {
+        options.push_back(words[at]);
+        continue;
+      }
+      const uint64_t count = resp::parse_u64(words[++at]).value_or(0);
+      const Words rest = words.subspan(at + 1);
+      items = count <= rest.size() / item_words ? rest.first(count * item_words) : Words();
+      if (items.empty()) return;
+      at += items.size();
     }
   }
   bool has(std::string_view option) const {
@@ -52,16 +60,12 @@ struct Listed {
 
 // HSETEX key [options] FIELDS n field value ... [options]
 std::optional<Translation> set_fields(Words words) {
-  const Listed listed(words, 2, "FIELDS");
+  const Listed listed(words, 2, "FIELDS", 2);
   if (listed.items.empty()) return std::nullopt;
-  const uint64_t count = resp::parse_u64(words[listed.options.size() + 3]).value_or(0);
-  if (count == 0 || count > listed.items.size() / 2) return std::nullopt;
   const auto is_unit = [](std::string_view word) { return resp::unit_of(word).has_value(); };
-  const bool has_ttl = std::ranges::any_of(listed.options, is_unit) ||
-                       std::ranges::any_of(listed.items.subspan(2 * count), is_unit);
-  return Translation{.commands = {join({"HSET", words[1]}, listed.items.first(2 * count))},
-                     .left_out = has_ttl ? kFieldTtl : "",
-                     .left_out_count = count};
+  return Translation{.commands = {join({"HSET", words[1]}, listed.items)},
+                     .left_out = std::ranges::any_of(listed.options, is_unit) ? kFieldTtl : "",
+                     .left_out_count = listed.items.size() / 2};
 }
 
 // HPEXPIREAT key time [condition] FIELDS n field ...
@@ -79,14 +83,17 @@ std::optional<Translation> delete_entries(Words words, bool acknowledges) {
   const Listed listed(words, acknowledges ? 3 : 2, "IDS");
   if (listed.items.empty()) return std::nullopt;
   Translation translation;
-  if (acknowledges)
-    translation.commands.push_back(join({"XACK", words[1], words[2]}, listed.items));
   if (listed.has("ACKED")) {
     translation.left_out = kAcked;
-    return translation;
+  } else {
+    translation.commands.push_back(join({"XDEL", words[1]}, listed.items));
+    if (listed.has("DELREF")) translation.left_out = kDelRef;
+    // A single id was pending, or the server would not have logged the command.
+    if (acknowledges && listed.items.size() > 1) translation.if_pending_in = words[2];
   }
-  translation.commands.push_back(join({"XDEL", words[1]}, listed.items));
-  if (listed.has("DELREF")) translation.left_out = kDelRef;
+  if (acknowledges) {
+    translation.commands.push_back(join({"XACK", words[1], words[2]}, listed.items));
+  }
   return translation;
 }
 
@@ -94,18 +101,19 @@ std::optional<Translation> delete_entries(Words words, bool acknowledges) {
 std::optional<Translation> add_or_trim(Words words) {
   Command command = {std::string(words[0]), std::string(words[1])};
   Command trimming;
+  Words limit;
   std::string_view left_out;
+  bool has_producer = false;
   bool differs = false;
   size_t at = 2;
   for (size_t size = 1; at < words.size(); at += size) {
     const std::string_view option = words[at];
     const size_t rest = words.size() - at;
     size = 1;
-    if (is_word(option, "LIMIT") && rest >= 2 && trimming.size() == 3 && trimming[1] == "=") {
-      // A server logs approximate trimming as exact, with a LIMIT that only its own replay accepts.
-      differs = true;
+    if (is_word(option, "LIMIT") && rest >= 2) {
       size = 2;
-    } else if (is_any(option, {"MAXLEN", "MINID", "LIMIT"}) && rest >= 2) {
+      limit = words.subspan(at, size);
+    } else if (is_any(option, {"MAXLEN", "MINID"}) && rest >= 2) {
       size = rest >= 3 && is_any(words[at + 1], {"=", "~"}) ? 3 : 2;
       for (const std::string_view word : words.subspan(at, size)) trimming.emplace_back(word);
     } else if (is_word(option, "NOMKSTREAM")) {
@@ -116,12 +124,20 @@ std::optional<Translation> add_or_trim(Words words) {
     } else if (is_any(option, {"IDMP", "IDMPAUTO"}) && rest > 3) {
       differs = true;
       size = is_word(option, "IDMP") ? 3 : 2;
-      if (left_out.empty()) left_out = resp::rdb::kProducerId;
+      has_producer = true;
     } else {
       break;
     }
   }
-  if (!differs) return std::nullopt;
+  if (has_producer && at < words.size() && words[at] == "*") {
+    return Translation{.commands = {}, .left_out = kDuplicate};
+  }
+  // A server logs approximate trimming as exact, with a LIMIT that only its own replay accepts.
+  const bool drops_limit = !limit.empty() && trimming.size() == 3 && trimming[1] == "=";
+  if (!differs && !drops_limit) return std::nullopt;
+  if (!drops_limit) trimming.insert(trimming.end(), limit.begin(), limit.end());
+  if (trimming.empty()) left_out = {};
+  if (left_out.empty() && has_producer) left_out = resp::rdb::kProducerId;
   if (left_out != kAcked) command.insert(command.end(), trimming.begin(), trimming.end());
   for (const std::string_view word : words.subspan(at)) command.emplace_back(word);
   Translation translation{.commands = {}, .left_out = left_out};

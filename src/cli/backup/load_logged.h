@@ -1,6 +1,6 @@
 // Translates what servers write into append-only files and ram would refuse: mostly commands and
-// options of Redis 7.4 and later, and of Valkey. A server logs a command only if it had an effect,
-// so a condition in a log has held, and can be dropped.
+// options of Redis 7.4 and later, and of Valkey. A condition on a whole logged command has held,
+// and can be dropped. But the command may have had no effect for some of its arguments.
 //
 // Pure functions.
 #pragma once
@@ -24,6 +24,9 @@ struct Translation {
   // The part of the effect that they lack, and how often.
   std::string_view left_out = {};
   uint64_t left_out_count = 1;
+  // If set, the first command is an XDEL that applies only to the ids that are pending in this
+  // group. They stay pending until the last command.
+  std::optional<std::string> if_pending_in = {};
 };
 
 // Empty if `words` need no translation, or have none. Fields whose deadline is before `final_ms`

@@ -12,6 +12,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/saved_text.h"
 #include "base/text.h"
 #include "cli/backup/load_commands.h"
 #include "cli/backup/load_manifest.h"
@@ -96,7 +97,7 @@ Status check_head(std::string_view head, std::string_view path) {
       return Status::invalid("this is compressed; unpack it first, with " + std::string(tool));
     }
   }
-  if (head.starts_with("\xFF\xFE") || head.starts_with("\xFE\xFF")) {
+  if (is_utf16(head)) {
     return Status::invalid("this is text in UTF-16; save it as UTF-8");
   }
   if (path.ends_with(".rdb") && !resp::rdb::is_rdb(head) && !head.starts_with('*')) {
@@ -150,12 +151,12 @@ Status in_part(const std::string& name, const Status& status) {
 
 }  // namespace
 
-Result<LoadSource> LoadSource::open(const std::string& path) {
+Result<LoadSource> LoadSource::open(const std::string& path, bool copies_text) {
   Result<std::vector<std::filesystem::path>> parts = std::vector<std::filesystem::path>();
   if (path != "-") parts = find_aof_parts(path);
   if (!parts.ok()) return parts.status();
   LoadSource source;
-  Status added = parts->empty() ? source.add_part(path, "") : Status();
+  Status added = parts->empty() ? source.add_part(path, "", copies_text) : Status();
   for (const std::filesystem::path& part : *parts) {
     if (added.ok()) added = in_part(part.filename(), source.add_part(part, part.filename()));
   }
@@ -163,7 +164,7 @@ Result<LoadSource> LoadSource::open(const std::string& path) {
   return source;
 }
 
-Status LoadSource::add_part(const std::string& path, std::string name) {
+Status LoadSource::add_part(const std::string& path, std::string name, bool copies_text) {
   // Shared, because a std::function must be copyable.
   const auto file = std::make_shared<OpenFile>(path);
   if (Status inspected = file->inspect(); !inspected.ok()) return inspected;
@@ -172,7 +173,8 @@ Status LoadSource::add_part(const std::string& path, std::string name) {
   if (Status known = check_head(*head, path); !known.ok()) return known;
   is_pipe_ = is_pipe_ || !file->is_regular();
   Part part{.name = std::move(name), .begins_with_rdb = resp::rdb::is_rdb(*head)};
-  if (part.begins_with_rdb && !file->is_regular()) {
+  const bool needs_check = part.begins_with_rdb || (copies_text && !head->starts_with('*'));
+  if (needs_check && !file->is_regular()) {
     const auto copy = std::make_shared<resp::SpillBuffer>();
     copy->append(*head);
     if (Status copied = copy_pipe(*file, *copy); !copied.ok()) return copied;

@@ -49,8 +49,9 @@ class LoadSource {
  public:
   using Visitor = FunctionRef<Status(const SourceCommand&)>;
 
-  // "-" is standard input. Errors: kInvalid, with one line that says what to do.
-  static Result<LoadSource> open(const std::string& path);
+  // "-" is standard input. With `copies_text`, typed text from a pipe can be read twice, too.
+  // Errors: kInvalid, with one line that says what to do.
+  static Result<LoadSource> open(const std::string& path, bool copies_text = false);
 
   bool can_be_read_twice() const { return can_be_read_twice_; }
   bool is_pipe() const { return is_pipe_; }
@@ -66,7 +67,7 @@ class LoadSource {
     bool begins_with_rdb = false;
   };
 
-  Status add_part(const std::string& path, std::string name);
+  Status add_part(const std::string& path, std::string name, bool copies_text = false);
   static Status read_part(const Part& part, bool is_last, Visitor visit, SourceInfo& info);
 
   std::vector<Part> parts_;

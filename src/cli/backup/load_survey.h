@@ -72,6 +72,8 @@ struct Survey {
   // Set if the file is a dump of ram.
   std::string time;  // empty: not a dump
   bool whole = false;
+  // What is wrong with a file that can be read to its end all the same. Empty: nothing.
+  std::string damage;
 
   bool is_truncated() const { return source.is_cut || until != kNone; }
   // False if the command at `place` is in a transaction that is never executed.
@@ -81,32 +83,39 @@ struct Survey {
 // Checks, one command at a time, whether the input is a dump and matches its header and trailer.
 class DumpCheck {
  public:
-  // `words` is the result of CommandPlace::step(). Returns kInvalid for a dump of a later format,
-  // or for a second dump after the first.
-  Status step(const CommandPlace& place, resp::Words words);
-  // Call it after the last command. Returns kInvalid if the number of keys or of commands
-  // differs from the trailer's.
-  Status end() const;
+  // `words` is the result of CommandPlace::step() for `command`. Returns kInvalid for a dump of a
+  // later format, or for a second dump after the first.
+  Status step(const CommandPlace& place, resp::Words command, resp::Words words);
+  // Call it after the last command. Returns kInvalid if the dump does not match its trailer, or if
+  // something follows that.
+  Status end() const { return damage_; }
 
   const std::string& time() const { return time_; }  // empty: not a dump
-  bool is_whole() const { return !time_.empty() && said_.has_value(); }
+  bool is_whole() const { return has_tail_; }
   // The number of keys without a TTL in each table of the dump.
   const std::map<std::string, uint64_t>& lasting_keys() const { return lasting_keys_; }
 
  private:
+  void count(const std::string& table, resp::Words command, resp::Words words);
+  Status compare(const resp::DumpTail& tail) const;
+
   std::string time_;
-  std::optional<resp::DumpTail> said_;  // set if the last command was a trailer
+  uint64_t version_ = 0;
+  bool has_tail_ = false;
+  Status damage_;
+  std::string encoded_;  // a buffer for one command
+  uint64_t checksum_ = 0;
   uint64_t keys_ = 0;
   uint64_t commands_ = 0;
   std::map<std::string, uint64_t> lasting_keys_;
 };
 
-// Makes a Survey, one command at a time. Its errors are kInvalid, for an inconsistent dump.
+// Makes a Survey, one command at a time. Its errors are kInvalid, as of DumpCheck::step().
 class Surveyor {
  public:
   Status add(resp::Words command);
   // Call it once, after the last command.
-  Result<Survey> finish(const SourceInfo& source);
+  Survey finish(const SourceInfo& source);
 
  private:
   Survey survey_;
@@ -116,8 +125,8 @@ class Surveyor {
   std::string text_;                // the hash of earlier commands, and some later ones
 };
 
-// Reads all of `source`. `proceed` gets the number of each command. Errors: the first of `proceed`;
-// kInvalid if the source is damaged, or is an inconsistent dump.
-Result<Survey> survey(const LoadSource& source, FunctionRef<Status(uint64_t)> proceed);
+// Reads all of `source`. `proceed` gets each command. Errors: the first of `proceed`; kInvalid if
+// the source cannot be read to its end.
+Result<Survey> survey(const LoadSource& source, LoadSource::Visitor proceed);
 
 }  // namespace ram::cli

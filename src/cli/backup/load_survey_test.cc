@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "cli/backup/load_manifest.h"
+#include "resp/rdb/dump_text.h"
 
 namespace ram::cli {
 namespace {
@@ -26,7 +27,7 @@ class LoadSurvey : public testing::Test {
   Result<Survey> survey_of(const std::string& bytes) {
     const Result<LoadSource> source = LoadSource::open(write("file", bytes));
     if (!source.ok()) return source.status();
-    return survey(*source, [](uint64_t) { return Status(); });
+    return survey(*source, [](const SourceCommand&) { return Status(); });
   }
   // The keys that are set in the end.
   std::string counting(const std::string& bytes) {
@@ -78,9 +79,9 @@ TEST_F(LoadSurvey, ADumpIsWholeWithItsLastLine) {
   EXPECT_EQ(cut->time, "2026-12-21T09:15:03.123Z");
   EXPECT_FALSE(cut->whole);
   EXPECT_TRUE(survey_of(dump + "ECHO 'ram dump whole, keys: 2'\n")->whole);
-  EXPECT_FALSE(survey_of(dump + "ECHO 'ram dump whole, keys: 2'\nSET b 2\n")->whole);
-  EXPECT_FALSE(survey_of(dump + "ECHO 'ram dump whole, keys: 3'\n").ok());
-  EXPECT_FALSE(survey_of("ECHO 'ram dump 3 of 2027'\n").ok());
+  EXPECT_FALSE(survey_of(dump + "ECHO 'ram dump whole, keys: 2'\nSET b 2\n")->damage.empty());
+  EXPECT_FALSE(survey_of(dump + "ECHO 'ram dump whole, keys: 3'\n")->damage.empty());
+  EXPECT_FALSE(survey_of("ECHO 'ram dump 4 of 2027'\n").ok());
   EXPECT_FALSE(survey_of("SET a 1\n")->whole);
 }
 
@@ -88,8 +89,28 @@ TEST_F(LoadSurvey, ADumpOfCollectionsCountsItsCommandsToo) {
   const std::string head = "ECHO 'ram dump 2 of 2027'\nDEL l\nRPUSH l a\n";
   const std::string tail = "ECHO 'ram dump whole, keys: 1, commands: 4'\n";
   EXPECT_TRUE(survey_of(head + "RPUSH l b\n" + tail)->whole);
-  EXPECT_EQ(survey_of(head + tail).status().message(),
+  EXPECT_EQ(survey_of(head + tail)->damage,
             "this dump says that it has 4 commands, and has 3: something was removed");
+}
+
+TEST_F(LoadSurvey, NoChangedByteOfADumpWithAChecksumPassesForIntact) {
+  resp::DumpText text({.has_checksum = true});
+  text.table("colors");
+  text.string("leaf", "green\n", 5);
+  text.tail();
+  const std::string dump = text.take();
+  const auto is_intact = [this](const std::string& bytes) {
+    const Result<Survey> found = survey_of(bytes);
+    // What is not recognized as a dump would be loaded as a file of commands.
+    return found.ok() && found->damage.empty() && (found->whole || found->time.empty());
+  };
+  ASSERT_TRUE(is_intact(dump));
+  for (size_t at = 0; at < dump.size(); ++at) {
+    std::string changed = dump;
+    changed[at] ^= 1;
+    EXPECT_FALSE(is_intact(changed)) << at;
+    EXPECT_FALSE(is_intact(changed.erase(at, 1))) << at;
+  }
 }
 
 TEST(LoadManifest, ListsTheBaseFirstAndNoReplacedPart) {

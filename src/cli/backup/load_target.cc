@@ -68,7 +68,7 @@ LoadTarget::Verdict LoadTarget::send(const std::string& requests, size_t count, 
     Result<RespClient> node = connect_();
     if (!node.ok()) {
       why_ = node.status();
-      return why_.code() == Code::kInvalid ? Verdict::kOver : Verdict::kAgain;
+      return why_.code() == Code::kInvalid ? Verdict::kOver : lose_node(node.status());
     }
     node_ = std::make_unique<RespClient>(std::move(*node));
   }
@@ -78,8 +78,16 @@ LoadTarget::Verdict LoadTarget::send(const std::string& requests, size_t count, 
     replies = std::move(*answered);
     return Verdict::kDone;
   }
-  why_ = answered.status();
+  return lose_node(answered.status());
+}
+
+LoadTarget::Verdict LoadTarget::lose_node(const Status& why) {
   node_.reset();
+  why_ = why;
+  if (answered_) {  // the address was right, so the client's advice does not fit
+    why_ = Status(why.code(), why.message().substr(0, why.message().find(';')) +
+                                  "; if that node is gone, resume the load at another member");
+  }
   return Verdict::kAgain;
 }
 
@@ -244,21 +252,40 @@ bool LoadTarget::may_change_deadline(std::string_view table, std::string_view ke
 
 Result<std::vector<int64_t>> LoadTarget::deadlines(std::string_view table,
                                                    const std::vector<std::string_view>& keys) {
+  Reads reads;
+  for (const std::string_view key : keys) reads.push_back({"PEXPIRETIME", key});
+  const Result<Replies> replies = read_all(table, reads);
+  if (!replies.ok()) return replies.status();
+  std::vector<int64_t> times;
+  for (const RespValue& reply : *replies) times.push_back(reply.integer);
+  return times;
+}
+
+Result<std::vector<bool>> LoadTarget::find(std::string_view table, const Reads& reads) {
+  const Result<Replies> replies = read_all(table, reads);
+  if (!replies.ok()) return replies.status();
+  std::vector<bool> found;
+  for (const RespValue& reply : *replies) found.push_back(!reply.items.empty());
+  return found;
+}
+
+Result<LoadTarget::Replies> LoadTarget::read_all(std::string_view table, const Reads& reads) {
   std::string requests;
   resp::append_command(requests, {"SELECT", table});
-  for (const std::string_view key : keys) resp::append_command(requests, {"PEXPIRETIME", key});
+  for (const auto& words : reads) resp::append_command(requests, words);
   Replies replies;
   const Status asked = insist([&] {
-    const Verdict sent = send(requests, keys.size() + 1, replies);
+    const Verdict sent = send(requests, reads.size() + 1, replies);
     if (sent != Verdict::kDone) return sent;
-    const auto error = std::ranges::find(replies, Kind::kError, &RespValue::kind);
+    const auto error = std::ranges::find_if(replies, [](const RespValue& reply) {
+      return reply.kind == Kind::kError && !begins_with_word(reply.text, {"NOGROUP", "WRONGTYPE"});
+    });
     if (error == replies.end()) return Verdict::kDone;
     return judge(*error) == Verdict::kAgain ? Verdict::kAgain : Verdict::kOver;
   });
   if (!asked.ok()) return asked;
-  std::vector<int64_t> times;
-  for (size_t i = 1; i < replies.size(); ++i) times.push_back(replies[i].integer);
-  return times;
+  replies.erase(replies.begin());
+  return replies;
 }
 
 // ---- the mark ----

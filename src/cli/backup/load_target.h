@@ -63,6 +63,7 @@ class LoadTarget final : public LoadSink {
   bool may_change_deadline(std::string_view table, std::string_view key) override;
   Result<std::vector<int64_t>> deadlines(std::string_view table,
                                          const std::vector<std::string_view>& keys) override;
+  Result<std::vector<bool>> find(std::string_view table, const Reads& reads) override;
 
   // Everything before this place is in the cluster, or counted in not_taken().
   std::string place() const { return mark_.substr(0, mark_.find(' ')); }
@@ -88,11 +89,15 @@ class LoadTarget final : public LoadSink {
 
   Status insist(FunctionRef<Verdict()> attempt);
   Verdict send(const std::string& requests, size_t count, Replies& replies);
+  // The connection has failed, or cannot be made.
+  Verdict lose_node(const Status& why);
   // Returns kDone if the reply is a success, or an error of the command itself.
   Verdict judge(const RespValue& reply);
   // Runs one command that is safe to retry. If the node refuses it permanently, the result is OK
   // and `reply` has the error.
   Status run(std::string_view table, resp::Words words, RespValue& reply);
+  // Returns a reply for each read. Of errors, only NOGROUP and WRONGTYPE are among them.
+  Result<Replies> read_all(std::string_view table, const Reads& reads);
 
   Status enqueue(Write write);
   // After the node has refused the transaction as a whole, probably for its size.

@@ -36,6 +36,9 @@ class DryRun final : public LoadSink {
                                          const std::vector<std::string_view>& keys) override {
     return std::vector<int64_t>(keys.size(), resp::kKeyHasNoTtl);
   }
+  Result<std::vector<bool>> find(std::string_view /*table*/, const Reads& reads) override {
+    return std::vector<bool>(reads.size(), true);
+  }
 
   const Counts& left_out() const { return left_out_; }
 
@@ -90,8 +93,9 @@ Result<BootstrapFile> check_bootstrap_file(const std::string& path) {
   const Result<LoadSource> source = LoadSource::open(path);
   if (!source.ok()) return source.status();
   if (source->is_pipe()) return read_twice;
-  Result<Survey> found = survey(*source, [](uint64_t) { return Status(); });
+  Result<Survey> found = survey(*source, [](const SourceCommand&) { return Status(); });
   if (!found.ok()) return found.status();
+  if (!found->damage.empty()) return use_load(found->damage, " --partial");
   const bool is_dump = !found->time.empty();
   if (!is_dump && !found->source.is_of_redis && !is_plain_aof(*source)) {
     return use_load("this is not a dump of ram, an RDB file or an append-only file");
@@ -129,8 +133,7 @@ Status feed_bootstrap_file(const BootstrapFile& file, LoadSink& sink,
   });
   if (!taken.ok()) return taken;
   if (!read.ok()) return changed;
-  const Result<Survey> again = surveyor.finish(*read);
-  if (!again.ok() || again->fingerprint != file.survey.fingerprint) return changed;
+  if (surveyor.finish(*read).fingerprint != file.survey.fingerprint) return changed;
   return feed.apply_deadlines([] { return Status(); });
 }
 

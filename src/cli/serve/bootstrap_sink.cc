@@ -208,6 +208,22 @@ Result<std::vector<int64_t>> BootstrapSink::deadlines(std::string_view table,
   return times;
 }
 
+Result<std::vector<bool>> BootstrapSink::find(std::string_view table, const Reads& reads) {
+  const bootstrap_sink::SystemClock clock;
+  const resp::RequestContext context{.node = &node_, .clock = &clock};
+  Attempt attempt = node_.attempt();
+  std::vector<bool> found;
+  for (const resp::Words words : reads) {
+    const resp::Command& command = *resp::find_command(words);
+    resp::UpdateCall call{.context = context, .attempt = attempt, .table = table, .words = words};
+    const std::string reply = bootstrap_sink::run_update(command, call);
+    const bool is_absent = reply.starts_with("-NOGROUP") || reply.starts_with("-WRONGTYPE");
+    if (Status ran = bootstrap_sink::status_of(command, reply); !ran.ok() && !is_absent) return ran;
+    found.push_back(!is_absent && !reply.starts_with("*0"));
+  }
+  return found;
+}
+
 Status BootstrapSink::finish() {
   if (Status flushed = flush(); !flushed.ok()) return flushed;
   batch_.erase(resp::kBootstrapTable, bootstrap_sink::kPositionKey);

@@ -43,6 +43,10 @@ class Dump : public FrontTest {
       rest = rest.subspan(parser.size());
       parser.accept();
     }
+    // Of the tail, only the number of keys is left.
+    if (!commands.empty()) {
+      commands.back() = commands.back().substr(0, commands.back().find(kDumpTailCommands));
+    }
     return commands;
   }
 
@@ -79,7 +83,7 @@ TEST_F(Dump, IsOneMomentOfAllTables) {
   EXPECT_EQ(ask(client, "RAM.DUMP NEXT\r\n"), "$-1\r\n");
 
   const std::vector<std::string> now = dump(client);
-  EXPECT_EQ(now, (std::vector<std::string>{"ECHO ram dump 1 of 2023-11-14T22:13:20.123Z",
+  EXPECT_EQ(now, (std::vector<std::string>{"ECHO ram dump 3 of 2023-11-14T22:13:20.123Z",
                                            "RAM.IN 16 SET e 5", "ECHO ram dump whole, keys: 1"}));
 }
 

@@ -15,14 +15,16 @@
 
 namespace ram::resp {
 
-// The latest version. A cluster that has only strings in unordered tables is dumped as version 1.
-inline constexpr uint64_t kDumpVersion = 2;
+// The latest version. A cluster below level 3 writes an older one.
+inline constexpr uint64_t kDumpVersion = 3;
+inline constexpr uint64_t kFirstDumpVersionWithChecksum = 3;
 inline constexpr std::string_view kDumpHead = "ram dump ";
 inline constexpr std::string_view kDumpHeadTime = " of ";
 // The word of an ECHO that follows the head if the cluster has users and the dump leaves them out.
 inline constexpr std::string_view kDumpWithoutUsers = "ram dump without users";
 inline constexpr std::string_view kDumpTail = "ram dump whole, keys: ";
 inline constexpr std::string_view kDumpTailCommands = ", commands: ";
+inline constexpr std::string_view kDumpTailChecksum = ", crc64: ";
 
 template <class Words>
 void append_command(std::string& out, const Words& words) {
@@ -61,6 +63,7 @@ inline std::optional<DumpHead> parse_dump_head(std::string_view word) {
 struct DumpTail {
   uint64_t keys = 0;
   std::optional<uint64_t> commands;  // before the tail; from version 2 on
+  std::optional<uint64_t> checksum;  // of the bytes before the tail; from version 3 on
 };
 // Empty if `word`, the argument of an ECHO, is not the tail of a dump.
 inline std::optional<DumpTail> parse_dump_tail(std::string_view word) {
@@ -75,8 +78,9 @@ inline std::optional<DumpTail> parse_dump_tail(std::string_view word) {
   };
   const std::optional<uint64_t> keys = take_number(kDumpTail);
   const std::optional<uint64_t> commands = take_number(kDumpTailCommands);
+  const std::optional<uint64_t> checksum = take_number(kDumpTailChecksum);
   if (!keys || !word.empty()) return std::nullopt;
-  return DumpTail{.keys = *keys, .commands = commands};
+  return DumpTail{.keys = *keys, .commands = commands, .checksum = checksum};
 }
 
 // The time in a dump's head, for `ms` since 1970.

@@ -7,15 +7,21 @@
 
 #include "base/check.h"
 #include "resp/protocol/dump_format.h"
+#include "resp/rdb/rdb_output.h"
 
 namespace ram::resp {
 namespace {
 
 using TwoWords = std::array<std::string_view, 2>;
 
+uint64_t dump_version(const DumpText::Head& head) {
+  if (head.has_checksum) return kFirstDumpVersionWithChecksum;
+  return head.has_more_than_strings ? 2 : 1;
+}
+
 }  // namespace
 
-DumpText::DumpText(const Head& head) : version_(head.has_more_than_strings ? 2 : 1) {
+DumpText::DumpText(const Head& head) : version_(dump_version(head)) {
   append(TwoWords{"ECHO", std::string(kDumpHead) + std::to_string(version_) +
                               std::string(kDumpHeadTime) + dump_time(head.time_ms)});
   if (head.omits_users) append(TwoWords{"ECHO", kDumpWithoutUsers});
@@ -65,6 +71,9 @@ void DumpText::user(std::string_view name, std::string_view rules) {
 void DumpText::tail() {
   std::string counts = std::string(kDumpTail) + std::to_string(key_count_);
   if (version_ > 1) counts.append(kDumpTailCommands).append(std::to_string(command_count_));
+  if (version_ >= kFirstDumpVersionWithChecksum) {
+    counts.append(kDumpTailChecksum).append(std::to_string(checksum_));
+  }
   append(TwoWords{"ECHO", counts});
 }
 
@@ -84,7 +93,9 @@ void DumpText::left_out(std::string_view what) {
 }
 
 void DumpText::append(std::span<const std::string_view> words) {
+  const size_t begin = text_.size();
   append_command(text_, words);
+  checksum_ = rdb::crc64(checksum_, std::string_view(text_).substr(begin));
   ++command_count_;
 }
 

@@ -17,7 +17,9 @@ namespace ram::resp {
 class DumpText final : private rdb::CommandSink {
  public:
   struct Head {
-    // The dump will have a collection, an ordered table or a function, and so needs version 2.
+    // Version 3. The cluster has level 3, so it cannot go back to a ram that refuses that version.
+    bool has_checksum = false;
+    // The dump will have a collection, an ordered table or a function, and so cannot be version 1.
     bool has_more_than_strings = false;
     bool omits_users = false;
     int64_t time_ms = 0;  // since 1970
@@ -56,6 +58,7 @@ class DumpText final : private rdb::CommandSink {
   std::string text_;
   uint64_t key_count_ = 0;
   uint64_t command_count_ = 0;
+  uint64_t checksum_ = 0;
 };
 
 }  // namespace ram::resp

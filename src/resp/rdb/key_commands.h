@@ -31,6 +31,8 @@ class CommandSink {
 inline constexpr std::string_view kTooLarge = "too large (docs/reference/limits.md)";
 inline constexpr std::string_view kProducerId =
     "deduplication id of XADD IDMP (the entry itself is loaded)";
+// The key follows. A file with such a stream is damaged, but all of it can be read.
+inline constexpr std::string_view kWrongStreamLength = "wrong stored length in the stream ";
 
 class KeyCommands final : public ElementSink {
  public:
@@ -47,6 +49,7 @@ class KeyCommands final : public ElementSink {
   // The elements of a collection go between these two.
   void begin(std::string_view key);
   void end(Deadline deadline);
+  const std::string& key() const { return key_; }
   // An HPEXPIREAT for a field that was added before. ram lacks that command, and the receiver
   // decides what becomes of it.
   void field_deadline(std::string_view field, int64_t deadline);

@@ -40,6 +40,10 @@ class FileReader {
         input_.fail(Status::invalid("it is damaged: the RDB checksum does not match the data"));
       }
     }
+    if (has_failed_in_key_) {
+      return Status(input_.status().code(),
+                    input_.status().message() + ", in the key '" + key_.substr(0, 64) + "'");
+    }
     if (!input_.ok()) return input_.status();
     info_.bytes = input_.position();
     return info_;
@@ -115,7 +119,9 @@ class FileReader {
     if (!is_known_type(type, vendor_)) return refuse_type(type);
     const KeyCommands::Deadline deadline = std::exchange(deadline_, std::nullopt);
     if (input_.string(key_, kKeyBytesMax)) {
-      return read_value(input_, type, key_, deadline, commands_);
+      read_value(input_, type, key_, deadline, commands_);
+      has_failed_in_key_ = !input_.ok();
+      return;
     }
     DiscardedCommands nowhere;
     KeyCommands discarded(nowhere);
@@ -166,6 +172,7 @@ class FileReader {
   FileInfo info_;
   KeyCommands::Deadline deadline_;  // of the next key
   std::string key_;
+  bool has_failed_in_key_ = false;
 };
 
 }  // namespace

@@ -85,14 +85,14 @@ class StreamReader {
 
   void read() {
     for (uint64_t left = input_.length(); left > 0 && input_.ok(); --left) read_node();
-    const uint64_t length = input_.length();
+    const uint64_t length = read_length();
     StreamCounters counters{.last = read_id(), .entries_added = length};
     if (type_ >= kStreamWithCounters) {
       (void)read_id();  // the first
       counters.max_deleted = read_id();
       counters.entries_added = input_.length();
     }
-    if ((length != entries_.size() && !skipped_node_) || counters.last < entries_.last()) {
+    if (counters.last < entries_.last()) {
       input_.damaged("the counters of a stream contradict its entries");
     }
     if (input_.ok()) commands_.stream_counters(counters);
@@ -116,6 +116,18 @@ class StreamReader {
   };
 
   StreamId read_id() { return {.ms = input_.length(), .sequence = input_.length()}; }
+
+  // Valkey loads a file in which the stored length is wrong, so such files exist.
+  uint64_t read_length() {
+    const uint64_t stored = input_.length();
+    if (stored == entries_.size() || skipped_node_) return stored;
+    if (input_.is_in_memory()) input_.damaged("the length of a stream contradicts its entries");
+    if (input_.ok()) {
+      commands_.left_out(std::string(kWrongStreamLength) + "'" + commands_.key().substr(0, 64) +
+                         "' (its entries can be read)");
+    }
+    return entries_.size();
+  }
 
   void read_name(std::string& name) {
     if (!input_.string(name, kValueBytesMax)) input_.damaged("a name in a stream is too long");

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "access/users.h"
+#include "base/level.h"
 #include "ram/detail.h"
 #include "resp/rdb/dump_text.h"
 #include "resp/rdb/view_export.h"
@@ -58,9 +59,11 @@ class DumpStream::Running {
   std::string write(size_t bytes) {
     if (batch_.keys.empty() && !batch_.is_last) return {};
     if (!text_) {
-      text_.emplace(DumpText::Head{.has_more_than_strings = batch_.has_more_than_strings,
-                                   .omits_users = batch_.has_users && !options_.with_users,
-                                   .time_ms = static_cast<int64_t>(began_)});
+      text_.emplace(
+          DumpText::Head{.has_checksum = Level{Detail::level(node_.moment())} >= kLevelThree,
+                         .has_more_than_strings = batch_.has_more_than_strings,
+                         .omits_users = batch_.has_users && !options_.with_users,
+                         .time_ms = static_cast<int64_t>(began_)});
     }
     while (written_ < batch_.keys.size() && text_->bytes() < bytes) {
       if (write_row(batch_.keys[written_], *text_, bytes)) ++written_;

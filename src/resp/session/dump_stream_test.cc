@@ -76,7 +76,7 @@ TEST_F(DumpOfCollections, RecreatesThemAsTheyWereWhateverHappensBetweenItsPieces
   free_all();
   EXPECT_EQ(limbo_bytes(), 0);
 
-  EXPECT_NE(text.find("ram dump 2 of"), std::string::npos);
+  EXPECT_NE(text.find("ram dump 3 of"), std::string::npos);
   EXPECT_EQ(ask(client, text).find("\r\n-"), std::string::npos);
   EXPECT_TRUE(contents() == before);
 }
