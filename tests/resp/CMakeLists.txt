@@ -32,6 +32,9 @@ ram_resp_test(redis_cluster_long FILE redis_cluster CASES SlowFaults LABELS long
 ram_script_test(NAME resp_io_threads
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_io_threads.py
   LABELS process io-threads TIMEOUT 300)
+ram_script_test(NAME resp_load_files
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_load_files.py
+  LABELS process TIMEOUT 600)
 ram_script_test(NAME resp_generated_long
   COMMAND env RAM_SEEDS=1000 ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py
           Generated

@@ -108,8 +108,9 @@ Status Feed::take(FileCommand command, bool in_dump) {
 Status Feed::translate(const FileCommand& command, bool in_dump) {
   // Typed text is no log: its conditions may fail.
   const bool is_logged = command.line == 0 && command.fault == SourceCommand::Fault::kNone;
+  const int64_t final_ms = is_snapshot_ || in_dump ? began_ms_ : 0;
   std::optional<Translation> translation =
-      is_logged ? translate_logged(command.words, is_snapshot_ ? began_ms_ : 0) : std::nullopt;
+      is_logged ? translate_logged(command.words, final_ms) : std::nullopt;
   if (!translation) return send(command, in_dump, command.number + 1);
 
   std::vector<std::vector<std::string>>& commands = translation->commands;
