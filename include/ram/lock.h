@@ -6,7 +6,7 @@
 //
 // A lock is one ephemeral key (owner.h), so it excludes Redis clients that take the same key with
 // RAM.OWN ... NX. It is released when its holder or its holder's node goes away. It is neither
-// reentrant nor fair: all waiters wake up when it is released, and one of them gets it.
+// reentrant nor fair: when it is released, the first waiter of each node competes for it.
 #pragma once
 
 #include <chrono>
@@ -42,7 +42,7 @@ class RAM_EXPORT Lock {
   //
   // Blocks, also through failovers and while the node has no quorum or is joining; not to be called
   // from a callback or a watch listener. It watches the key, and sends nothing while it waits.
-  // Cost: one write, and another each time that the lock is released.
+  // Cost: one write, and another for each release while it is this node's first waiter.
   // Errors: kUnavailable, `options` ended the wait, or the node has stopped or keeps no watch
   // history; kInvalid; kOutOfMemory. If a failed call did write the key, ram removes it again.
   static Result<Lock> acquire(const Table& table, std::string_view key, std::string_view holder,
