@@ -126,6 +126,9 @@ A C++ or Erlang call waits for at most its timeout. A write that times out is in
 had been sent. Scripts have [their own limit](limits.md#scripts), and
 [blocking commands](../concepts/lists.md#blocking-pops) their own timeout.
 
+For a Redis write, that time restarts whenever its node applies an earlier write. So a deep
+pipeline only takes longer, as do the writes that are queued behind it on the same node.
+
 A node that has not heard from its leader for an election timeout stops sending writes to it. Those
 writes go to the next leader. They fail as not applied once the node knows that there is no quorum.
 )";
