@@ -201,7 +201,8 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
       alone[0].answer();
       continue;
     }
-    calls.push_back({batch_of(attempt, alone), sent.emplace_back().second.callback()});
+    calls.push_back({batch_of(attempt, alone), sent.emplace_back().second.callback(),
+                     /*restarts_timeout=*/true});
     sent.back().first = std::move(alone);
   }
   if (calls.empty()) return;
