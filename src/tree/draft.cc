@@ -170,6 +170,16 @@ void Draft::cut(uint64_t first, uint64_t last) {
   end_edit();
 }
 
+void Draft::cut(std::span<const Positions> ranges) {
+  RAM_CHECK(version_.order == Order::kPosition);
+  if (ranges.empty()) return;
+  if (ranges.size() == 1) return cut(ranges[0].first, ranges[0].last);
+  RAM_CHECK(ranges.back().last <= version_.count());
+  begin_edit();
+  elements().cut(ranges);
+  end_edit();
+}
+
 bool Draft::append(std::span<const Element> more) {
   const Order order = version_.order;
   if (more.size() > kElementsMax - version_.count()) return false;

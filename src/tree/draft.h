@@ -85,6 +85,9 @@ class Draft {
   // Any order. Removes the positions [first, last) in O(height); a sorted set takes up to
   // kEagerCutMax lookups more. Requires: first <= last <= count.
   void cut(uint64_t first, uint64_t last);
+  // kPosition. Removes all `ranges` in one pass, which copies each affected node once. Requires:
+  // they exist, ascend without overlap, and none is empty.
+  void cut(std::span<const Positions> ranges);
   // Any order. Adds elements after the last one, and fills its leaves. False: a prefix is wrong for
   // the order, or the elements do not ascend, or a member is there twice; the draft is then only
   // good for undo or discarding. Requires: the elements do not lie in this tree.

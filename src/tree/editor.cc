@@ -403,34 +403,38 @@ void Editor::set_root(const Node* root) {
 // ---- cutting and joining ----
 
 void Editor::cut(uint64_t first, uint64_t last) {
-  set_root(cut(*root_, first, last));
+  const Positions range{first, last};
+  cut({&range, 1});
 }
 
-// What is left of `node`; null: nothing.
-const Node* Editor::cut(const Node& node, uint64_t first, uint64_t last) {
-  if (last - first == node.count) {
+void Editor::cut(std::span<const Positions> ranges) {
+  set_root(cut(*root_, 0, ranges));
+}
+
+// What is left of `node`, which begins at the position `start`; null: nothing. Requires: each of
+// the ranges overlaps it.
+const Node* Editor::cut(const Node& node, uint64_t start, std::span<const Positions> ranges) {
+  if (ranges[0].first <= start && ranges[0].last >= start + node.count) {
     unlink(&node, /*with_children=*/true);
     return nullptr;
   }
   unlink(&node);
-  if (node.level == 0) {
-    const Leaf& old = node.leaf();
-    for (size_t i = first; i < last; ++i) unlink(old.long_block(i));
-    Leaf* const leaf = make_leaf({&old, 0, first}, {&old, last, old.slots});
-    leaf->set_content(leaf->sum_up(0, leaf->slots));
-    return leaf;
-  }
+  if (node.level == 0) return cut_leaf(node.leaf(), start, ranges);
   const Inner& old = node.inner();
   Children children;
-  size_t seam = 0;  // children before this one have lost nothing
-  uint64_t start = 0;
+  // The children outside of these have lost neither elements nor their left neighbor.
+  size_t first_seam = old.slots;
+  size_t last_seam = 0;
   for (size_t i = 0; i < old.slots; start += old.counts()[i++]) {
     const uint64_t end = start + old.counts()[i];
     const Node* child = old.children()[i];
-    if (end <= first) {
-      ++seam;
-    } else if (start < last) {
-      child = cut(*child, std::max(first, start) - start, std::min(last, end) - start);
+    size_t inside = 0;
+    while (inside < ranges.size() && ranges[inside].first < end) ++inside;
+    if (inside > 0) {
+      child = cut(*child, start, ranges.first(inside));
+      ranges = ranges.subspan(ranges[inside - 1].last > end ? inside - 1 : inside);
+      first_seam = std::min(first_seam, children.size);
+      last_seam = std::max(first_seam + 1, children.size);
     }
     if (child == nullptr) {
       unlink(old.separator(i).long_block());
@@ -438,9 +442,34 @@ const Node* Editor::cut(const Node& node, uint64_t first, uint64_t last) {
       children.add({old.separator(i), child});
     }
   }
-  join_around(children, seam + 1);
-  join_around(children, seam);
+  for (size_t i = last_seam + 1; i > first_seam; --i) join_around(children, i - 1);
   return build(children, Change::kShrank).child[0].node;
+}
+
+const Leaf* Editor::cut_leaf(const Leaf& old, uint64_t start, std::span<const Positions> ranges) {
+  const auto slot_at = [&](uint64_t position) -> size_t {
+    return std::clamp<uint64_t>(position, start, start + old.slots) - start;
+  };
+  size_t bytes = old.used_bytes();
+  size_t slots = old.slots;
+  for (const Positions& range : ranges) {
+    const size_t first = slot_at(range.first);
+    const size_t last = slot_at(range.last);
+    for (size_t i = first; i < last; ++i) unlink(old.long_block(i));
+    bytes -= old.bytes_of(first, last);
+    slots -= last - first;
+  }
+  if (slots == 0) return nullptr;
+  Leaf* const leaf = make_node<Leaf>(bytes, 0, slots);
+  LeafWriter writer(*leaf);
+  size_t kept_from = 0;
+  for (const Positions& range : ranges) {
+    writer.copy({&old, kept_from, slot_at(range.first)});
+    kept_from = slot_at(range.last);
+  }
+  writer.copy({&old, kept_from, old.slots});
+  leaf->set_content(leaf->sum_up(0, leaf->slots));
+  return leaf;
 }
 
 size_t Editor::fill(const Node& node) const {

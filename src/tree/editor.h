@@ -35,6 +35,8 @@ class Editor {
   void erase(const Path& path);
   // Requires: first < last <= count.
   void cut(uint64_t first, uint64_t last);
+  // Requires: there is at least one, and they are as for Draft::cut().
+  void cut(std::span<const Positions> ranges);
   void append(std::span<const Element> elements);
 
  private:
@@ -86,7 +88,8 @@ class Editor {
   Parts build(Children& children, Change change);
   void set_root(const Node* root);
 
-  const Node* cut(const Node& node, uint64_t first, uint64_t last);
+  const Node* cut(const Node& node, uint64_t start, std::span<const Positions> ranges);
+  const Leaf* cut_leaf(const Leaf& old, uint64_t start, std::span<const Positions> ranges);
   size_t fill(const Node& node) const;
   bool fit_together(const Node& left, const Node& right) const;
   bool can_join(const Inner& parent, size_t i, const Node& child) const;

@@ -56,4 +56,10 @@ struct Element {
   friend bool operator==(const Element&, const Element&) = default;
 };
 
+// The positions [first, last).
+struct Positions {
+  uint64_t first = 0;
+  uint64_t last = 0;
+};
+
 }  // namespace ram::tree

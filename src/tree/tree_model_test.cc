@@ -110,7 +110,22 @@ class TreeModel : public testing::TestWithParam<std::tuple<Order, Shape>> {
     rows_.insert(place_of(row.bound()), row);
   }
 
+  // Short and long ranges, of which some touch each other.
+  void remove_scattered(Draft& draft) {
+    std::vector<Positions> ranges;
+    for (uint64_t first = random_.below(rows_.size()); first < rows_.size();) {
+      const uint64_t count = random_.between(1, random_.one_in(10) ? 30 : 2);
+      ranges.push_back({first, std::min<uint64_t>(first + count, rows_.size())});
+      first += count + random_.below(random_.one_in(4) ? 60 : 3);
+    }
+    draft.cut(ranges);
+    for (; !ranges.empty(); ranges.pop_back()) {
+      rows_.erase(row_at(ranges.back().first), row_at(ranges.back().last));
+    }
+  }
+
   void remove(Draft& draft) {
+    if (order_ == Order::kPosition && random_.one_in(10)) return remove_scattered(draft);
     const size_t first = position_up_to(rows_.size() - 1);
     size_t last = first + 1;
     if (random_.one_in(40)) last = first + position_up_to(rows_.size() - first);
