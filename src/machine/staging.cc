@@ -433,7 +433,9 @@ Staging::Item& Staging::item_of(const value::Operation& operation) {
     load(*item, cleared != 0 || table == nullptr ? nullptr : tables_.find(*table, item->key));
   }
   // Each portion leaves a version of its own.
-  if (item->at < portion_at_ && item->cell.is_touched()) work_.spend(item->cell.value_bytes());
+  if (item->at < portion_at_ && item->cell.is_touched()) {
+    work_.spend_on_copy(item->cell.value_bytes());
+  }
   item->at = operation_;
   return *item;
 }

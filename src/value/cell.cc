@@ -16,7 +16,7 @@ void Cell::change(int64_t number) {
 void Cell::append(std::string_view suffix, Work& work) {
   if (form_ != Form::kText) {
     // The few bytes of a sum that was just made do not count: level 0 has it so.
-    if (form_ != Form::kNumber) work.spend(size_);
+    if (form_ != Form::kNumber) work.spend_on_copy(size_);
     std::string& text = work.new_text();
     text.assign(value());
     text_ = &text;

@@ -6,6 +6,7 @@
 // again after Work::undo(), and until the next Work::save(). Not thread-safe.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -24,6 +25,7 @@
 #include "value/kind.h"
 #include "value/now.h"
 #include "value/operation.h"
+#include "value/strings/paged_string.h"
 
 namespace ram::tree {
 class Allocator;
@@ -236,7 +238,16 @@ class Work {
   size_t bytes() const { return bytes_; }
   void spend(size_t bytes) { bytes_ += bytes; }
   // A key is written again whose value, of `bytes`, stays as it is: then a large one is not copied.
-  void spend_on_key(size_t bytes) { spend(bytes < kLargeValueBytes ? bytes : 0); }
+  void spend_on_key(size_t bytes) { spend_on_copy(bytes < kLargeValueBytes ? bytes : 0); }
+  // A value is copied for an edit. If it is too short to be a tree, that is not the caller's
+  // choice, and only an eighth counts.
+  void spend_on_copy(size_t bytes) {
+    const bool is_reduced =
+        bytes > kElementBytes && bytes <= kContiguousBytesMax && counts_as_level_three();
+    spend(is_reduced ? std::max(bytes / 8, kElementBytes) : bytes);
+  }
+  // Level 3 counts less work. An attempt always counts that way, and leaves a refusal to the log.
+  bool counts_as_level_three() const { return now_.level >= kLevelThree || on_attempt(); }
 
   // An empty one, which lives until reset().
   std::string& new_text();
@@ -254,7 +265,8 @@ class Work {
   // These return false if the transaction is over its limit. The operation then stops, and fails
   // with kTooLarge.
   //
-  // `elements` are examined or answered. `bytes`: what is read of them; answers count anyway.
+  // `elements` are examined or answered. `bytes`: what is read of them. Answers count anyway; from
+  // level 3 on, only as far as they exceed this.
   [[nodiscard]] bool examine(uint64_t elements, size_t bytes = 0);
   // Elements are added or removed one by one, other than those that the row counts as arguments.
   [[nodiscard]] bool spend_parts(uint64_t parts);
@@ -286,6 +298,13 @@ class Work {
   // Of the operation that was run last. Empty or null: it has not called that function.
   std::string_view named_event() const { return event_; }
   const Operation* sent_instead() const;
+
+  // What spend_parts() has counted.
+  uint64_t parts() const { return parts_; }
+  void set_spent(size_t bytes, uint64_t parts) {
+    bytes_ = bytes;
+    parts_ = parts;
+  }
 
   // Sets the point to which undo() returns the collections. Both empty the hand.
   void save() {
@@ -329,6 +348,7 @@ class Work {
 
   Now now_;
   size_t bytes_ = 0;
+  size_t examined_bytes_ = 0;  // the part of that which the current operation has examined
   uint64_t parts_ = 0;
   std::string_view event_;                           // of the operation at hand
   std::vector<std::unique_ptr<std::string>> texts_;  // the first texts_used_; the rest keep space

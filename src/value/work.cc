@@ -115,7 +115,9 @@ void Work::keep_superseded() {
 
 bool Work::examine(uint64_t elements, size_t bytes) {
   // Capped, so that no count overflows the sum.
-  spend(std::max(std::min<uint64_t>(elements, kTransactionBytesMax) * kElementBytes, bytes));
+  bytes = std::max(std::min<uint64_t>(elements, kTransactionBytesMax) * kElementBytes, bytes);
+  spend(bytes);
+  examined_bytes_ += bytes;
   return bytes_ <= kTransactionBytesMax;
 }
 
@@ -136,9 +138,14 @@ bool Work::spend_parts(uint64_t parts) {
       cell.tree().count() > tree::kElementsMax / 2) {
     return Outcome::kOverflow;
   }
+  examined_bytes_ = 0;
+  const size_t answered = answers.mark().bytes;
   const Outcome outcome = spend_parts(argument_parts(operation))
                               ? row.run(cell, operation, answers, *this)
                               : Outcome::kTooLarge;
+  if (examined_bytes_ > 0 && counts_as_level_three()) {
+    bytes_ -= std::min(examined_bytes_, answers.mark().bytes - answered);
+  }
   // That is a failure of the transaction, never of one step.
   if (outcome == Outcome::kTooLarge) bytes_ = kTransactionBytesMax + 1;
   return outcome;

@@ -155,6 +155,25 @@ void Editor::replace_at(uint64_t rank, std::string_view value) {
   draft().replace(rank, value);
 }
 
+void Editor::erase_ranges(std::span<const tree::Positions> ranges) {
+  RAM_CHECK(kind_ == Kind::kList);
+  if (ranges.empty()) return;
+  if (cell_.is_tree()) return draft().cut(ranges);
+  std::vector<InlineRange> erased;
+  InlineReader reader(kind_, stored());
+  uint64_t position = 0;
+  for (const tree::Positions& range : ranges) {
+    reader.skip(range.first - position);
+    const size_t begin = reader.offset();
+    reader.skip(range.last - range.first);
+    erased.push_back({begin, reader.offset()});
+    position = range.last;
+  }
+  for (size_t i = ranges.size(); i-- > 0;) {
+    splice(kind_, stored(), erased[i], ranges[i].last - ranges[i].first, nullptr);
+  }
+}
+
 [[gnu::flatten]] void Editor::erase_range(uint64_t first, uint64_t count) {
   RAM_CHECK(first <= size() && count <= size() - first);
   if (count == 0) return;
@@ -172,7 +191,7 @@ std::string_view Editor::splice(Kind kind, std::string_view old, InlineRange ran
   if (!is_copied) {
     // Saved copies of the cell keep the old bytes. Those of an earlier edit are recycled, so only
     // the first copy takes memory.
-    if (!cell_.has_text()) work_.spend(cell_.value_bytes());
+    if (!cell_.has_text()) work_.spend_on_copy(cell_.value_bytes());
     text_ = &work_.used_text();
   }
   if (text_->size() < added_end + after) lengthen(*text_, added_end + after);
@@ -193,7 +212,7 @@ std::string_view Editor::splice(Kind kind, std::string_view old, InlineRange ran
     draft = &work_.drafts().create(order_of(kind_));
     const bool is_appended = draft->append(in_tree_order(kind_, stored()));
     RAM_CHECK(is_appended);
-    if (!cell_.has_text()) work_.spend(cell_.value_bytes());
+    if (!cell_.has_text()) work_.spend_on_copy(cell_.value_bytes());
   }
   cell_.change(kind_, *draft, work_);
   return *draft;

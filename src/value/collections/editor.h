@@ -17,10 +17,12 @@
 #pragma once
 
 #include <cstdint>
+#include <span>
 #include <string>
 #include <string_view>
 
 #include "ram/view.h"
+#include "tree/element.h"
 #include "value/answer.h"
 #include "value/cell.h"
 #include "value/collections/inline_collection.h"
@@ -66,6 +68,9 @@ class Editor {
   void insert_at(uint64_t rank, std::string_view value);
   // Requires: rank < size().
   void replace_at(uint64_t rank, std::string_view value);
+  // Erases all `ranges` in one pass. Requires: they exist, ascend without overlap, and none is
+  // empty.
+  void erase_ranges(std::span<const tree::Positions> ranges);
 
   // ---- every kind ----
 

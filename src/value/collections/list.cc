@@ -119,18 +119,31 @@ Outcome trim(Editor& list, const Operation& operation, AnswerWriter& answers) {
   return Outcome::kApplied;
 }
 
+// A run does not move the elements before it. So runs that descend, as those of a search do, are
+// removed together.
 Outcome remove_runs(Editor& list, std::string_view runs, AnswerWriter& answers) {
-  uint64_t removed = 0;
+  std::vector<tree::Positions> descending;
+  const auto erase_collected = [&] {
+    std::ranges::reverse(descending);
+    list.erase_ranges(descending);
+    descending.clear();
+  };
+  const uint64_t size_before = list.size();
+  uint64_t size = size_before;
   for (Reader in(runs); !in.rest().empty();) {
     const uint64_t first = in.varint();
     const uint64_t count = in.varint();
-    const uint64_t size = list.size();
-    if (count == 0 || first >= size || count > size - first) return Outcome::kOutOfRange;
+    if (count == 0 || first >= size || count > size - first) {
+      erase_collected();  // the work of a failed step counts, too
+      return Outcome::kOutOfRange;
+    }
     if (!list.work().spend_parts(1)) return Outcome::kTooLarge;
-    list.erase_range(first, count);
-    removed += count;
+    if (!descending.empty() && first + count > descending.back().first) erase_collected();
+    descending.push_back({first, first + count});
+    size -= count;
   }
-  answers.number(static_cast<int64_t>(removed));
+  erase_collected();
+  answers.number(static_cast<int64_t>(size_before - size));
   return Outcome::kApplied;
 }
 

@@ -90,7 +90,7 @@ Outcome set_end(Cell& cell, const Operation& operation, AnswerWriter& answers, W
 Outcome drop_end(Cell& cell, const Operation&, AnswerWriter& answers, Work& work) {
   if (!cell.end()) return answer(answers, 0);
   cell.set_end(std::nullopt);
-  work.spend(cell.value_bytes());  // which is hashed anew
+  work.spend_on_copy(cell.value_bytes());  // which is hashed anew
   return answer(answers, 1);
 }
 

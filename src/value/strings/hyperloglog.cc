@@ -247,6 +247,15 @@ std::string* raise_dense(std::string_view value, const Operation& operation, Wor
   return raised;
 }
 
+void spend_on_change(const Cell& before, std::string_view after, Work& work) {
+  if (!work.counts_as_level_three()) return work.spend(after.size());
+  // This stands for the time that it takes to decode and encode the runs.
+  if (!is_dense(after)) return work.spend(after.size() / 3);
+  // The text of an earlier change is recycled, so only the first copy takes memory.
+  const bool is_copied = before.has_text() && before.value_bytes() == after.size();
+  is_copied ? work.spend(Work::kElementBytes) : work.spend_on_copy(after.size());
+}
+
 Outcome raise_registers(Cell& cell, const Operation& operation, AnswerWriter& answers, Work& work) {
   if (cell.is_collection()) return Outcome::kWrongKind;
   std::string* raised = nullptr;
@@ -268,7 +277,7 @@ Outcome raise_registers(Cell& cell, const Operation& operation, AnswerWriter& an
     if (has_changed) raised = &work.new_text().assign(encode(registers, /*dense=*/false));
   }
   if (raised != nullptr) {
-    work.spend(raised->size());
+    spend_on_change(cell, *raised, work);
     cell.change(Kind::kString, *raised, work);
   }
   answers.number(raised != nullptr ? 1 : 0);

@@ -36,7 +36,7 @@ void StringEditor::overwrite_contiguous(uint64_t offset, std::string_view bytes)
   if (text_ == nullptr) text_ = &work_.new_text().assign(cell_.value());
   text_->resize(std::max<size_t>(text_->size(), offset + bytes.size()));
   text_->replace(offset, bytes.size(), bytes);
-  work_.spend(text_->size() - paid);
+  work_.spend_on_copy(text_->size() - paid);
   cell_.change(Kind::kString, *text_, work_);
 }
 
