@@ -200,6 +200,7 @@ class NodeCore::Inside final : public consensus::Transport,
   TouchedKeys touched_;
   LogIndex claimed_;  // for the mistake earlyapplied
   OwnRecords own_;
+  WorkEstimator estimator_;
   // The replies of a record that has messages wait until those are delivered. Otherwise a
   // subscriber could unsubscribe after the publisher has its reply, and miss the message.
   std::vector<std::pair<Sequence, value::Reply>> held_replies_;

@@ -101,18 +101,17 @@ void NodeCore::Inside::submit(Instant now, const std::shared_ptr<WriteGroup>& gr
   const bool removes_overdue = node_.slot().is_expiry_near() && !(is_reserved && in.is_prepared);
   // Another core has written them, and the walk from length to length would miss at each step.
   prefetch_for_read(group->transactions.view().substr(0, kPrefetchedBytesMax));
+  estimator_.note_progress(own_.floor(), own_.last_sent() + own_.waiting());
+  const store::Store& store = node_.slot().current();
   group->for_each([&](uint32_t index, std::string_view transaction) {
-    WriteSurvey survey;
-    // Level 0 has neither owners nor collections.
-    if (value::level_of(transaction) != kLevelZero) {
-      if (value::level_of(transaction) > node_.machine().level()) {
-        return group->on_failure(index, Status::invalid(level_.why_too_new(transaction)));
-      }
-      survey = survey_write(node_.slot().current(), transaction);
-      if (survey.names_owner) {
-        const Status status = ephemeral_.admit(transaction);
-        if (!status.ok()) return group->on_failure(index, status);
-      }
+    if (value::encoding::has_level(transaction) &&
+        value::level_of(transaction) > node_.machine().level()) {
+      return group->on_failure(index, Status::invalid(level_.why_too_new(transaction)));
+    }
+    const WriteSurvey survey = estimator_.survey(store, transaction);
+    if (survey.names_owner) {
+      const Status status = ephemeral_.admit(transaction);
+      if (!status.ok()) return group->on_failure(index, status);
     }
     if (removes_overdue) remove_overdue(transaction, *group, is_reserved);
     own_.add(group, index, transaction, is_reserved, survey);

@@ -25,3 +25,13 @@ add_executable(ram-collection-costs collection_costs.cc collection_reply_costs.c
 ram_target_basics(ram-collection-costs)
 add_dependencies(unit_tests ram-collection-costs)
 ram_link(ram-collection-costs PRIVATE "resp;resp_fake;machine" GTest::gtest_main)
+# Of the node it needs only the estimate.
+add_executable(ram-estimate-costs estimate_costs.cc ${PROJECT_SOURCE_DIR}/src/node/memory/growth.cc
+                                  ${PROJECT_SOURCE_DIR}/src/node/writes/work_estimate.cc)
+ram_target_basics(ram-estimate-costs)
+add_dependencies(unit_tests ram-estimate-costs)
+ram_link(ram-estimate-costs PRIVATE "machine" "")
+if(CMAKE_BUILD_TYPE MATCHES "^Rel")
+  ram_script_test(NAME estimate_costs COMMAND python3 ${CMAKE_CURRENT_SOURCE_DIR}/test_estimates.py
+                  LABELS quick TIMEOUT 120)
+endif()

@@ -8,13 +8,17 @@
 #include <utility>
 
 #include "base/table_name.h"
+#include "machine/dry_run.h"
 #include "value/collections/editor.h"
+#include "value/collections/list.h"
+#include "value/collections/set.h"
 #include "value/keys/generic.h"
 #include "value/streams/stream.h"
 #include "value/strings/patch.h"
 #include "value/tables/function_tables.h"
 #include "value/tables/once_table.h"
 #include "value/tables/ordered_tables.h"
+#include "value/tables/staged_table.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {
@@ -55,6 +59,12 @@ class SizeOverlay {
 
   // False: the operation is a condition of its step, and does not hold.
   bool apply(const value::Operation& operation);
+  void set(std::string_view table, std::string_view key, const value::Cell& cell) {
+    const auto bytes =
+        static_cast<int64_t>(cell.is_tree() ? cell.tree().memory_bytes() : cell.value_bytes());
+    TableUse& use = use_of(table);
+    resize(use, key, size_of(use, key), cell.exists() ? Size(Value{.bytes = bytes}) : std::nullopt);
+  }
   Growth total() const;
 
  private:
@@ -116,6 +126,7 @@ class SizeOverlay {
   const store::Store& store_;
   std::map<std::string_view, TableUse> tables_;
   bool has_cleared_all_ = false;
+  bool removes_elements_ = false;
   Size lifted_;  // of the value in the hand
   // By table and key. An edit of a collection may or may not have created or emptied them.
   std::set<std::pair<std::string_view, std::string_view>> edited_;
@@ -144,6 +155,11 @@ bool SizeOverlay::apply_to_key(const value::Operation& operation) {
   if (operation.kind == value::kPlace && lifted_) resize(use, key, before, lifted_);
   if (value::is_of_family(operation.kind) && value::may_change(operation.kind)) {
     edited_.emplace(operation.table, key);
+    removes_elements_ |= !value::may_grow(operation.kind);
+  }
+  // Any part of the value may have moved to another key, so deleting this one may free nothing.
+  if (before && (operation.kind == value::kListPeek || operation.kind == value::kSetMoveOut)) {
+    use.written[key] = Value();
   }
   switch (operation.kind) {
     case OperationKind::kIfAbsent:
@@ -201,12 +217,14 @@ void SizeOverlay::clear_all() {
 }
 
 Growth SizeOverlay::total() const {
-  Growth growth{.edits_collections = !edited_.empty()};
+  Growth growth{.edits_collections = !edited_.empty(), .removes_elements = removes_elements_};
   int64_t keys = 0;
   int64_t value_bytes = 0;
   for (const auto& [name, use] : tables_) {
     if (name == value::kOnceTable) growth.replies = use.name_bytes + use.value_bytes;
-    if (is_system_table(name) && name != value::kLibrariesTable) continue;
+    if (is_system_table(name) && name != value::kLibrariesTable && name != value::kStagedTable) {
+      continue;
+    }
     growth.data += use.name_bytes + use.value_bytes;
     keys += use.keys;
     value_bytes += use.value_bytes;
@@ -238,6 +256,15 @@ Growth growth_of(const store::Store& store, std::string_view transaction) {
   Growth growth = overlay.total();
   growth.stores = none.stores || growth.data > 0;
   return growth;
+}
+
+std::optional<int64_t> measure_growth(const store::Store& store, std::string_view transaction) {
+  SizeOverlay overlay(store);
+  const auto set = [&](std::string_view table, std::string_view key, const value::Cell& cell) {
+    overlay.set(table, key, cell);
+  };
+  if (!machine::dry_run(store, transaction, set)) return std::nullopt;
+  return overlay.total().data;
 }
 
 // Every operation that stores a value carries that value, except for a patch.

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "store/store.h"
@@ -28,10 +29,16 @@ struct Growth {
   bool stores = false;
   // Whether it edits a collection. Then `data` does not count what that removes or replaces.
   bool edits_collections = false;
+  // Whether such an edit may remove elements.
+  bool removes_elements = false;
 };
 
 // Cost: a lookup for each key. Requires: `transaction` is well formed.
 Growth growth_of(const store::Store& store, std::string_view transaction);
+
+// Growth::data with the real effect on collections. Nothing: that is unknown, as for
+// machine::dry_run(). Cost: as much as applying the transaction.
+std::optional<int64_t> measure_growth(const store::Store& store, std::string_view transaction);
 
 // An upper bound of the growth, whatever the store holds; except that a patch counts the zeros
 // that it adds to its string as that is now. Cost: O(1), or at level 2 O(operations).

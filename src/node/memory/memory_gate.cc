@@ -25,10 +25,17 @@ std::string kibibytes(int64_t bytes) {
   return std::to_string(bytes >> 10) + " KiB";
 }
 
+// A clean-up is not refused for the reply that RAM.ONCE keeps of it.
+int64_t net_of(const Growth& growth) {
+  return growth.data < 0 ? growth.data : growth.data + growth.replies;
+}
+
 Footprint footprint_of(const Growth& growth, int64_t bound) {
-  // A clean-up is not refused for the reply that RAM.ONCE keeps of it.
-  const int64_t net = growth.data < 0 ? growth.data : growth.data + growth.replies;
-  return {.bound = bound, .grows = std::max<int64_t>(net, 0), .frees = std::max<int64_t>(-net, 0)};
+  const int64_t net = net_of(growth);
+  // Removed elements are not counted, so such a write is marked as possibly overestimated.
+  return {.bound = bound,
+          .grows = std::max<int64_t>(net, growth.removes_elements ? 1 : 0),
+          .frees = std::max<int64_t>(-net, 0)};
 }
 
 // There are few system tables: one for each member, and some more.
@@ -90,15 +97,20 @@ MemoryGate::Verdict MemoryGate::judge(std::string_view transaction, int64_t boun
 
 MemoryGate::Verdict MemoryGate::judge_by_growth(std::string_view transaction, int64_t bound,
                                                 bool allow_oom, const Footprint& in_flight) const {
-  const Growth growth = growth_of(store_, transaction);
+  Growth growth = growth_of(store_, transaction);
   if (growth.replies > 0 && growth.replies > replies_room_) return {Action::kRepliesAreFull};
-  const Verdict send{Action::kSend, footprint_of(growth, bound)};
-  const int64_t net = send.footprint.grows - send.footprint.frees;
-  if (allow_oom || !growth.stores) return send;
-  if (has_too_many_old_versions_ && net >= 0) return {Action::kOldVersionsAreFull};
-  if (net > 0 && data_ + in_flight.grows - in_flight.frees + net > ceiling_) {
-    return {in_flight.grows > 0 ? Action::kWait : Action::kDataIsFull};
+  if (allow_oom || !growth.stores) return {Action::kSend, footprint_of(growth, bound)};
+  if (has_too_many_old_versions_ && net_of(growth) >= 0) return {Action::kOldVersionsAreFull};
+  const int64_t room = std::max<int64_t>(ceiling_ - data_ - in_flight.grows + in_flight.frees, 0);
+  if (net_of(growth) > room) {
+    if (in_flight.grows > 0) return {Action::kWait};
+    if (!growth.removes_elements) return {Action::kDataIsFull};
+    if (++dry_runs_wanted_ > 1) return {Action::kWait};
+    growth.data = measure_growth(store_, transaction).value_or(growth.data);
+    if (net_of(growth) > room) return {Action::kDataIsFull};
   }
+  const Verdict send{Action::kSend, footprint_of(growth, bound)};
+  const int64_t net = net_of(growth);
   if (!is_far_over_ || in_flight.bound + bound <= window_when_over_) return send;
   // Writes in flight can make an estimate too low: two may count on deleting the same key. That
   // must not add up, so from here on a write waits for them, and for eviction to catch up.

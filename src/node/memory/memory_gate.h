@@ -6,7 +6,8 @@
 //
 // Far from the limit, a write is charged its upper bound, which needs no lookup. Near the limit its
 // net growth decides (growth.h), so a write that does not grow the data is always sent. A write is
-// refused only when no write in flight may have been overestimated; until then it waits.
+// refused only when no write in flight may have been overestimated; until then it waits. One that
+// also removes elements is first tried out, to see how much that frees.
 //
 // A cache admits a write if evicting keys can make room. The eviction follows the write
 // (memory_budget.h), so only real growth evicts.
@@ -66,6 +67,9 @@ class MemoryGate {
                 Footprint in_flight) const;
   // Requires: `action` is neither kSend nor kWait.
   Status refusal(Action action) const;
+  // A gate tries out only one write, because that can take long. True: another one waits for the
+  // next gate.
+  bool has_deferred() const { return dry_runs_wanted_ > 1; }
 
  private:
   Verdict judge_by_growth(std::string_view transaction, int64_t bound, bool allow_oom,
@@ -82,6 +86,7 @@ class MemoryGate {
   int64_t replies_room_;
   bool is_far_over_;  // the limit, by more than the windows explain
   bool has_too_many_old_versions_;
+  mutable uint32_t dry_runs_wanted_ = 0;
 };
 
 }  // namespace ram::node

@@ -11,6 +11,9 @@
 
 #include "base/hex.h"
 #include "node/testing/test_village.h"
+#include "value/arguments.h"
+#include "value/collections/list.h"
+#include "value/collections/set.h"
 #include "value/tables/memory_tables.h"
 #include "value/tables/once_table.h"
 #include "value/testing/testing.h"
@@ -198,6 +201,54 @@ TEST(MemoryAdmission, AWriteMayUseTheRoomThatADeletionBeforeItMakes) {
                       : Transaction().put("new" + key_of(i), cluster.value);
   };
   EXPECT_EQ(cluster.pipeline(40, write, 1), 40U);
+}
+
+Transaction with_element(value::OperationKind kind, std::string_view key,
+                         std::string_view element) {
+  return Transaction().operation(
+      value::ArgumentWriter().add(element).in({.kind = kind, .table = "t", .key = key}));
+}
+
+constexpr value::Operation kPopFromA{.kind = value::kListPop, .table = "t", .key = "a", .delta = 1};
+
+TEST(MemoryAdmission, RemovedElementsMakeRoom) {
+  LimitedCluster cluster(WhenFull::kRefuse);
+  const std::string element(3 * kValueBytes, 'e');
+  for (int i = 0; i < 9; ++i)
+    ASSERT_TRUE(cluster.write(with_element(value::kListPush, "a", element)));
+  cluster.fill(1);
+  const auto pop_and_put = [](size_t bytes) {
+    return [bytes](size_t i) {
+      return Transaction().operation(kPopFromA).put("new" + key_of(i), std::string(bytes, 'v'));
+    };
+  };
+  EXPECT_EQ(cluster.pipeline(3, pop_and_put(2 * element.size()), 1), 0U);
+  EXPECT_EQ(cluster.pipeline(3, pop_and_put(element.size() - 200), 1), 3U);
+  // The step that would make room fails.
+  EXPECT_FALSE(cluster.write(Transaction().step().operation(kPopFromA).add("a", 1).step().put(
+      "more", element.substr(200))));
+  const auto pop_or_put = [&](size_t i) {
+    return i == 0 ? Transaction().operation(kPopFromA)
+                  : Transaction().put("more", element.substr(200));
+  };
+  EXPECT_EQ(cluster.pipeline(2, pop_or_put, 1), 2U);
+}
+
+TEST(MemoryAdmission, MovedElementsMakeNoRoom) {
+  LimitedCluster cluster(WhenFull::kRefuse);
+  const std::string element(10 * kValueBytes, 'e');
+  const std::string half(element.size() / 2, 'v');
+  ASSERT_TRUE(cluster.write(with_element(value::kListPush, "a", element)));
+  ASSERT_TRUE(cluster.write(with_element(value::kSetAdd, "s", element)));
+  cluster.fill(1);
+  Transaction list_move;
+  list_move.with(value::kListPeek, "a").with(value::kListPushHand, "b").operation(kPopFromA);
+  Transaction set_move =
+      with_element(value::kSetMoveOut, "s", element).with(value::kSetMoveIn, "u");
+  EXPECT_FALSE(cluster.write(list_move.put("a", half)));
+  EXPECT_FALSE(cluster.write(set_move.put("s", half)));
+  EXPECT_TRUE(cluster.write(list_move.erase("b")));
+  EXPECT_TRUE(cluster.write(set_move.erase("u")));
 }
 
 TEST(MemoryAdmission, RefusalsDoNotWaitForTheIncrementsBetweenThem) {

@@ -15,14 +15,6 @@
 #include "value/answer.h"
 
 namespace ram::node {
-namespace {
-
-// Of estimated work. The rest of kRecordWorkBytesMax is for estimates that are too low.
-constexpr size_t kRecordWorkBytesWanted = kRecordWorkBytesMax / 16;
-// A node may apply all records in flight in one pass. This much takes it some tens of milliseconds.
-constexpr size_t kWorkInFlightMax = kRecordWorkBytesMax;
-
-}  // namespace
 
 void OwnRecords::Run::fail(const Status& why) const {
   for (uint32_t index = begin; index < end; ++index) group->on_failure(index, why);
@@ -173,7 +165,7 @@ void OwnRecords::send_next(Instant now, Footprint next_footprint, size_t transac
     const Waiting& run = waiting_.front();
     const Next next = peek_next();
     const bool fits = writer.bytes() + bytes + next.bytes <= limits_.record_bytes &&
-                      work + run.survey.work <= kRecordWorkBytesWanted &&
+                      work + run.survey.work <= kRecordWorkWanted &&
                       in_flight_ < limits_.transactions_in_flight;
     if (count > 0 && !fits) break;
     if (count == 0 || unanswered_.back().group != run.group ||
@@ -264,7 +256,7 @@ void OwnRecords::merge_records_after(Sequence logged) {
     size_t bytes = begin->bytes.size();
     size_t work = begin->work;
     for (++end; end != rest.end() && bytes + end->bytes.size() <= limits_.record_bytes &&
-                work + end->work <= kRecordWorkBytesWanted;
+                work + end->work <= kRecordWorkWanted;
          ++end) {
       bytes += end->bytes.size();
       work += end->work;

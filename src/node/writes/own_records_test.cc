@@ -223,7 +223,7 @@ size_t sent_at_once(value::Operation edit) {
 
   edit.table = "t";
   edit.key = "z";
-  const size_t work = survey_write(store, transaction_of(edit)).work;
+  const size_t work = WorkEstimator().survey(store, transaction_of(edit)).work;
   Origin origin;
   const auto ignore = [](const Status&, const value::Reply*) {};
   for (int i = 0; i < 1'000; ++i) {

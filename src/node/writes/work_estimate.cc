@@ -2,93 +2,312 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <optional>
 
 #include "node/memory/growth.h"
 #include "tree/draft.h"
-#include "value/cell.h"
+#include "value/arguments.h"
+#include "value/collections/hash.h"
 #include "value/collections/list.h"
 #include "value/collections/set.h"
 #include "value/collections/sorted_set.h"
 #include "value/collections/views.h"
+#include "value/keys/generic.h"
 #include "value/kind.h"
 #include "value/streams/stream.h"
+#include "value/streams/stream_view.h"
+#include "value/strings/hyperloglog.h"
 #include "value/strings/paged_string.h"
 #include "value/strings/patch.h"
+#include "value/strings/value_condition.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {
 namespace {
+namespace work_estimate {
 
-// Erasing a member on its own takes as long as examining so many bytes.
-constexpr size_t kErasedMemberBytes = 32 * value::Work::kElementBytes;
-// The same for looking up a row of a range guard.
-constexpr size_t kGuardedRowBytes = 8 * value::Work::kElementBytes;
+using value::OperationKind;
 
-// The most elements that the operation examines or answers; 0 if they are too few to matter.
-uint64_t elements_at_most(const value::Operation& operation) {
-  const value::OperationKind kind = operation.kind;
-  if (kind == value::kListRemove || kind == value::kListInsert) return UINT64_MAX;
-  if (kind == value::kStreamClaim) return operation.count;
-  if (kind == value::kStreamAutoClaim) return value::kStreamDeliveryEntriesMax;
-  const bool has_count = kind == value::kListPop || kind == value::kSetPop ||
-                         kind == value::kSortedSetPop || kind == value::kStreamDeliver;
-  return has_count && operation.delta > 1 ? static_cast<uint64_t>(operation.delta) : 0;
+// ---- the work of one ... ----
+
+constexpr uint64_t kLookup = 600;
+constexpr uint64_t kBasicOperation = 2'000;
+constexpr uint64_t kFamilyOperation = 4'000;
+constexpr uint64_t kStreamOperation = 16'000;
+constexpr uint64_t kPart = 1'200;      // as kTransactionParts counts them
+constexpr uint64_t kStoredByte = 2;    // it is copied and hashed
+constexpr uint64_t kAnsweredByte = 2;  // it is copied to the session, and to the caller
+constexpr uint64_t kVisitedElement = 128;
+constexpr uint64_t kSearchedElement = 192;  // and perhaps removed
+constexpr uint64_t kErasedMember = 2'400;
+constexpr uint64_t kListCut = 24'000;  // a leaf is hashed again
+constexpr uint64_t kPendingEntry = 10'000;
+constexpr uint64_t kExaminedEntry = 6'000;
+constexpr uint64_t kDenseRegisters = 32'000;
+constexpr uint64_t kSparseRegisters = 160'000;
+constexpr uint64_t kClearedTable = 16'000;
+
+// Up to here, the size of a value makes no difference.
+constexpr uint64_t kShortBytes = 1'024;
+
+constexpr bool is_on_stream(OperationKind kind) {
+  return kind >= value::kStreamAdd && kind < OperationKind{160};
 }
 
-// A page for each argument, and the pages that it has to make first.
-[[gnu::noinline]] size_t work_of_patch(const store::Store& store,
-                                       const value::Operation& operation) {
-  const store::Table* const table = store.find_table(operation.table);
-  const store::Entry* const entry =
-      table == nullptr ? nullptr : store.find(*table, store.key(operation.key));
-  const uint64_t paged = entry != nullptr && entry->is_tree() ? entry->tree().bytes() : 0;
-  const uint64_t before = entry != nullptr && !entry->is_tree() ? entry->value().size() : paged;
-  return operation.count * value::kPageBytes +
-         std::max(before, value::size_after_patch(operation)) - paged;
+uint64_t at_most(int64_t wanted, uint64_t most) {
+  return std::min(static_cast<uint64_t>(wanted), most);
 }
 
-size_t work_of_operation(const store::Store& store, const value::Operation& operation) {
-  if (value::is_patch(operation.kind)) return work_of_patch(store, operation);
-  const uint64_t most = elements_at_most(operation);
-  const bool erases_range = value::erases_range(operation.kind);
-  if (most == 0 && !erases_range) return 0;
-  const store::Table* const table = store.find_table(operation.table);
-  const store::Entry* const entry =
-      table == nullptr ? nullptr : store.find(*table, store.key(operation.key));
-  if (entry == nullptr || !entry->is_tree()) return 0;
-  const tree::Version tree = entry->tree();
-  const ram::Kind kind = value::kind_of(entry->type());
-  uint64_t elements = std::min(tree.count(), most);
-  const uint64_t examined =
-      elements * std::max<uint64_t>(value::Work::kElementBytes, tree.bytes() / tree.count());
-  if (kind == ram::Kind::kSortedSet) {
-    if (erases_range) elements = value::erased_range(value::Views::of(kind, tree), operation).count;
-    elements = std::min(elements, tree::Draft::kEagerCutMax);
+// The work of an operation as far as its own bytes show it.
+uint64_t fixed_work(const value::Operation& operation) {
+  const uint64_t bytes = (operation.key.size() + operation.value.size()) * kStoredByte;
+  if (value::row_of(operation.kind).names == value::Names::kTable) return kClearedTable;
+  if (!value::is_of_family(operation.kind)) return kBasicOperation + bytes;
+  return (is_on_stream(operation.kind) ? kStreamOperation : kFamilyOperation) + bytes +
+         value::argument_parts(operation) * kPart;
+}
+
+// The rest of the work of one operation, which depends on the value of its key. It looks the key up
+// only if it has to.
+class KeyWork {
+ public:
+  // `hand`: what the previous operations have taken from their keys.
+  KeyWork(const store::Store& store, const value::Operation& operation, const store::Key& key,
+          Additions& unapplied, Additions& hand)
+      : store_(store), operation_(operation), key_(key), unapplied_(unapplied), hand_(hand) {}
+
+  uint64_t estimate() {
+    if (!value::is_of_family(operation_.kind)) return of_basic();
+    if (value::may_grow(operation_.kind)) added = {operation_.count, longest_argument()};
+    return is_on_stream(operation_.kind) ? of_stream() : of_family();
   }
-  const bool erases_each = kind == ram::Kind::kSet || kind == ram::Kind::kSortedSet;
-  return std::min<uint64_t>(examined, kTransactionBytesMax) +
-         (erases_each ? elements * kErasedMemberBytes : 0);
-}
 
-}  // namespace
+  Additions added;  // set by estimate()
 
-[[gnu::flatten]] WriteSurvey survey_write(const store::Store& store, std::string_view transaction) {
-  value::TransactionReader reader(transaction);
-  WriteSurvey survey;
-  for (value::Condition condition; reader.next(condition);) {
-    if (condition.kind == value::ConditionKind::kRangeIs) {
-      survey.work += condition.count * kGuardedRowBytes;
+ private:
+  uint64_t of_basic() {
+    added.longest_bytes = operation_.value.size();
+    switch (operation_.kind) {
+      case OperationKind::kGet:
+      case OperationKind::kTake:
+      case OperationKind::kExchange:
+        return string_bytes() * kAnsweredByte;
+      case OperationKind::kAppend:
+        return of_string_edit(string_bytes() + operation_.value.size(), 1);
+      case OperationKind::kSetEnd:  // a large value is shared once it has a TTL
+        return view().has_ttl() ? 0 : contiguous_bytes() * kStoredByte;
+      case OperationKind::kDropEnd:
+        return contiguous_bytes() * kStoredByte;
+      case OperationKind::kOwn:  // it follows a put, and writes a row
+        return kFamilyOperation;
+      default:
+        return 0;
     }
   }
+
+  uint64_t of_family() {
+    const OperationKind kind = operation_.kind;
+    if (value::is_patch(kind)) {
+      return of_string_edit(value::size_after_patch(operation_), operation_.count);
+    }
+    if (kind == value::kRaiseRegisters) {
+      const bool is_dense = !value::Views::is_tree(view()) &&
+                            value::hll::is_dense(value::Views::inline_bytes(view()));
+      return (is_dense ? kDenseRegisters : kSparseRegisters) + operation_.value.size() * 16;
+    }
+    if (kind == value::kIfValue) return string_bytes() * kStoredByte;
+    if (kind == value::kCapture) return contiguous_bytes() * kAnsweredByte;
+    if (kind == value::kLift) {
+      hand_ = {elements(), std::max(string_bytes(), element_bytes())};
+      return contiguous_bytes() * kStoredByte;
+    }
+    if (kind == value::kListPeek || kind == value::kSetMoveOut) {
+      hand_ = {1, kind == value::kListPeek ? element_bytes() : operation_.value.size()};
+      return hand_.longest_bytes * (1 + kStoredByte);
+    }
+    if (kind == value::kPlace || kind == value::kListPushHand || kind == value::kSetMoveIn) {
+      added = hand_;
+      return 0;
+    }
+    return of_removal_or_search();
+  }
+
+  uint64_t of_removal_or_search() {
+    const OperationKind kind = operation_.kind;
+    if (kind == value::kHashTake) return of_answer(operation_.count);
+    if (kind == value::kListPop || kind == value::kSetPop || kind == value::kSortedSetPop) {
+      const uint64_t count = at_most(operation_.delta, elements());
+      if (kind == value::kListPop) return of_answer(count) + (count > 1 ? kListCut : 0);
+      const uint64_t most = kind == value::kSetPop ? count : tree::Draft::kEagerCutMax;
+      return of_answer(count) + std::min(count, most) * kErasedMember;
+    }
+    if (value::erases_range(kind)) {
+      // Each unapplied member can be erased only once.
+      const uint64_t unapplied = std::min(unapplied_.elements, tree::Draft::kEagerCutMax);
+      unapplied_.elements -= unapplied;
+      const uint64_t stored =
+          view().kind() == Kind::kSortedSet ? value::erased_range(view(), operation_).count : 0;
+      const uint64_t count = std::min(stored + unapplied, tree::Draft::kEagerCutMax);
+      return count == 0 ? 0 : count * (kErasedMember + element_bytes());
+    }
+    if (kind == value::kListRemove || kind == value::kListInsert) {
+      const uint64_t compared = std::min<uint64_t>(operation_.value.size(), element_bytes());
+      return kListCut + elements() * std::max(kSearchedElement, compared);
+    }
+    if (kind == value::kListRemoveAt) {
+      // A run takes about four bytes, and no leaf is cut twice.
+      const uint64_t runs = operation_.value.size() / 4;
+      return kListCut + std::min(runs * kListCut, (elements() + runs) * kVisitedElement);
+    }
+    return kind == value::kListTrim || kind == value::kListInsertAt ? kListCut : 0;
+  }
+
+  uint64_t of_stream() {
+    const OperationKind kind = operation_.kind;
+    constexpr uint64_t kMost = value::kStreamDeliveryEntriesMax;
+    if (kind == value::kStreamAdd) added = {1, operation_.value.size()};
+    // These can make all entries new to a group.
+    if (kind == value::kStreamSetGroup || kind == value::kStreamCreateGroup) {
+      added.elements = stored_elements();
+    }
+    if (kind == value::kStreamDeliver) return of_delivery(at_most(operation_.delta, deliverable()));
+    if (kind == value::kStreamClaim) return of_delivery(operation_.count);
+    if (kind == value::kStreamEraseConsumer) {
+      return std::min(elements(), tree::Draft::kEagerCutMax) * kErasedMember;
+    }
+    if (kind != value::kStreamAutoClaim) return 0;
+    const uint64_t pending = std::min(elements(), kMost);
+    const uint64_t claimed = at_most(operation_.second, pending);
+    return of_delivery(claimed) + std::min(10 * claimed, pending) * kExaminedEntry;
+  }
+
+  // Consumers often ask for all new entries of a long stream, and get a few.
+  uint64_t deliverable() {
+    uint64_t stored = 0;
+    if (view().kind() == Kind::kStream) {
+      const value::StreamView stream(view());
+      if (const auto group = stream.group(value::ArgumentReader(operation_).next())) {
+        stored = stream.entries_after(group->last_delivered).count;
+        const bool is_again = (operation_.flags & value::kStreamRedeliver) != 0;
+        if (is_again) stored += stream.pending_rows(*group).count;
+      }
+    }
+    return std::min(stored + unapplied_.elements, value::kStreamDeliveryEntriesMax);
+  }
+
+  uint64_t of_delivery(uint64_t entries) { return of_answer(entries) + entries * kPendingEntry; }
+
+  uint64_t of_answer(uint64_t count) {
+    const uint64_t bytes = std::min<uint64_t>(count * element_bytes(), kTransactionBytesMax);
+    return count * kVisitedElement + bytes * kAnsweredByte;
+  }
+
+  // What is not in pages yet is copied, and so is a page for each edit.
+  uint64_t of_string_edit(uint64_t end, uint64_t edits) {
+    const uint64_t size = std::max(string_bytes(), std::min<uint64_t>(end, kValueBytesMax));
+    added.longest_bytes = size;
+    if (size <= value::kContiguousBytesMax) return size * kStoredByte;
+    const uint64_t paged = value::Views::is_paged(view()) ? view().bytes() : 0;
+    return (size - paged + edits * value::kPageBytes) * kStoredByte;
+  }
+
+  uint64_t longest_argument() const {
+    if (operation_.value.size() <= kShortBytes) return 0;
+    size_t longest = 0;
+    for (value::ArgumentReader in(operation_); in.more();) {
+      longest = std::max(longest, in.next().size());
+    }
+    return longest;
+  }
+
+  // ---- the value that the operation will find ----
+
+  const View& view() {
+    if (view_) return *view_;
+    const store::Table* const table = store_.find_table(operation_.table);
+    const store::Entry* const entry = table == nullptr ? nullptr : store_.find(*table, key_);
+    if (entry == nullptr) return view_.emplace();
+    const Kind kind = value::kind_of(entry->type());
+    return view_.emplace(entry->is_tree()
+                             ? value::Views::of(kind, entry->tree())
+                             : value::Views::of(kind, entry->value(), {}, entry->ends()));
+  }
+  bool is_string() { return view().kind() == Kind::kString; }
+  uint64_t string_bytes() {
+    return std::max<uint64_t>(is_string() ? view().bytes() : 0, unapplied_.longest_bytes);
+  }
+  uint64_t contiguous_bytes() { return value::Views::is_tree(view()) ? 0 : string_bytes(); }
+  uint64_t stored_elements() { return is_string() ? 0 : view().size(); }
+  uint64_t elements() { return stored_elements() + unapplied_.elements; }
+  // Of an average element, or of one at an end if that is longer.
+  uint64_t element_bytes() {
+    uint64_t bytes = unapplied_.longest_bytes;
+    if (is_string() || !value::Views::is_tree(view())) return bytes;
+    const tree::Version tree = value::Views::tree_of(view());
+    for (const uint64_t position : {uint64_t{0}, tree.count() - 1}) {
+      const tree::Element end = tree.at(position);
+      bytes = std::max<uint64_t>(bytes, end.key.size() + end.value.size());
+    }
+    return std::max(bytes, tree.bytes() / tree.count());
+  }
+
+  const store::Store& store_;
+  const value::Operation& operation_;
+  const store::Key& key_;
+  Additions& unapplied_;
+  Additions& hand_;
+  std::optional<View> view_;
+};
+
+void add(Additions& sum, const Additions& more) {
+  sum.elements = std::min<uint64_t>(sum.elements + more.elements, UINT32_MAX);
+  sum.longest_bytes = std::max(sum.longest_bytes, more.longest_bytes);
+}
+
+}  // namespace work_estimate
+}  // namespace
+
+WorkEstimator::Slot& WorkEstimator::slot_of(uint64_t hash) {
+  if (slots_.empty()) slots_.resize(kSlots);
+  Slot& slot = slots_[hash % kSlots];
+  if (slot.generation != generation_) {
+    slot = {generation_, slot.generation + 1 == generation_ ? slot.newer : Additions(), {}};
+  }
+  return slot;
+}
+
+WriteSurvey WorkEstimator::survey_operations(const store::Store& store,
+                                             std::string_view transaction) {
+  namespace estimate = work_estimate;
+  value::TransactionReader reader(transaction);
+  WriteSurvey found;
+  for (value::Condition condition; reader.next(condition);) {
+    found.work += (1 + condition.count) * estimate::kLookup;
+  }
   bool has_patch = false;
+  bool has_portions = false;
+  Additions hand;
   for (value::Operation operation; reader.next(operation);) {
     has_patch |= value::is_patch(operation.kind);
-    survey.growth_overhead += growth_overhead_of(operation);
-    survey.work += work_of_operation(store, operation);
-    survey.names_owner |= operation.kind == value::OperationKind::kOwn;
+    has_portions |= operation.step == value::Step::kPortion;
+    found.growth_overhead += growth_overhead_of(operation);
+    found.names_owner |= operation.kind == value::OperationKind::kOwn;
+    found.work += estimate::fixed_work(operation);
+    if (operation.kind == value::OperationKind::kClearAll) {
+      found.work += store.table_count() * estimate::kClearedTable;
+    }
+    const store::Key key = store.key(operation.key);
+    Slot& slot = slot_of(key.hash);
+    estimate::KeyWork on_key(store, operation, key, slot.all, hand);
+    found.work += on_key.estimate();
+    estimate::add(slot.all, on_key.added);
+    estimate::add(slot.newer, on_key.added);
   }
-  if (has_patch) survey.growth_overhead = 0;
-  return survey;
+  if (has_patch) found.growth_overhead = 0;
+  if (has_portions) found.work *= 2;  // they may have to be computed twice
+  // Rounded, because writes with equal surveys share one entry of the queue.
+  found.work = (found.work + kPlainWork / 2) / kPlainWork * kPlainWork;
+  return found;
 }
 
 }  // namespace ram::node
