@@ -113,6 +113,7 @@ class RAM_EXPORT Attempt : public Moment {
  private:
   friend class Detail;
   friend class Node;
+  friend class StagedParts;
   friend class Table;
   struct Edits;
 

@@ -223,6 +223,25 @@ void Attempt::run(const value::TransactionSections& transaction, value::Reply& r
   run_kept({copy, size}, reply);
 }
 
+void Attempt::run_ahead(HeadroomBuffer transaction, bool is_visible, value::Reply& reply) {
+  if (!begin_run(reply)) return;
+  ahead_.push_back(transactions_.emplace_back(std::move(transaction)).view());
+  if (!is_visible) return;
+  const size_t edits = edits_.size();
+  const size_t deadlines = deadlines_.size();
+  const size_t bytes = work_.bytes();
+  const uint64_t parts = work_.parts();
+  work_.set_spent(0, 0);
+  run_kept(ahead_.back(), reply);
+  if (reply.outcome != Outcome::kApplied) ahead_.pop_back();
+  for (const Saved& saved : saved_) {
+    if (saved.item != nullptr) saved.item->looked = saved.item->is_based = false;
+  }
+  edits_.resize(edits);
+  deadlines_.resize(deadlines);
+  work_.set_spent(bytes, parts);
+}
+
 bool Attempt::begin_run(value::Reply& reply) {
   reply = value::Reply();
   saved_.clear();
@@ -407,6 +426,7 @@ void Attempt::back_to(const Point& point) {
 
 void Attempt::undo() {
   edits_.clear();
+  ahead_.clear();
   deadlines_.clear();
   portion_at_ = 0;
   is_broken_ = false;

@@ -103,6 +103,13 @@ class Attempt {
   void run(HeadroomBuffer transaction, value::Reply& reply);
   // The same for a copy of `transaction`.
   void run(const value::TransactionSections& transaction, value::Reply& reply);
+  // For a transaction that the caller commits before the attempt (value/staged_values.h). If it
+  // `is_visible`, it is worked out like any other, but leaves no edit or guard, and does not count
+  // towards the limits.
+  void run_ahead(HeadroomBuffer transaction, bool is_visible, value::Reply& reply);
+  const std::vector<std::string_view>& ahead() const { return ahead_; }
+  // What the edits so far count towards kTransactionParts for their elements.
+  uint64_t element_parts() const { return work_.parts(); }
   // A key that the caller wanted as a string holds a collection, so the attempt must not commit.
   struct WrongKind {
     std::string table;
@@ -256,6 +263,7 @@ class Attempt {
   uint64_t operations_ = 0;
   uint64_t guarded_rows_ = 0;  // of all range guards
   std::vector<value::Operation> edits_;
+  std::vector<std::string_view> ahead_;
   size_t portion_at_ = 0;                          // where in them the last one begins
   std::vector<value::Condition> histories_;        // that held: no look says as much
   std::optional<End> read_end_;                    // of the last TTL that was read in this portion

@@ -16,6 +16,7 @@ ram_layer(NAME resp_fake
           ${PROJECT_SOURCE_DIR}/src/api/frozen_keys.cc
           ${PROJECT_SOURCE_DIR}/src/api/write_grouper.cc
           ${PROJECT_SOURCE_DIR}/src/api/moment_ranges.cc
+          ${PROJECT_SOURCE_DIR}/src/api/staged_parts.cc
           ${PROJECT_SOURCE_DIR}/src/node/report/names.cc
   DEPENDS machine value store changes channels owners base
   THIRD_PARTY Threads::Threads)

@@ -128,11 +128,10 @@ class Hashes(unittest.TestCase):
         self.client.call("HSET", "h", "f", "x" * (1 << 20))
         self.refused("larger than 67108864 bytes", "HRANDFIELD", "h", -2 ** 40, "WITHVALUES")
 
-    def test_rename_and_move_take_a_hash_that_is_too_large_to_copy(self):
+    def test_rename_and_move_take_a_hash_that_is_larger_than_a_transaction(self):
         for field in range(3):
             self.client.call("HSET", "h", field, "x" * (12 << 20))
         self.client.call("EXPIRE", "h", 1000)
-        self.refused("too large for one transaction.*33550336 bytes", "COPY", "h", "copy")
         self.assertEqual(self.client.call("RENAME", "h", "g"), b"OK")
         self.assertEqual(self.client.call("MOVE", "g", "other"), 1)
         self.assertEqual(self.client.call("DBSIZE"), 0)

@@ -15,6 +15,7 @@
 #include "cli/common/wall_clock.h"
 #include "resp/exec/function_bootstrap.h"
 #include "resp/exec/on_attempt.h"
+#include "resp/exec/staged_upload.h"
 #include "resp/registry/access_request.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
@@ -25,6 +26,7 @@ namespace {
 namespace bootstrap_sink {
 
 constexpr std::string_view kPositionKey = "position";
+constexpr std::chrono::seconds kPartTimeout{5};
 constexpr size_t kCommandsMax = 1'000;
 constexpr size_t kWordsMax = 8'000;
 constexpr size_t kBytesMax = size_t{1} << 20;
@@ -168,6 +170,7 @@ Status BootstrapSink::update(const resp::Command& command, std::string_view tabl
   RetryPolicy policy;
   for (;;) {
     Batch batch;
+    std::optional<resp::StagedUpload> upload;
     bool guards_hold = false;
     RetryPolicy::Step step = RetryPolicy::Step::kRun;
     {
@@ -184,7 +187,16 @@ Status BootstrapSink::update(const resp::Command& command, std::string_view tabl
         std::optional<Batch> removals = policy.prepare(attempt, time);
         step = policy.on_run({.changes = true, .needs_preparation = removals.has_value()});
         batch = removals ? std::move(*removals) : attempt.batch();
+        if (!removals && resp::StagedUpload::is_needed(attempt)) {
+          upload.emplace(node_, attempt, /*allows_oom=*/false);
+        }
       }
+    }
+    if (upload) {
+      const Result<BatchResult> sent = upload->run(bootstrap_sink::kPartTimeout);
+      if (!sent.ok() && sent.status().code() != Code::kUnavailable) return sent.status();
+      // An empty commit waits for a leader, and then the command runs again.
+      if (!sent.ok() || sent->outcome != Outcome::kApplied) batch = Batch();
     }
     if (guards_hold) {
       if (const Result<BatchResult> result = commit_(batch); !result.ok()) return result.status();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <random>
 #include <string>
+#include <utility>
 
 #include "base/glob.h"
 #include "base/limits.h"
@@ -16,6 +17,8 @@
 #include "value/keys/generic.h"
 #include "value/keys/key_events.h"
 #include "value/operation_table.h"
+#include "value/staged_values.h"
+#include "value/tables/staged_table.h"
 
 namespace ram::resp {
 namespace {
@@ -51,12 +54,6 @@ auto each_random_element(const View& view, uint64_t count, bool may_repeat) {
     }
     return index == count ? 0 : seed << 32U | index;
   };
-}
-
-uint64_t elements_max(Kind kind) {
-  // The transaction has a few other parts.
-  constexpr uint64_t kOtherParts = 16;
-  return (kTransactionParts - kOtherParts) / value::parts_of_element(kind);
 }
 
 }  // namespace
@@ -135,41 +132,71 @@ void reply_random_elements(ReadCall& call, Reply& reply, const View& view, int64
 // ---- Replacement ----
 
 bool Replacement::is_too_large() const {
-  return size_ > elements_max(kind_) || elements_.bytes() > kTransactionBytesMax;
+  return of_all_.bytes > kStagedBytesMax;
 }
 
 bool Replacement::add(const Element& element) {
   if (is_too_large()) return false;
-  value::add_element(elements_, kind_, element);
+  if (chunks_.empty() || of_last_chunk_.fills_a_part()) {
+    chunks_.emplace_back();
+    of_last_chunk_ = {};
+    of_all_.bytes += key_.size();
+  }
+  value::add_element(chunks_.back(), kind_, element);
+  const EditSize added{.parts = value::parts_of_element(kind_),
+                       .bytes = chunks_.back().bytes() - of_last_chunk_.bytes};
+  of_last_chunk_.add(added);
+  of_all_.add(added);
   ++size_;
-  return !is_too_large();
+  // On the loop, store() will ask for a worker.
+  return !is_too_large() && (!call_.is_on_loop || of_all_.fits(nullptr));
+}
+
+void Replacement::fill(Batch& batch, std::string_view event) const {
+  if (call_.names_events()) batch.publish(value::kCalledChannel, event);
+  uint32_t flags = value::kFillReplaces;
+  for (const value::ArgumentWriter& chunk : chunks_) {
+    Detail::add(batch, chunk.in({.kind = value::fill_operation(kind_),
+                                 .flags = std::exchange(flags, 0),
+                                 .table = table_,
+                                 .key = key_}));
+  }
+}
+
+bool Replacement::stage(Batch& batch, std::string_view event) {
+  if (is_too_large()) {
+    call_.over_limit = "ERR the result is too large for one transaction, which can store " +
+                       std::to_string(kStagedBytesMax) +
+                       " bytes; nothing was applied. Read the source with a scan, and write it in "
+                       "parts";
+    return false;
+  }
+  StagedValue staged(call_, /*is_computed=*/!call_.is_last);
+  for (value::ArgumentWriter& chunk : chunks_) {
+    const value::ArgumentWriter elements = std::move(chunk);  // to free it early
+    Detail::add(staged.part(), elements.in({.kind = value::fill_operation(kind_),
+                                            .table = value::kStagedTable,
+                                            .key = staged.key()}));
+    if (!staged.finish_part()) return false;
+  }
+  staged.move_to(batch, table_, key_, event);
+  return true;
 }
 
 bool Replacement::store(std::string_view event, Reply& error, const std::optional<Ending>& ttl) {
-  if (is_too_large()) {
-    call_.over_limit =
-        "ERR the result is too large for one transaction, which can store " +
-        std::to_string(elements_max(kind_)) + " elements of a " + std::string(kind_name(kind_)) +
-        " and " + std::to_string(kTransactionBytesMax) +
-        " bytes; nothing was applied. Read the source with a scan, and write it in parts";
+  Batch batch;
+  if (size_ == 0) {
+    batch.erase(table_, key_);
+  } else if (of_all_.fits(&call_.attempt)) {
+    fill(batch, event);
+  } else if (call_.moves_to_worker(UINT64_MAX)) {
+    return false;
+  } else if (!stage(batch, event)) {
     error.error(call_.over_limit);
     return false;
   }
-  Batch batch;
-  const auto name_event = [&](std::string_view name) {
-    if (call_.names_events()) batch.publish(value::kCalledChannel, name);
-  };
-  if (size_ == 0) {
-    batch.erase(table_, key_);
-  } else {
-    name_event(event);
-    Detail::add(batch, elements_.in({.kind = value::fill_operation(kind_),
-                                     .flags = value::kFillReplaces,
-                                     .table = table_,
-                                     .key = key_}));
-  }
   if (size_ > 0 && ttl) {
-    name_event(value::kNoEvent);
+    if (call_.names_events()) batch.publish(value::kCalledChannel, value::kNoEvent);
     batch.expire(table_, key_, *ttl);
   }
   return apply_within_limits(call_, std::move(batch), error);

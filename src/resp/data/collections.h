@@ -6,9 +6,11 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "ram/until.h"
 #include "ram/view.h"
+#include "resp/data/staged_value.h"
 #include "resp/registry/command.h"
 #include "value/arguments.h"
 
@@ -37,23 +39,29 @@ class Replacement {
   Replacement(UpdateCall& call, std::string_view table, std::string_view key, Kind kind)
       : call_(call), table_(table), key_(key), kind_(kind) {}
 
-  // Copies the element. Returns false once there are too many for a transaction; store() then
+  // Copies the element. Returns false once there are too many; store() then
   // fails, and the caller should stop. Requires: its key was not added before.
   bool add(const Element& element);
   uint64_t size() const { return size_; }
 
   // Replaces the key, with the keyspace event `event`, such as "s sunionstore". Without elements it
-  // deletes the key. Returns false, and writes the error, if the result is over a limit.
+  // deletes the key. Returns false if the handler must not reply: the result is over a limit, and
+  // the error is written; or it needs a worker.
   bool store(std::string_view event, Reply& error, const std::optional<Ending>& ttl = {});
 
  private:
   bool is_too_large() const;
+  // These add the edits that replace the key. The second returns false if it is over a limit.
+  void fill(Batch& batch, std::string_view event) const;
+  bool stage(Batch& batch, std::string_view event);
 
   UpdateCall& call_;
   const std::string_view table_;
   const std::string_view key_;
   const Kind kind_;
-  value::ArgumentWriter elements_;
+  std::vector<value::ArgumentWriter> chunks_;  // each fits into a part of a StagedValue
+  EditSize of_last_chunk_;
+  EditSize of_all_;
   uint64_t size_ = 0;
 };
 

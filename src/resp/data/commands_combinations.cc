@@ -10,6 +10,7 @@
 #include "resp/protocol/scores.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/stream.h"
+#include "value/staged_values.h"
 
 namespace ram::resp {
 namespace {
@@ -165,8 +166,9 @@ void store(UpdateCall& call, Reply& reply, Plan plan, std::string_view event) {
   Replacement result(call, call.table, call.words[1],
                      plan.has_scores ? Kind::kSortedSet : Kind::kSet);
   // This pauses only if the result has become too large to store.
-  (void)Combination(std::move(plan), kTransactionBytesMax)
-      .advance(SIZE_MAX, [&](const Element& member) { return result.add(member); });
+  (void)Combination(std::move(plan), kStagedBytesMax).advance(SIZE_MAX, [&](const Element& member) {
+    return result.add(member);
+  });
   if (result.store(event, reply)) reply.integer(result.size());
 }
 
@@ -202,9 +204,8 @@ const Command kSetRows[] = {
         "The members of the first set that are in none of the others.", "set of bulks",
         combine_sets<Of::kDifference>, "0.3.0"),
     row("sdiffstore", "destination key [key ...]", -3, kWrite | kDenyOom, kStoreSets,
-        kDifferenceCost,
-        "Replaces a key with the result of SDIFF, which must fit into one transaction.", kStored,
-        store_sets<Of::kDifference>, "0.3.0"),
+        kDifferenceCost, "Replaces a key with the result of SDIFF, which may have up to 256 MiB.",
+        kStored, store_sets<Of::kDifference>, "0.3.0"),
     row("sinter", "key [key ...]", -2, kReadonly, all_keys(use::kRead), kIntersectionCost,
         "The members that are in all of the sets.", "set of bulks", combine_sets<Of::kIntersection>,
         "0.3.0"),
@@ -214,13 +215,13 @@ const Command kSetRows[] = {
         "integer", sintercard, "0.3.0"),
     row("sinterstore", "destination key [key ...]", -3, kWrite | kDenyOom,
         {key_at(1, use::kChange), key_range(2, -1, use::kRead)}, kIntersectionCost,
-        "Replaces a key with the result of SINTER, which must fit into one transaction.", kStored,
+        "Replaces a key with the result of SINTER, which may have up to 256 MiB.", kStored,
         store_sets<Of::kIntersection>, "0.3.0"),
     row("sunion", "key [key ...]", -2, kReadonly, all_keys(use::kRead), kUnionCost,
         "The members that are in any of the sets.", "set of bulks", combine_sets<Of::kUnion>,
         "0.3.0"),
     row("sunionstore", "destination key [key ...]", -3, kWrite | kDenyOom, kStoreSets, kUnionCost,
-        "Replaces a key with the result of SUNION, which must fit into one transaction.", kStored,
+        "Replaces a key with the result of SUNION, which may have up to 256 MiB.", kStored,
         store_sets<Of::kUnion>, "0.3.0"),
 };
 
@@ -229,9 +230,8 @@ const Command kSortedSetRows[] = {
         "The members of the first sorted set that are in none of the others.", kScored,
         combine_sorted_sets<Of::kDifference>, "0.3.0"),
     row("zdiffstore", "destination numkeys key [key ...]", -4, kWrite | kDenyOom, kStoreCounted,
-        kDifferenceCost,
-        "Replaces a key with the result of ZDIFF, which must fit into one transaction.", kStored,
-        store_sorted_sets<Of::kDifference>, "0.3.0"),
+        kDifferenceCost, "Replaces a key with the result of ZDIFF, which may have up to 256 MiB.",
+        kStored, store_sorted_sets<Of::kDifference>, "0.3.0"),
     row("zinter",
         "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX|COUNT] "
         "[WITHSCORES]",
@@ -246,7 +246,7 @@ const Command kSortedSetRows[] = {
         "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE "
         "SUM|MIN|MAX|COUNT]",
         -4, kWrite | kDenyOom, kStoreCounted, kIntersectionCost,
-        "Replaces a key with the result of ZINTER, which must fit into one transaction.", kStored,
+        "Replaces a key with the result of ZINTER, which may have up to 256 MiB.", kStored,
         store_sorted_sets<Of::kIntersection>, "0.3.0"),
     row("zunion",
         "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE SUM|MIN|MAX|COUNT] "
@@ -260,7 +260,7 @@ const Command kSortedSetRows[] = {
         "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE "
         "SUM|MIN|MAX|COUNT]",
         -4, kWrite | kDenyOom, kStoreCounted, kSortedUnionCost,
-        "Replaces a key with the result of ZUNION, which must fit into one transaction.", kStored,
+        "Replaces a key with the result of ZUNION, which may have up to 256 MiB.", kStored,
         store_sorted_sets<Of::kUnion>, "0.3.0"),
 };
 

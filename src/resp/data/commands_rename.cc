@@ -157,7 +157,7 @@ const Command kRows[] = {
     row("copy", "source destination [DB table] [REPLACE]", -3, kWrite | kDenyOom,
         {key_at(1, use::kRead), key_at(2, use::kOverwrite)}, "O(n), n: the size of the value",
         "Copies a value and its TTL to another key. DB names the destination table. An existing "
-        "key is overwritten only with REPLACE. A collection must fit into one transaction.",
+        "key is overwritten only with REPLACE. A collection may have up to 256 MiB.",
         "integer: 1 if the key was copied, otherwise 0", copy, "0.2.0")
         .inspected_by(needs_of_copy),
     row("move", "key table", 3, kWrite | kFast, one_key(use::kModify), kCost,

@@ -7,12 +7,16 @@
 
 #include "resp/data/edits.h"
 #include "resp/data/expiry_args.h"
+#include "resp/data/staged_value.h"
 #include "resp/protocol/words.h"
 #include "resp/rdb/payload.h"
 #include "resp/rdb/payload_writer.h"
+#include "resp/rdb/rdb_format.h"
 #include "resp/rdb/view_export.h"
 #include "resp/registry/command_table.h"
 #include "value/operation_table.h"
+#include "value/staged_values.h"
+#include "value/tables/staged_table.h"
 
 namespace ram::resp {
 namespace {
@@ -106,6 +110,21 @@ RestoreOptions take_options(Args& args) {
 }
 
 constexpr std::string_view kBadData = "ERR Bad data format";
+constexpr std::string_view kBusyKey = "BUSYKEY Target key name already exists.";
+
+// To decode a longer payload of a collection would delay the other clients.
+constexpr size_t kPayloadOnLoopBytesMax = size_t{1} << 20;
+constexpr rdb::PayloadLimits kLimitsOnWorker{.words = 8 * kTransactionParts,
+                                             .bytes = kStagedBytesMax};
+
+// An upper bound for one of the commands below.
+EditSize size_of_command(Words words) {
+  const bool is_light = words[0] == "HSET" || words[0] == "RPUSH" || words[0] == "XADD";
+  const uint64_t parts_of_word = words[0] == "ZADD" ? 3 : (is_light ? 1 : 2);
+  EditSize size{.parts = words.size() * parts_of_word};
+  for (const std::string_view word : words) size.bytes += word.size() + sizeof(double);
+  return size;
+}
 
 // The commands that a payload stands for: one SET, or a DEL and what adds the elements.
 class RestoreCommands final : public rdb::CommandSink {
@@ -115,6 +134,7 @@ class RestoreCommands final : public rdb::CommandSink {
       return refuse("ERR ram has no TTLs on hash fields; remove them with HPERSIST before DUMP");
     }
     commands.emplace_back(words.begin(), words.end());
+    size.add(size_of_command(words));
   }
   void left_out(std::string_view what) override {
     if (what == rdb::kTooLarge) return refuse(value_too_long());
@@ -122,6 +142,7 @@ class RestoreCommands final : public rdb::CommandSink {
   }
 
   std::vector<std::vector<std::string>> commands;
+  EditSize size;
   std::string refusal;  // empty: none
 
  private:
@@ -130,6 +151,13 @@ class RestoreCommands final : public rdb::CommandSink {
   }
 };
 
+bool add_command(WriteCall inner) {
+  std::string error;
+  Reply reply(error, Version::k2);
+  run_write(*find_command(inner.words), inner, reply);
+  return inner.answer != nullptr;
+}
+
 // Adds the commands to the call's batch, with one keyspace event for all. Returns false if one of
 // them is refused.
 bool add_collection(const RestoreCommands& restored, WriteCall& call) {
@@ -137,21 +165,64 @@ bool add_collection(const RestoreCommands& restored, WriteCall& call) {
     const std::vector<std::string_view> words(restored.commands[i].begin(),
                                               restored.commands[i].end());
     call_it(call, i == 1 ? "g restore" : value::kNoEvent);
-    WriteCall inner = call.nested(words, call.batch);
-    std::string error;
-    Reply reply(error, Version::k2);
-    run_write(*find_command(words), inner, reply);
-    if (inner.answer == nullptr) return false;
+    if (!add_command(call.nested(words, call.batch))) return false;
   }
   return restored.commands.size() > 1;  // no collection is empty
+}
+
+// The same for commands that do not fit into a transaction. Requires: the call runs on a worker.
+bool stage_collection(const RestoreCommands& restored, WriteCall& call) {
+  // The commands for a stream can fail, and that must be known before the reply.
+  const bool is_stream = restored.commands.back()[0].starts_with('X');
+  StagedValue staged(*call.update, /*is_computed=*/is_stream || !call.update->is_last);
+  EditSize size;
+  for (const std::vector<std::string>& command : restored.commands) {
+    if (size.fills_a_part()) {
+      if (!staged.finish_part()) return false;
+      size = {};
+    }
+    std::vector<std::string_view> words(command.begin(), command.end());
+    words[words[0] == "XGROUP" ? 2 : 1] = staged.key();
+    WriteCall inner = call.nested(words, staged.part());
+    inner.table = value::kStagedTable;
+    if (!add_command(inner)) return false;
+    size.add(size_of_command(words));
+  }
+  if (!staged.finish_part()) return false;
+  staged.move_to(call.batch, call.table, call.words[1], "g restore");
+  return true;
+}
+
+// Returns true if the handler is called again on a worker of its own.
+bool moves_to_worker(WriteCall& call) {
+  return call.needs_attempt = call.node != nullptr ||
+                              (call.update != nullptr && call.update->moves_to_worker(UINT64_MAX));
+}
+
+// Returns false if the handler must return: it has written an error, or needs a worker.
+bool decode(WriteCall& call, RestoreCommands& restored, Reply& error) {
+  const std::string_view payload = call.words[3];
+  const bool is_long = payload.size() > kPayloadOnLoopBytesMax && payload[0] != rdb::kString;
+  if (is_long && moves_to_worker(call)) return false;
+  const bool is_on_worker = call.update != nullptr && !call.update->is_on_loop;
+  bool is_too_large = false;
+  const Status read =
+      rdb::read_payload(payload, call.words[1], restored,
+                        is_on_worker ? kLimitsOnWorker : rdb::PayloadLimits(), &is_too_large);
+  const Attempt* const attempt = call.update == nullptr ? nullptr : &call.update->attempt;
+  if ((is_too_large || !restored.size.fits(attempt)) && moves_to_worker(call)) return false;
+  if (!read.ok()) {
+    error.error(read);
+  } else if (!restored.refusal.empty()) {
+    error.error(restored.refusal);
+  }
+  return read.ok() && restored.refusal.empty();
 }
 
 void answer_restored(const BatchResult& result, Reply& reply) {
   if (is_beyond(result, reply)) return;
   if (result.outcome == Outcome::kApplied) return reply.ok();
-  reply.error(result.outcome == Outcome::kConditionFailed
-                  ? "BUSYKEY Target key name already exists."
-                  : kBadData);
+  reply.error(result.outcome == Outcome::kConditionFailed ? kBusyKey : kBadData);
 }
 
 void restore(WriteCall& call, Reply& error) {
@@ -162,30 +233,33 @@ void restore(WriteCall& call, Reply& error) {
   if (!args.finish()) return;
   const std::string_view key = call.words[1];
   RestoreCommands restored;
-  if (Status read = rdb::read_payload(call.words[3], key, restored); !read.ok()) {
-    return error.error(read);
-  }
-  if (!restored.refusal.empty()) return error.error(restored.refusal);
+  if (!decode(call, restored, error)) return;
   std::optional<Until> end;
   if (time > 0) {
     end =
         until(time, {.in_seconds = false, .is_wall = options.is_wall}, call.context.clock->wall());
     if (!end) return refuse_time(call.words, error);
   }
-  const bool is_string = restored.commands.front()[0] == "SET";
-  if (!is_string) {
+  if (restored.commands.front()[0] == "SET") {
+    if (!options.replaces) call.batch.if_absent(call.table, key);
+    call.answer = answer_restored;
+    call_it(call, "g restore");
+    return put_until(call, key, restored.commands.front()[2], end, /*keeps=*/false);
+  }
+  if (call.update != nullptr && !restored.size.fits(&call.update->attempt)) {
+    if (!options.replaces && call.update->attempt.find(call.table, key).exists()) {
+      return error.error(kBusyKey);
+    }
+    if (!stage_collection(restored, call)) return error.error(kBadData);
+  } else {
     // After an error the batch must be unchanged, so this is a trial.
     Batch scratch;
     WriteCall trial = call.nested(call.words, scratch);
     if (!add_collection(restored, trial)) return error.error(kBadData);
+    if (!options.replaces) call.batch.if_absent(call.table, key);
+    (void)add_collection(restored, call);
   }
-  if (!options.replaces) call.batch.if_absent(call.table, key);
   call.answer = answer_restored;
-  if (is_string) {
-    call_it(call, "g restore");
-    return put_until(call, key, restored.commands.front()[2], end, /*keeps=*/false);
-  }
-  (void)add_collection(restored, call);
   if (!end) return;
   call_it(call, value::kNoEvent);
   call.batch.expire(call.table, key, *end);
@@ -199,8 +273,8 @@ const Command kRows[] = {
     row("restore",
         "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]", -4,
         kWrite | kDenyOom, one_key(use::kOverwrite), "O(n), n: the size of the value",
-        "Sets a key to a value that ram, Redis or Valkey has dumped. It must fit into one "
-        "transaction, and have no TTLs on hash fields. `ttl` is in milliseconds, or "
+        "Sets a key to a value that ram, Redis or Valkey has dumped. It may have up to 256 MiB, "
+        "and no TTLs on hash fields. `ttl` is in milliseconds, or "
         "with ABSTTL a Unix time in milliseconds; 0 means no TTL. Unlike Redis, ram reports "
         "invalid arguments before `BUSYKEY`.",
         "OK; `BUSYKEY` if the key exists and REPLACE is not given", restore, "0.2.0")

@@ -219,7 +219,7 @@ const Command kRows[] = {
         zrange_by<By::kScore, Direction::kForward>, "0.3.0"),
     row("zrangestore", "destination source min max [BYSCORE|BYLEX] [REV] [LIMIT offset count]", -5,
         kWrite | kDenyOom, {key_at(1, use::kOverwrite), key_at(2, use::kRead)}, kRangeCost,
-        "Replaces a key with the result of ZRANGE, which must fit into one transaction.",
+        "Replaces a key with the result of ZRANGE, which may have up to 256 MiB.",
         "integer: the size of the result", zrangestore, "0.3.0"),
     row("zremrangebylex", "key min max", 4, kWrite, one_key(kRemoveMembers), kLogarithmic,
         "Removes the members between two bounds, as for ZRANGEBYLEX.", kRemoved,

@@ -84,6 +84,7 @@ bool run_on_attempt(const Command& command, UpdateCall& call, Progress& progress
                     .batch = Detail::begin_step(call.attempt),
 
                     .attempt_on_loop = call.is_on_loop ? &call.attempt : nullptr,
+                    .update = &call,
                     .may_own = command.has(kOwns) && !call.is_nested};
   run_write(command, writing, reply);
   call.needs_worker = writing.needs_attempt;

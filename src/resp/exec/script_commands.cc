@@ -118,6 +118,8 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   };
   const UpdateCall::RunScript wrapped = std::cref(run_wrapped);
   call.run_script = &wrapped;
+  call.shares_worker = has_slice(job);
+  call.is_last = tries_->pool == ScriptPool::kSlow && job.said->commands.size() == 1;
   just_now_ = began_;
   const auto may_run = [&](const Deferred& next) {
     command_began_ = take_time();
@@ -128,7 +130,10 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
     if (is_script(command.command())) end = run_scripted(job, command, reply);
   };
   AttemptRun::End ran = AttemptRun::End::kPaused;
-  while (ran == AttemptRun::End::kPaused) ran = commands.run(may_run, run_other);
+  while (ran == AttemptRun::End::kPaused) {
+    ran = commands.run(may_run, run_other);
+    if (call.needs_worker) return End::kSlow;
+  }
   job.replies.lookups += call.lookups;
   if (end != End::kDone) return end;
   if (job.writes && tries_->pool == ScriptPool::kReading) return End::kWrites;

@@ -132,6 +132,7 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
       const auto is_late = [&](const ScriptJob& job) { return has_no_time_to_commit(job, now); };
       if (!std::ranges::all_of(jobs, is_late) && take_effect(jobs, *std::move(batch), tries, later))
         break;
+      upload_.reset();
       drop_late(jobs, tries);
       reservations_.reserve(jobs, tries, patience_of(jobs));
     } else {
@@ -164,9 +165,15 @@ RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, Scr
     reservations_.before_commit(attempt, tries);
     table_guards_.choose(attempt, may_guard_tables(jobs, tries.pool, clock_.now()));
     batch = batch_of(attempt, jobs);
+    if (StagedUpload::is_needed(attempt)) {
+      upload_ = std::make_unique<StagedUpload>(node_, attempt,
+                                               std::ranges::all_of(jobs, &ScriptJob::allows_oom));
+    }
   }
   reservations_.on_run(jobs, attempt);
-  return policy_.on_run({attempt.changes(), needs_preparation, clock_.now() - began});
+  // A reservation has to last for the upload, too.
+  const Duration took = clock_.now() - began + (upload_ ? upload_->expected_time() : Duration());
+  return policy_.on_run({attempt.changes(), needs_preparation, took});
 }
 
 // As Attempt::prepare(). A stale read does not wait for anything.
@@ -193,7 +200,7 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
     Attempt attempt = node_.attempt();
     group_.run(alone, attempt, tries, later);
     if (alone.empty()) continue;
-    if (prepare(attempt, alone, tries)) {
+    if (prepare(attempt, alone, tries) || StagedUpload::is_needed(attempt)) {
       pass_on_(std::move(alone[0]), PoolReason::kConflicts);
       continue;
     }
@@ -231,8 +238,8 @@ void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, ScriptTries& trie
 // False: it may in another attempt. Else there are only those left that did.
 bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later) {
   const Duration patience = patience_of(jobs);
-  const Instant sent = clock_.now();
-  const Result<BatchResult> done = reservations_.commit(std::move(batch), patience);
+  Instant sent = clock_.now();
+  const Result<BatchResult> done = commit(std::move(batch), patience, sent);
   const Duration round_trip = clock_.now() - sent;
   if (!done.ok()) {
     if (tries.has_added && done.status().code() == Code::kInvalid) {
@@ -258,6 +265,21 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
   }
   reservations_.on_conflict();
   return false;
+}
+
+// Commits the parts of large values first. That is no round trip, so it advances `sent`.
+Result<BatchResult> ScriptWorker::commit(Batch batch, Duration patience, Instant& sent) {
+  const std::unique_ptr<StagedUpload> upload = std::move(upload_);
+  if (upload != nullptr) {
+    Result<BatchResult> uploaded = BatchResult();
+    reservations_.run([&] { uploaded = upload->run(patience); });
+    sent = clock_.now();
+    if (!uploaded.ok() || uploaded->outcome != ram::Outcome::kApplied) {
+      reservations_.release();
+      return uploaded;
+    }
+  }
+  return reservations_.commit(std::move(batch), patience);
 }
 
 // They were refused, perhaps for what one of them did: each is told by itself.

@@ -14,6 +14,7 @@
 
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -26,6 +27,7 @@
 #include "resp/exec/script_job.h"
 #include "resp/exec/script_reservations.h"
 #include "resp/exec/script_sources.h"
+#include "resp/exec/staged_upload.h"
 #include "resp/exec/table_guards.h"
 
 namespace ram::resp {
@@ -58,6 +60,7 @@ class ScriptWorker {
   void sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later);
   void commit_preparation(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
   bool take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
+  Result<BatchResult> commit(Batch batch, Duration patience, Instant& sent);
   void work_apart(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later);
   void read_named(Jobs& jobs, ScriptTries& tries, Jobs& later);
   bool fence(Jobs& jobs);
@@ -75,6 +78,7 @@ class ScriptWorker {
   RetryPolicy policy_;
   ScriptReservations reservations_;
   TableGuards table_guards_;
+  std::unique_ptr<StagedUpload> upload_;  // of the last attempt, if it has large values
 };
 
 }  // namespace ram::resp

@@ -29,7 +29,10 @@ bool Transaction::add(const Command& command, Words words) {
   if (is_refused) return true;
   size_t more = sizeof(Deferred) + table.size();
   for (const std::string_view word : words) more += sizeof(std::string_view) + word.size();
-  if (bytes + more > kTransactionBytesMax) return false;
+  // A large payload reaches the log in parts.
+  if (bytes + more > kTransactionBytesMax && !(commands.empty() && command.name == "restore")) {
+    return false;
+  }
   bytes += more;
   constexpr size_t kUsualCommands = 4;
   if (commands.empty()) commands.reserve(kUsualCommands);

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <optional>
 
+#include "base/ascii.h"
 #include "resp/protocol/numbers.h"
 
 namespace ram::resp {
@@ -230,9 +231,9 @@ Parser::Progress Parser::step_bulk_size(std::string_view input) {
   const Progress progress = read_number(input, "bulk length", bytes);
   if (progress != Progress::kRequest) return progress;
   bulk_bytes_ = static_cast<size_t>(bytes);
-  if (bytes < 0 || bulk_bytes_ > limits_.bulk_bytes_max ||
+  if (bytes < 0 || (bulk_bytes_ > limits_.bulk_bytes_max && !awaits_payload(input)) ||
       at_ + bulk_bytes_ + 2 > limits_.request_bytes_max) {
-    return refuse_bulk_size(bytes);
+    return refuse_bulk_size(input, bytes);
   }
   state_ = State::kBulk;
   return Progress::kRequest;
@@ -259,9 +260,16 @@ Parser::Progress Parser::step_bulk(std::string_view input) {
   return malformed("expected '$', got '" + shown(type) + "'");
 }
 
-[[gnu::cold, gnu::noinline]] Parser::Progress Parser::refuse_bulk_size(int64_t bytes) {
+// The payload of RESTORE holds a whole collection, so it may be longer than a value.
+[[gnu::cold, gnu::noinline]] bool Parser::awaits_payload(std::string_view input) const {
+  return !limits_.is_unauthenticated && words_.size() == 3 &&
+         is_word(input.substr(words_[0].offset, words_[0].size), "RESTORE");
+}
+
+[[gnu::cold, gnu::noinline]] Parser::Progress Parser::refuse_bulk_size(std::string_view input,
+                                                                       int64_t bytes) {
   if (bytes < 0) return malformed("invalid bulk length");
-  if (static_cast<size_t>(bytes) <= limits_.bulk_bytes_max) {
+  if (static_cast<size_t>(bytes) <= limits_.bulk_bytes_max || awaits_payload(input)) {
     return malformed("a request is at most " + std::to_string(limits_.request_bytes_max) +
                      " bytes");
   }

@@ -97,7 +97,8 @@ class Parser {
   bool split_words(std::span<char> line, size_t offset);
   Progress refuse_count();
   Progress refuse_bulk_type(char type);
-  Progress refuse_bulk_size(int64_t bytes);
+  bool awaits_payload(std::string_view input) const;
+  Progress refuse_bulk_size(std::string_view input, int64_t bytes);
   Progress malformed(std::string_view why);
 
   Limits limits_;

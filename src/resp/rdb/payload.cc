@@ -30,23 +30,24 @@ std::optional<Unsealed> unseal(std::string_view payload) {
                   .vendor = version >= kFirstValkeyVersion ? Vendor::kValkey : Vendor::kRedis};
 }
 
-Status failure_of(const Input& input) {
+Status failure_of(const Input& input, const PayloadLimits& limits = {}) {
   if (input.status().code() != Code::kOverloaded) return Status::invalid("Bad data format");
   return Status::invalid("the payload is too large for one transaction, which can have " +
-                         std::to_string(kTransactionBytesMax) + " bytes and " +
-                         std::to_string(kTransactionParts) + " parts; copy it with ram load");
+                         std::to_string(limits.bytes) + " bytes and " +
+                         std::to_string(limits.words) + " strings; copy it with ram load");
 }
 
-// Stops the input once its commands are certainly too much for one transaction. A small compressed
+// Stops the input once its commands exceed the limits. A small compressed
 // payload can stand for millions of elements.
 class BoundedCommands final : public CommandSink {
  public:
-  BoundedCommands(Input& input, CommandSink& sink) : input_(input), sink_(sink) {}
+  BoundedCommands(Input& input, CommandSink& sink, const PayloadLimits& limits)
+      : input_(input), sink_(sink), limits_(limits) {}
 
   void command(std::span<const std::string_view> words) override {
     words_ += words.size();
     for (const std::string_view word : words) bytes_ += word.size();
-    if (words_ > 2 * kTransactionParts || bytes_ > kTransactionBytesMax) {
+    if (words_ > limits_.words || bytes_ > limits_.bytes) {
       input_.fail(Status::overloaded("too many commands"));
     }
     if (input_.ok()) sink_.command(words);
@@ -56,6 +57,7 @@ class BoundedCommands final : public CommandSink {
  private:
   Input& input_;
   CommandSink& sink_;
+  const PayloadLimits limits_;
   size_t words_ = 0;
   size_t bytes_ = 0;
 };
@@ -74,19 +76,21 @@ std::string string_payload(std::string_view value) {
   return out;
 }
 
-Status read_payload(std::string_view payload, std::string_view key, CommandSink& sink) {
+Status read_payload(std::string_view payload, std::string_view key, CommandSink& sink,
+                    const PayloadLimits& limits, bool* is_too_large) {
   const std::optional<Unsealed> unsealed = unseal(payload);
   if (!unsealed) return Status::invalid("DUMP payload version or checksum are wrong");
-  Input input(unsealed->data, kExpandedBytesMax);
+  Input input(unsealed->data, limits.bytes);
   const uint8_t type = input.byte();
   // Redis and Valkey keep adding types, so this is no sign of damage.
   if (!is_known_type(type, unsealed->vendor)) {
     return Status::invalid("ram does not know the payload's type " + std::to_string(type));
   }
-  BoundedCommands bounded(input, sink);
+  BoundedCommands bounded(input, sink, limits);
   KeyCommands commands(bounded);
   read_value(input, type, key, std::nullopt, commands);
-  return input.ok() ? Status() : failure_of(input);
+  if (is_too_large != nullptr) *is_too_large = input.status().code() == Code::kOverloaded;
+  return input.ok() ? Status() : failure_of(input, limits);
 }
 
 std::string functions_payload(std::span<const std::string_view> sources) {

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "base/limits.h"
 #include "ram/status.h"
 #include "resp/rdb/key_commands.h"
 
@@ -22,10 +23,17 @@ inline constexpr uint16_t kVersionOfRedis7 = 10;
 void seal(std::string& bytes, uint16_t version = kVersionOfRedis7);
 
 std::string string_payload(std::string_view value);
+
+// How far a payload may expand.
+struct PayloadLimits {
+  size_t words = 2 * kTransactionParts;
+  size_t bytes = kTransactionBytesMax;
+};
 // Turns the payload of any version into the commands that create `key`, without a TTL. After an
-// error, the commands so far must be discarded. A payload that is far too large for
-// one transaction is an error too.
-Status read_payload(std::string_view payload, std::string_view key, CommandSink& sink);
+// error, the commands so far must be discarded. If the error is that they exceed `limits`, it sets
+// `is_too_large`.
+Status read_payload(std::string_view payload, std::string_view key, CommandSink& sink,
+                    const PayloadLimits& limits = {}, bool* is_too_large = nullptr);
 
 // `sources` are those of function libraries.
 std::string functions_payload(std::span<const std::string_view> sources);

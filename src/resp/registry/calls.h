@@ -176,6 +176,8 @@ using ReadHandler = void (*)(ReadCall& call, Reply& reply);
 
 // ---- Write ----
 
+struct UpdateCall;
+
 // Writes the reply to a committed write. `result` covers only the command's own operations.
 using AnswerWriter = void (*)(const BatchResult& result, Reply& reply);
 
@@ -186,6 +188,7 @@ struct WriteCall {
   Batch& batch;
   const Node* node = nullptr;  // only to estimate the cost; null if it runs on an Attempt
   const Moment* attempt_on_loop = nullptr;  // likewise, if it runs on one while other clients wait
+  UpdateCall* update = nullptr;             // the same request, if it runs on an Attempt
   bool may_own = false;    // the client has sent this command itself, and it has kOwns
   bool is_nested = false;  // the outer command names the keyspace event
 
@@ -241,6 +244,8 @@ struct UpdateCall {
   const RunScript* run_script = nullptr;  // null: this thread runs no scripts
   bool is_nested = false;                 // it comes from a script or RAM.ONCE
   bool is_on_loop = false;                // other clients wait while the handler runs
+  bool shares_worker = false;             // other transactions wait while the handler runs
+  bool is_last = false;                   // nothing reads the attempt after this command
   bool needs_worker = false;              // set by moves_to_worker()
   // Not empty: an edit has exceeded a limit of the transaction. None of it may be committed, and
   // this is its error.
@@ -260,10 +265,12 @@ struct UpdateCall {
   }
 
   // Call it before work on many elements. If it returns true, return without a reply or an edit:
-  // the transaction starts again on a worker thread.
+  // the transaction starts again on a worker thread, or on one of its own.
   bool moves_to_worker(uint64_t elements) {
     constexpr uint64_t kElementsOnLoopMax = 2'000;
-    return needs_worker = is_on_loop && elements > kElementsOnLoopMax;
+    constexpr uint64_t kElementsOnSharedWorkerMax = 100'000;
+    return needs_worker = (is_on_loop && elements > kElementsOnLoopMax) ||
+                          (shares_worker && elements > kElementsOnSharedWorkerMax);
   }
 
   // As ReadCall::view(). After a key of another kind, the attempt refuses the handler's edits, and

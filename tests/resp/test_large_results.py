@@ -1,0 +1,146 @@
+"""Collections that are too large for one transaction are stored, copied and restored atomically."""
+
+import os
+import pathlib
+import random
+import threading
+import unittest
+
+from support import encode, nodes, scratch
+import resp
+
+# Just above what fits into one transaction.
+MEMBERS = int(os.environ.get("RAM_MEMBERS", 180_000))
+MIB = 1 << 20
+
+
+class LargeResults(unittest.TestCase):
+    def start(self, size=1, flags=("--failover-after", "10s")):
+        self.all = self.enterContext(nodes.Nodes()).cluster(
+            size, ["--request-timeout", "80s", *flags])
+        self.client = self.connect(self.all[0])
+        self.call = self.client.call
+
+    def connect(self, node):
+        return self.enterContext(resp.Client(node.client_port, timeout=nodes.PATIENCE))
+
+    def fill_list(self):
+        """Long elements reach the limit with the least work."""
+        self.element = random.Random(1).randbytes(MIB + 1)
+        self.client.call_all([("RPUSH", "l", b"%d" % i + self.element) for i in range(34)])
+
+    def wait_for_memory(self, node, holds):
+        nodes.wait_until(lambda: holds(node.status()["memory_bytes"] / MIB), "the expected memory")
+
+
+class Results(LargeResults):
+    def test_a_sorted_set(self):
+        self.start()
+        self.client.call_all([
+            ("ZADD", "z", *(word for i in range(at, at + 1000) for word in (i, f"member:{i:029}")))
+            for at in range(0, MEMBERS, 1000)])
+        self.call("SET", "d", "old", "EX", 1000)
+        self.assertEqual(self.call("ZUNIONSTORE", "d", 1, "z"), MEMBERS)
+        payload = self.call("DUMP", "z")
+        self.assertEqual(self.call("RESTORE", "r", 0, payload), b"OK")
+        for key in "dr":
+            self.assertTrue(self.call("DUMP", key) == payload)
+            self.assertEqual(self.call("TTL", key), -1)
+        self.call("ZADD", "few", -1, "new")
+        replies = self.client.call_all([("MULTI",), ("ZUNIONSTORE", "z", 2, "z", "few"),
+                                        ("ZPOPMAX", "z"), ("ZCARD", "z"), ("EXEC",)])[-1]
+        last = [b"member:%029d" % (MEMBERS - 1), b"%d" % (MEMBERS - 1)]
+        self.assertEqual(replies, [MEMBERS + 1, last, MEMBERS])
+        self.assertEqual(self.call("ZRANGE", "z", 0, 0), [b"new"])
+
+    def test_ttls_events_and_scripts(self):
+        self.start()
+        self.fill_list()
+        self.call("EXPIRE", "l", 1000)
+        self.call("CONFIG", "SET", "notify-keyspace-events", "EA")
+        listener = self.connect(self.all[0])
+        listener.call("PSUBSCRIBE", "*")
+        self.assertEqual(self.call("COPY", "l", "c"), 1)
+        self.assertEqual(self.call("PEXPIRETIME", "c"), self.call("PEXPIRETIME", "l"))
+        payload = self.call("DUMP", "c")
+        with self.assertRaisesRegex(resp.CommandError, "BUSYKEY"):
+            self.call("RESTORE", "c", 0, payload)
+        self.call("RESTORE", "c", 5_000_000, payload, "REPLACE")
+        self.assertGreater(self.call("TTL", "c"), 1000)
+        script = "redis.call('COPY', 'c', 'd'); return redis.call('RPOP', 'd')"
+        self.assertTrue(self.call("EVAL", script, 0) == b"33" + self.element)
+        self.assertEqual(self.call("LLEN", "d"), 33)
+        self.assertEqual([listener.reply()[2].split(b":")[1] for _ in range(4)],
+                         [b"copy_to", b"restore", b"copy_to", b"rpop"])
+
+    def test_a_stream_keeps_its_groups(self):
+        self.start()
+        self.client.call_all([("XADD", "x", i, "f", b"v" * MIB) for i in range(1, 35)])
+        self.call("XGROUP", "CREATE", "x", "g", 0)
+        self.call("XREADGROUP", "GROUP", "g", "c", "COUNT", 2, "STREAMS", "x", ">")
+        self.call("COPY", "x", "c")
+        self.call("RESTORE", "r", 0, self.call("DUMP", "c"))
+        self.assertEqual(self.call("XLEN", "r"), 34)
+        self.assertEqual(self.call("XPENDING", "r", "g"), self.call("XPENDING", "x", "g"))
+
+    def test_a_busy_source_is_copied_at_one_point_in_time(self):
+        self.start(3)
+        self.fill_list()
+        other = self.connect(self.all[1])
+        lengths = []  # of the source and the copy
+
+        def push_until_copied():
+            while not lengths or lengths[-1][1] == 0:
+                lengths.append(other.call_all(
+                    [("MULTI",), ("RPUSH", "l", "x"), ("LLEN", "c"), ("EXEC",)])[-1])
+        pusher = threading.Thread(target=push_until_copied, daemon=True)
+        pusher.start()
+        nodes.wait_until(lambda: lengths, "the first push")
+        self.assertEqual(self.call("COPY", "l", "c"), 1)
+        pusher.join()
+        self.assertEqual(lengths[-1][1], lengths[-1][0] - 1)
+        self.assertEqual(len({each["digest"] for each in nodes.wait_equal_digests(self.all)}), 1)
+
+    def test_a_cluster_bootstraps_from_such_a_command(self):
+        path = pathlib.Path(self.enterContext(scratch())) / "commands"
+        path.write_bytes(encode("RPUSH", "l", b"v" * MIB) * 34 + encode("COPY", "l", "c"))
+        self.start(flags=("--found-from", str(path)))
+        self.assertEqual(self.call("LLEN", "c"), 34)
+
+    def test_a_result_that_exceeds_the_memory_limit_leaves_nothing(self):
+        self.start(flags=("--max-memory", "50MiB"))
+        self.fill_list()
+        self.call("SET", "c", "old")
+        with self.assertRaisesRegex(resp.NotApplied, "OOM"):
+            self.call("COPY", "l", "c", "REPLACE")
+        self.assertEqual(self.call("GET", "c"), b"old")
+        self.assertEqual(self.call("SET", "room", b"v" * (10 * MIB)), b"OK")
+
+
+class Faults(LargeResults):
+    def test_a_result_beyond_the_limit_is_refused(self):
+        self.start()
+        self.call("SET", "v0", b"v" * (15 * MIB))
+        self.call("RPUSH", "l", *[0] * 20)
+        with self.assertRaisesRegex(resp.CommandError, "too large.*268435456 bytes"):
+            self.call("SORT", "l", "GET", "v*", "STORE", "d")
+        self.assertEqual(self.call("EXISTS", "d"), 0)
+
+    def test_the_parts_of_a_dead_node_expire(self):
+        self.start(3, flags=())
+        for _ in range(4):
+            self.fill_list()
+        survivor = self.all[1]
+        nodes.wait_equal_digests(self.all)
+        before = survivor.status()
+        self.client.send("COPY", "l", "c")
+        with survivor.connect() as watcher:
+            while watcher.map("RAM.STATUS")["revision"] < before["revision"] + 2:
+                pass
+        self.all[0].kill()
+        self.wait_for_memory(survivor, lambda mib: mib < before["memory_bytes"] / MIB + 1)
+        self.assertEqual(survivor.ask("KEYS", "*"), [b"l"])
+
+
+if __name__ == "__main__":
+    unittest.main()
