@@ -7,7 +7,7 @@ long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long split
 mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
 long_steps=(plain analyzer seeds-3 seeds-5 seeds-short seeds-collections rare-bugs asan-seeds
   deb-source image generated newer-peers round-trip queues beam-projects beam-newest
-  "${platforms[@]}" "${long_cluster_tests[@]}")
+  every-write large-results "${platforms[@]}" "${long_cluster_tests[@]}")
 
 long_usage() {
   cat <<USAGE
@@ -23,6 +23,9 @@ long_usage() {
   newer-peers  100 of them against Redis 8 and Valkey 9
   round-trip   the states of 400 generated sequences, through every kind of backup
   queues       BullMQ, Sidekiq, Celery and RQ run 10,000 jobs while leaders are killed
+  every-write  every write command in deep pipelines and on large keys, with the longest step
+  large-results
+               STORE, COPY and RESTORE of a million members, and a node that dies meanwhile
   beam-projects
                new mix and rebar3 projects that depend on ram, and their releases
   beam-newest  the Erlang and Elixir tests on the newest OTP of conda-forge
@@ -77,6 +80,14 @@ long_step() {
       build_preset release ram && run_ctest build/release -R '^resp_generated_newer_long$' ;;
     round-trip) build_preset release ram && run_ctest build/release -R '^resp_round_trip_long$' ;;
     queues) build_preset release ram && job_queues ;;
+    every-write)
+      build_preset release ram ram_step_timer &&
+        run_ctest build/release -R '^resp_every_write_long$'
+      grep '^longest step' build/release/Testing/Temporary/LastTest.log || true
+      ;;
+    large-results)
+      build_preset release ram && run_ctest build/release -R '^resp_large_results_long$'
+      ;;
     beam-projects) run_command beam/test/new_project mix rebar3 ;;
     beam-newest) build_preset release ram && run_command beam/test/newest_otp ;;
     page-sizes | old-kernel)

@@ -29,6 +29,17 @@ ram_resp_test(generated CASES Generated)
 ram_resp_test(redis_cluster CASES Protocol Members)
 ram_resp_test(redis_cluster_failover FILE redis_cluster CASES LeaderFaults)
 ram_resp_test(redis_cluster_long FILE redis_cluster CASES SlowFaults LABELS long)
+set(every_write ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_every_write.py)
+set(large_results ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_large_results.py)
+ram_script_test(NAME resp_every_write COMMAND ${every_write} Short TIMEOUT 300)
+ram_script_test(NAME resp_large_results COMMAND ${large_results} Results TIMEOUT 300)
+add_library(ram_step_timer MODULE EXCLUDE_FROM_ALL step_timer.cc)
+target_link_libraries(ram_step_timer PRIVATE ${CMAKE_DL_LIBS})
+ram_script_test(NAME resp_every_write_long
+  COMMAND env RAM_STEP_TIMER=$<TARGET_FILE:ram_step_timer> ${every_write} Long
+  LABELS process long TIMEOUT 3300)
+ram_script_test(NAME resp_large_results_long COMMAND env RAM_MEMBERS=1000000 ${large_results}
+  LABELS process long TIMEOUT 600)
 ram_script_test(NAME resp_io_threads
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_io_threads.py
   LABELS process io-threads TIMEOUT 300)
