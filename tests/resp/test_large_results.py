@@ -103,7 +103,8 @@ class Results(LargeResults):
 
     def test_a_cluster_bootstraps_from_such_a_command(self):
         path = pathlib.Path(self.enterContext(scratch())) / "commands"
-        path.write_bytes(encode("RPUSH", "l", b"v" * MIB) * 34 + encode("COPY", "l", "c"))
+        pushes = encode("RPUSH", "l", b"v" * MIB) * 34
+        path.write_bytes(encode("SELECT", 0) + pushes + encode("COPY", "l", "c"))
         self.start(flags=("--found-from", str(path)))
         self.assertEqual(self.call("LLEN", "c"), 34)
 
