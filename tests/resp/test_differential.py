@@ -332,6 +332,17 @@ class Differential(unittest.TestCase):
                       (0, payload, "REPLACE", "IDLETIME", "9")):
             self.same("RESTORE", "k", *words)
 
+    def test_restore_reports_an_existing_key_first(self):
+        self.same("SET", "k", "v")
+        good, short = sealed(b"\x00\x01a", 9), sealed(b"\x00\x05a", 9)
+        for words in ((-1, good), ("x", good), (0, b"bad"), (0, short), (0, b"bad", "FOO")):
+            for key in ("k", "absent"):
+                restore = ("RESTORE", key, *words)
+                for request in (restore, (*restore, "REPLACE"),
+                                ("EVAL", "return redis.pcall(unpack(ARGV))", 0, *restore),
+                                ("MULTI",), restore, ("INCR", "n"), ("EXEC",)):
+                    self.same(*request)
+
     def test_what_has_ended_is_nowhere(self):
         self.same("SET", "stays", "1")
         for raw in (self.ours, self.theirs):

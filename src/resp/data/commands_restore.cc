@@ -8,6 +8,7 @@
 #include "resp/data/edits.h"
 #include "resp/data/expiry_args.h"
 #include "resp/data/staged_value.h"
+#include "resp/data/streams.h"
 #include "resp/protocol/words.h"
 #include "resp/rdb/payload.h"
 #include "resp/rdb/payload_writer.h"
@@ -109,6 +110,8 @@ RestoreOptions take_options(Args& args) {
   return options;
 }
 
+constexpr std::string_view kNegativeTtl = "ERR Invalid TTL value, must be >= 0";
+constexpr std::string_view kBadChecksum = "ERR DUMP payload version or checksum are wrong";
 constexpr std::string_view kBadData = "ERR Bad data format";
 constexpr std::string_view kBusyKey = "BUSYKEY Target key name already exists.";
 
@@ -225,11 +228,10 @@ void answer_restored(const BatchResult& result, Reply& reply) {
   reply.error(result.outcome == Outcome::kConditionFailed ? kBusyKey : kBadData);
 }
 
-void restore(WriteCall& call, Reply& error) {
-  Args args(call.words, error, 4);
-  const RestoreOptions options = take_options(args);
+void restore_with(const RestoreOptions& options, WriteCall& call, Reply& error) {
+  Args args({}, error, 0);
   const int64_t time = args.to_integer(call.words[2]);
-  args.require(time >= 0, "ERR Invalid TTL value, must be >= 0");
+  args.require(time >= 0, kNegativeTtl);
   if (!args.finish()) return;
   const std::string_view key = call.words[1];
   RestoreCommands restored;
@@ -265,6 +267,35 @@ void restore(WriteCall& call, Reply& error) {
   call.batch.expire(call.table, key, *end);
 }
 
+template <const std::string_view& kError>
+void answer_busy_or(const BatchResult& result, Reply& reply) {
+  if (result.outcome == Outcome::kConditionFailed) return answer_restored(result, reply);
+  reply.error(kError);
+}
+
+// Null if the error is one of ram's own, which is reported at once.
+AnswerWriter deferred_answer(std::string_view error) {
+  if (error == kNotAnInteger) return answer_busy_or<kNotAnInteger>;
+  if (error == kNegativeTtl) return answer_busy_or<kNegativeTtl>;
+  if (error == kBadChecksum) return answer_busy_or<kBadChecksum>;
+  if (error == kBadData) return answer_busy_or<kBadData>;
+  return nullptr;
+}
+
+void restore(WriteCall& call, Reply& error) {
+  Args args(call.words, error, 4);
+  const RestoreOptions options = take_options(args);
+  if (!args.finish()) return;
+  if (options.replaces) return restore_with(options, call, error);
+  // Redis reports an existing key before an invalid TTL or payload, and a write sees no data.
+  LateError late;
+  restore_with(options, call, late.reply());
+  if (late.line().empty()) return;
+  call.answer = deferred_answer(late.line());
+  if (call.answer == nullptr) return error.error(late.line());
+  call.batch.if_absent(call.table, call.words[1]);
+}
+
 const Command kRows[] = {
     row("dump", "key", 2, kReadonly, one_key(use::kRead), "O(n), n: the size of the value",
         "Serializes a value for RESTORE on ram, Valkey, or Redis from 6.2 on (7.0 for a stream). "
@@ -275,8 +306,7 @@ const Command kRows[] = {
         kWrite | kDenyOom, one_key(use::kOverwrite), "O(n), n: the size of the value",
         "Sets a key to a value that ram, Redis or Valkey has dumped. It may have up to 256 MiB, "
         "and no TTLs on hash fields. `ttl` is in milliseconds, or "
-        "with ABSTTL a Unix time in milliseconds; 0 means no TTL. Unlike Redis, ram reports "
-        "invalid arguments before `BUSYKEY`.",
+        "with ABSTTL a Unix time in milliseconds; 0 means no TTL.",
         "OK; `BUSYKEY` if the key exists and REPLACE is not given", restore, "0.2.0")
         .also_in("dangerous")
         .with_ttl(TtlForm::kMilliseconds),
