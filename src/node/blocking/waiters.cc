@@ -265,7 +265,10 @@ void Waiters::pop(const Pointer& waiter, Instant now, bool all_keys) {
 void Waiters::on_popped(const Pointer& waiter, const Status& status, const value::Reply* reply) {
   ++pops_ended_;
   waiter->popped_in_.reset();
-  for (const Link& link : waiter->links_) link.place->is_popped = false;
+  bool named_all_keys = true;
+  for (const Link& link : waiter->links_) {
+    named_all_keys &= std::exchange(link.place->is_popped, false);
+  }
   unsettled_.push_back(waiter);
   if (!status.ok()) {
     waiter->result_ = status;
@@ -280,7 +283,9 @@ void Waiters::on_popped(const Pointer& waiter, const Status& status, const value
   Result<bool> served = waiter->accept(*reply);
   waiter->holds_elements_ = served.ok() && *served;
   if (!served.ok() || *served) waiter->result_ = std::move(served);
-  if (!waiter->is_queued()) repair(*waiter);
+  if (!waiter->is_queued()) return repair(*waiter);
+  // It has had to wait, even if a later push is applied before the next turn.
+  if (named_all_keys && !waiter->is_started_ && !waiter->result_) waiter->on_blocked();
 }
 
 // ---- the end of a waiter ----
@@ -293,7 +298,8 @@ void Waiters::end(Pointer waiter, const Result<bool>& result) {
     places.erase(link.place);
     if (waiter->request_.count > 0 || places.empty()) mark(link.queue);
   }
-  hold_until_.reset();
+  // Readers, and waiters that arrived after the held write, could extend the hold forever.
+  if (waiter->request_.count > 0 && !waiter->is_early_) hold_until_.reset();
   by_deadline_.erase(waiter->by_deadline_);
   waiter->done(result);
 }

@@ -297,6 +297,15 @@ TEST_F(WaiterQueues, OnlyAWaiterThatFindsNothingIsToldThatItWaits) {
   EXPECT_TRUE(block("a")->has_waited);
 }
 
+TEST_F(WaiterQueues, AWaiterHasWaitedForAPushRightBehindItsFirstPop) {
+  const auto waiter = arrive("a");
+  apply_next();
+  set('a', "x");
+  settle();
+  EXPECT_EQ(waiter->element, "ax");
+  EXPECT_TRUE(waiter->has_waited);
+}
+
 TEST_F(WaiterQueues, OnlyAWriteThatCanTakeAnElementBackWaitsForThePop) {
   block("a");
   EXPECT_TRUE(sends_erase());
@@ -336,6 +345,7 @@ TEST_F(WaiterQueues, AWaiterThatIsNotServedHoldsAWriteOnlyBriefly) {
   EXPECT_FALSE(sends_erase());
   waiters.turn(now);
   EXPECT_FALSE(sends_erase());
+  waiters.cancel(arrive("b"));
   waiters.turn(now += 1s);
   EXPECT_TRUE(sends_erase());
   settle();
