@@ -1,23 +1,30 @@
-// StagedParts (value/staged_values.h).
+// The parts of an Attempt's large values (value/staged_values.h).
 #include <string>
 #include <utility>
 
 #include "api/attempt_inside.h"
 #include "api/batch_access.h"
+#include "base/limits.h"
 #include "value/staged_values.h"
 
 namespace ram {
 
-uint64_t StagedParts::counted(const Attempt& attempt) {
-  return attempt.edits_->attempt.element_parts() + attempt.edits_->attempt.edits().size();
+bool Attempt::has_room(uint64_t parts, uint64_t bytes) const {
+  constexpr size_t kEditOverheadBytes = 16;
+  const machine::Attempt& inside = edits_->attempt;
+  for (const value::Operation& edit : inside.edits()) {
+    bytes += kEditOverheadBytes + edit.table.size() + edit.key.size() + edit.value.size();
+  }
+  return parts + inside.element_parts() + inside.edits().size() <= kTransactionParts &&
+         bytes <= kTransactionBytesMax;
 }
 
-bool StagedParts::has_any(const Attempt& attempt) {
-  return !attempt.edits_->attempt.ahead().empty();
+bool Attempt::has_staged_parts() const {
+  return !edits_->attempt.ahead().empty();
 }
 
-Result<BatchResult> StagedParts::add(Attempt& attempt, Batch part, bool is_visible) {
-  machine::Attempt& inside = attempt.edits_->attempt;
+Result<BatchResult> Attempt::stage_part(Batch part, bool is_visible) {
+  machine::Attempt& inside = edits_->attempt;
   if (inside.wrong_kind) return attempt_met_collection();
   Result<HeadroomBuffer> transaction = BatchAccess::take(std::move(part));
   if (!transaction.ok()) return transaction.status();
@@ -32,9 +39,9 @@ Result<BatchResult> StagedParts::add(Attempt& attempt, Batch part, bool is_visib
   return BatchAccess::result_of(reply, {});
 }
 
-std::vector<Batch> StagedParts::batches(const Attempt& attempt, Batch& cleanup) {
+std::vector<Batch> Attempt::staged_batches(Batch& cleanup) const {
   constexpr size_t kGuardsMax = 64;
-  const machine::Attempt& inside = attempt.edits_->attempt;
+  const machine::Attempt& inside = edits_->attempt;
   Batch guarded;
   size_t guards = 0;
   inside.for_each_guard([&](const value::Condition& guard) {

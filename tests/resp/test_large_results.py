@@ -73,6 +73,14 @@ class Results(LargeResults):
         self.assertEqual([listener.reply()[2].split(b":")[1] for _ in range(4)],
                          [b"copy_to", b"restore", b"copy_to", b"rpop"])
 
+    def test_results_that_exceed_a_transaction_only_together(self):
+        self.start()
+        self.client.call_all([("RPUSH", "l", b"v" * MIB)] * 17)
+        replies = self.client.call_all(
+            [("MULTI",), ("COPY", "l", "c"), ("COPY", "l", "d"), ("EXEC",)])
+        self.assertEqual(replies[-1], [1, 1])
+        self.assertEqual([self.call("LLEN", key) for key in "cd"], [17, 17])
+
     def test_a_stream_keeps_its_groups(self):
         self.start()
         self.client.call_all([("XADD", "x", i, "f", b"v" * MIB) for i in range(1, 35)])

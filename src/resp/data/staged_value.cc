@@ -7,10 +7,10 @@
 #include "base/hex.h"
 #include "base/limits.h"
 #include "ram/detail.h"
+#include "resp/data/staged_parts.h"
 #include "value/keys/generic.h"
 #include "value/keys/key_events.h"
 #include "value/operation_table.h"
-#include "value/staged_values.h"
 #include "value/tables/staged_table.h"
 
 namespace ram::resp {
@@ -31,10 +31,10 @@ std::string new_staged_key() {
 bool EditSize::fits(const Attempt* attempt) const {
   // For the guards, and for a few more commands.
   constexpr EditSize kSpare{.parts = 4'096, .bytes = size_t{256} << 10};
-  const uint64_t before =
-      attempt == nullptr || !fills_a_part() ? 0 : StagedParts::counted(*attempt);
-  return before + parts + kSpare.parts <= kTransactionParts &&
-         bytes + kSpare.bytes <= kTransactionBytesMax;
+  if (attempt != nullptr && fills_a_part()) {
+    return StagedParts::has_room(*attempt, parts + kSpare.parts, bytes + kSpare.bytes);
+  }
+  return parts + kSpare.parts <= kTransactionParts && bytes + kSpare.bytes <= kTransactionBytesMax;
 }
 
 StagedValue::StagedValue(UpdateCall& call, bool is_computed)

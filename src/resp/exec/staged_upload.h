@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "ram/attempt.h"
 #include "ram/node.h"
-#include "value/staged_values.h"
+#include "resp/data/staged_parts.h"
 
 namespace ram::resp {
 
