@@ -41,14 +41,16 @@ undefine(#options{table = Name, ordered = Ordered}) ->
     [case Ordered of true -> {drop, Name}; false -> {clear, Name} end,
      {erase, ?CATALOG, ram_key:encode(Name)}].
 
-%% @doc Adds the table's type and key position to the options of a read or a write.
+%% @doc Adds the table's type and key position to the options of a read or a write. Any wait for
+%% the cluster is deducted from their timeout.
 -spec describe(read | write, ram_options:t()) -> ram_options:t().
 describe(_, #options{table = Table, raw = Raw} = Options) when Raw; Table =:= ?DEFAULT_TABLE ->
     Options;
 describe(Kind, #options{table = Table} = Options) ->
     case not ram_transaction:is_running() andalso ram_nif:fetch(?CATALOG, Table, lease) of
         Slow when Slow =:= false; Slow =:= wait ->
-            defined_as({stored, peek(Kind, ?CATALOG, ram_key:encode(Table), Options)}, Options);
+            {Stored, Rest} = peek(Kind, ?CATALOG, ram_key:encode(Table), Options),
+            defined_as({stored, Stored}, Rest);
         Found ->
             defined_as(Found, Options)
     end.
@@ -59,16 +61,19 @@ describe(Kind, #options{table = Table} = Options) ->
 locate(Kind, Key, #options{table = Table} = Options) ->
     Plain = ram_options:encode_key(Key, Options),
     Described = describe(Kind, Options),
-    case Described#options.ordered andalso peek(Kind, Table, Plain, Options) of
+    case Described#options.ordered andalso peek(Kind, Table, Plain, Described) of
         false -> {Plain, Described};
-        none -> {ram_key:encode_ordered(Key), Described};
-        _ -> {Plain, Options}
+        {none, Rest} -> {ram_key:encode_ordered(Key), Rest};
+        {_, #options{timeout = Left}} -> {Plain, Options#options{timeout = Left}}
     end.
 
 %% A read that fails as the call would, and adds no conflict to a transaction.
-peek(Kind, Table, Key, #options{reads = Mode, timeout = Timeout}) ->
-    case ram_transaction:is_running() of
-        true -> ram_transaction:peek(Table, Key);
-        false when Kind =:= read, Mode =:= now -> element(1, ram_node:read_now(Table, Key));
-        false -> element(1, ram_node:read(Kind, Table, Key, ram_deadline:in(Timeout)))
-    end.
+peek(Kind, Table, Key, #options{reads = Mode, timeout = Timeout} = Options) ->
+    Deadline = ram_deadline:in(Timeout),
+    Stored =
+        case ram_transaction:is_running() of
+            true -> ram_transaction:peek(Table, Key);
+            false when Kind =:= read, Mode =:= now -> element(1, ram_node:read_now(Table, Key));
+            false -> element(1, ram_node:read(Kind, Table, Key, Deadline))
+        end,
+    {Stored, Options#options{timeout = ram_deadline:left(Deadline)}}.

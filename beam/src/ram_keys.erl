@@ -24,43 +24,44 @@ fetch(Key, #options{ordered = Ordered} = Options) ->
 
 -spec put(ram:key(), ram:value(), ram_options:t()) -> ok.
 put(Key, Value, Options) ->
-    {ok, _, _} = ram_data:commit([put_operation(Key, Value, Options)], Options),
+    {Put, Described} = put_operation(Key, Value, Options),
+    {ok, _, _} = ram_data:commit([Put], Described),
     ok.
 
 -spec put_new(ram:key(), ram:value(), ram_options:t()) -> boolean().
 put_new(Key, Value, #options{table = Table} = Options) ->
-    Put = put_operation(Key, Value, Options),
-    ram_data:commit([{if_absent, Table, element(3, Put)}, Put], Options) =/= conflict.
+    {Put, Described} = put_operation(Key, Value, Options),
+    ram_data:commit([{if_absent, Table, element(3, Put)}, Put], Described) =/= conflict.
 
 put_operation(Key, Value, #options{table = Table, ttl = Ttl} = Options) ->
     {Bytes, Described} = ram_catalog:locate(write, Key, Options),
     Encoded = ram_options:encode_value(Key, Value, none, Described),
     case is_integer(Ttl) of
-        true -> {put, Table, Bytes, Encoded, Ttl};
-        false -> {put, Table, Bytes, Encoded}
+        true -> {{put, Table, Bytes, Encoded, Ttl}, Described};
+        false -> {{put, Table, Bytes, Encoded}, Described}
     end.
 
 -spec delete(ram:key(), ram_options:t()) -> ok.
 delete(Key, #options{table = Table} = Options) ->
-    {Bytes, _} = ram_catalog:locate(write, Key, Options),
-    {ok, _, _} = ram_data:commit([{erase, Table, Bytes}], Options),
+    {Bytes, Described} = ram_catalog:locate(write, Key, Options),
+    {ok, _, _} = ram_data:commit([{erase, Table, Bytes}], Described),
     ok.
 
 -spec take(ram:key(), ram_options:t()) -> {ok, ram:value()} | error.
 take(Key, #options{table = Table} = Options) ->
     {Bytes, Described} = ram_catalog:locate(write, Key, Options),
-    case ram_data:commit([{take, Table, Bytes}], Options) of
+    case ram_data:commit([{take, Table, Bytes}], Described) of
         {ok, Value, _} when is_binary(Value) -> {ok, ram_options:decode_value(Value, Described)};
         {ok, _, _} -> error
     end.
 
 -spec incr(ram:key(), integer(), ram_options:t()) -> integer().
 incr(Key, By, #options{table = Table, ttl = Ttl} = Options) when ?IS_INT64(By) ->
-    {Bytes, #options{keypos = KeyPosition}} = ram_catalog:locate(write, Key, Options),
-    KeyPosition =:= 1 orelse
+    {Bytes, Described} = ram_catalog:locate(write, Key, Options),
+    Described#options.keypos =:= 1 orelse
         ram_error:badarg("the table's keypos is not 1; use ram_ets:update_counter/3"),
     Expire = [{set_ttl_if_none, Table, Bytes, Ttl} || is_integer(Ttl)],
-    case ram_data:commit([{add, Table, Bytes, By} | Expire], Options) of
+    case ram_data:commit([{add, Table, Bytes, By} | Expire], Described) of
         {ok, Sum, _} when is_integer(Sum) -> Sum;
         bad_number -> ram_error:badarg("the value or the sum is no 64-bit integer; key", Key)
     end;
@@ -124,18 +125,18 @@ store(Key, Value, Options) ->
 
 -spec expire(ram:key(), ram:ttl(), ram_options:t()) -> boolean().
 expire(Key, Ttl, #options{table = Table} = Options) ->
-    {Bytes, _} = ram_catalog:locate(write, Key, Options),
+    {Bytes, Described} = ram_catalog:locate(write, Key, Options),
     Edit =
         case ram_options:ttl(Ttl) of
             infinity -> {remove_ttl, Table, Bytes};
             _ -> {set_ttl, Table, Bytes, Ttl}
         end,
-    ram_data:commit([{if_present, Table, Bytes}, Edit], Options) =/= conflict.
+    ram_data:commit([{if_present, Table, Bytes}, Edit], Described) =/= conflict.
 
 -spec ttl(ram:key(), ram_options:t()) -> {ok, timeout()} | error.
 ttl(Key, Options) ->
-    {Bytes, _} = ram_catalog:locate(read, Key, Options),
-    case ram_data:ttl(Bytes, Options) of
+    {Bytes, Described} = ram_catalog:locate(read, Key, Options),
+    case ram_data:ttl(Bytes, Described) of
         none -> error;
         Left -> {ok, Left}
     end.

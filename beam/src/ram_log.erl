@@ -3,8 +3,11 @@
 -module(ram_log).
 -behaviour(gen_server).
 
--export([start_link/0, log/2]).
+-export([start_link/0, log/2, warn_once/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
+
+%% The last text of `warn_once/1'.
+-type state() :: unicode:chardata().
 
 -spec start_link() -> gen_server:start_ret().
 start_link() ->
@@ -15,26 +18,32 @@ start_link() ->
 log(Level, Text) ->
     logger:log(Level, "ram: ~ts", [Text], #{application => ram}).
 
+%% @doc Logs a warning, unless it repeats the previous one of this function.
+-spec warn_once(unicode:chardata()) -> ok.
+warn_once(Text) ->
+    gen_server:cast(?MODULE, {warn, Text}).
+
 %% It traps exits so that it logs the node's last lines before it stops.
--spec init([]) -> {ok, []}.
+-spec init([]) -> {ok, state()}.
 init([]) ->
     process_flag(trap_exit, true),
     {ok, []}.
 
--spec handle_call(term(), gen_server:from(), []) -> {reply, ignored, []}.
-handle_call(_, _From, []) ->
-    {reply, ignored, []}.
+-spec handle_call(term(), gen_server:from(), state()) -> {reply, ignored, state()}.
+handle_call(_, _From, Last) ->
+    {reply, ignored, Last}.
 
--spec handle_cast(term(), []) -> {noreply, []}.
-handle_cast(_, []) ->
-    {noreply, []}.
+-spec handle_cast({warn, unicode:chardata()}, state()) -> {noreply, state()}.
+handle_cast({warn, Text}, Last) ->
+    _ = Text =:= Last orelse log(warning, Text),
+    {noreply, Text}.
 
--spec handle_info(term(), []) -> {noreply, []}.
-handle_info({log, Severity, Line}, []) ->
+-spec handle_info(term(), state()) -> {noreply, state()}.
+handle_info({log, Severity, Line}, Last) ->
     log(element(Severity + 1, {debug, info, warning, error}), reword(Line)),
-    {noreply, []};
-handle_info(_, []) ->
-    {noreply, []}.
+    {noreply, Last};
+handle_info(_, Last) ->
+    {noreply, Last}.
 
 %% Discovery is this application's, so the node does not know what it waits for.
 reword(<<"waiting: ", _/binary>> = Line) ->

@@ -127,8 +127,11 @@ ask(Start) ->
 
 -spec no_cluster() -> no_return().
 no_cluster() ->
+    ram_error:raise(noproc, why_no_cluster()).
+
+why_no_cluster() ->
     Why = [["; it waits for ", Text] || <<_, _/binary>> = Text <- [ram_admin:waiting_for()]],
-    ram_error:raise(noproc, ["this node is in no ram cluster" | Why]).
+    ["this node is in no ram cluster" | Why].
 
 running(stopped) -> no_cluster();
 running(Result) -> Result.
@@ -142,9 +145,16 @@ call(Kind, Start, Deadline) ->
     end.
 
 call_after_joining(Kind, Start, Deadline) ->
-    case ram_cluster:await(Deadline) =:= ok andalso not ram_deadline:passed(Deadline) of
-        true -> call(Kind, Start, Deadline);
-        false -> no_cluster()
+    case {ram_cluster:await(Deadline), ram_deadline:passed(Deadline)} of
+        {ok, false} ->
+            call(Kind, Start, Deadline);
+        {timeout, _} ->
+            %% Mix and Elixir's `rescue' drop the error's explanation.
+            Why = why_no_cluster(),
+            ram_log:warn_once(Why),
+            ram_error:raise(noproc, Why);
+        _ ->
+            no_cluster()
     end.
 
 -spec fail(read | write, atom(), binary()) -> no_return().

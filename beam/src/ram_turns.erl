@@ -22,9 +22,17 @@ start_link() ->
 with(Id, Deadline, Fun) ->
     try gen_server:call(?MODULE, {join, Id, Deadline}, infinity) of
         {turn, Ticket} -> try Fun() after gen_server:cast(?MODULE, {leave, Ticket}) end;
-        taken -> taken
+        taken -> late()
     catch
         exit:_ -> Fun()
+    end.
+
+%% The earlier callers may be waiting for a cluster, and not for a holder.
+late() ->
+    case ram_node:status() of
+        stopped -> ram_node:no_cluster();
+        #{state := joining} -> ram_node:no_cluster();
+        _ -> taken
     end.
 
 -spec init([]) -> {ok, queues()}.

@@ -4,6 +4,7 @@
 -compile([export_all, nowarn_export_all]).
 
 -include_lib("stdlib/include/assert.hrl").
+-include("../src/ram.hrl").
 
 -import(ram_test, [eventually/1, parallel/1, next_message/0, messages/0, idle_process/0]).
 
@@ -11,6 +12,7 @@
 
 all() ->
     [a_waiter_that_dies_or_times_out_leaves_the_queue, holders_survive_a_purge,
+     a_queued_waiter_learns_that_there_is_no_cluster, the_wait_for_the_catalog_uses_up_the_timeout,
      only_a_supervisor_is_ended_by_force, a_singleton_outlives_crashes_and_the_cluster,
      a_singleton_is_killed_while_it_starts, a_killed_managers_child_keeps_the_lock_until_it_ends,
      ttls_are_read_and_renewed, get_and_update_replies_to_each_caller,
@@ -50,6 +52,29 @@ a_waiter_that_dies_or_times_out_leaves_the_queue(_) ->
     end),
     ?assertEqual([2, 4], lists:sort([next_message(), next_message()])),
     eventually(fun() -> {sys:get_state(ram_turns), ets:tab2list(ram_claims)} =:= {#{}, []} end).
+
+a_queued_waiter_learns_that_there_is_no_cluster(_) ->
+    ok = ram:stop(),
+    ok = ram:start(),
+    ok = sys:suspend(ram_cluster),
+    Lock = fun(Options) -> ram:with_lock(lock, fun(_) -> locked end, Options) end,
+    start_waiter(1, fun() -> Lock(?PATIENT) end),
+    ?assertError(noproc, Lock(#{timeout => 0})),
+    ok = sys:resume(ram_cluster),
+    ?assertEqual(locked, next_message()).
+
+the_wait_for_the_catalog_uses_up_the_timeout(_) ->
+    ok = ram:stop(),
+    ok = ram:start(),
+    ok = sys:suspend(ram_cluster),
+    Test = self(),
+    Options = ram_options:parse(#{table => t, timeout => 60000}),
+    Writer = spawn(fun() -> Test ! ram_catalog:locate(write, key, Options) end),
+    eventually(fun() -> {_, {gen, do_call, _}} = process_info(Writer, current_function) end),
+    Later = ram_deadline:in(1),
+    eventually(fun() -> ram_deadline:passed(Later) end),
+    ok = sys:resume(ram_cluster),
+    ?assertMatch({_, #options{timeout = Left}} when Left < 60000, next_message()).
 
 holders_survive_a_purge(_) ->
     yes = ram:register_name(name, idle_process()),

@@ -217,7 +217,8 @@ the_error_and_the_log_say_what_to_set(_) ->
         {'EXIT', {noproc, Stack}} = (catch ram:fetch(key, #{timeout => 0})),
         #{general := Text} = ram_error:format_error(noproc, Stack),
         ?assertNotEqual(nomatch, string:find(Text, "set expect to")),
-        eventually(fun() -> string:find(ram_test:messages(), "set expect to") =/= nomatch end)
+        Waiting = "waiting: a connected",
+        eventually(fun() -> string:find(ram_test:messages(), Waiting) =/= nomatch end)
     end).
 
 names_survive_the_start_of_distribution(_) ->

@@ -87,13 +87,29 @@ defmodule RamTest do
     assert Ram.recover() == {:error, :no_cluster}
   end
 
-  test "the explanation survives rescue" do
+  test "errors keep their plain reasons, and the stack trace and the log explain them" do
     :ok = :ram.stop()
     Application.put_env(:ram, :expect, 2)
     on_exit(fn -> Application.delete_env(:ram, :expect) end)
-    assert_raise ErlangError, ~r/waits for ram:start/, fn -> Ram.Table.lookup(:table, 1) end
+    assert catch_error(Ram.Table.lookup(:table, 1)) == :noproc
     :ok = :ram.start()
-    assert_raise ErlangError, ~r/expect only in production/, fn -> Ram.fetch(1, timeout: 0) end
+
+    log =
+      ExUnit.CaptureLog.capture_log(fn ->
+        for _ <- 1..3, do: assert(catch_error(Ram.fetch(1, timeout: 0)) == :noproc)
+        :sys.get_state(:ram_log)
+      end)
+
+    assert [_once] = Regex.scan(~r/expect only in production/, log)
+
+    text =
+      try do
+        Ram.fetch(1, timeout: 0)
+      rescue
+        error in ErlangError -> Exception.format(:error, error.original, __STACKTRACE__)
+      end
+
+    assert text =~ "expect only in production"
     assert_raise ArgumentError, ~r/test_isolation/, &Ram.Test.isolate/0
   end
 

@@ -9,8 +9,6 @@ defmodule Ram.Singleton do
   child crashes, any node starts it again. The manager exits in neither case.
   """
 
-  import Ram.Explained
-
   @type child :: Supervisor.child_spec() | {module(), term()} | module()
 
   @doc """
@@ -30,5 +28,5 @@ defmodule Ram.Singleton do
 
   @doc "Returns the child, on whichever node it runs, or `nil`."
   @spec whereis(Ram.key()) :: pid() | nil
-  def whereis(name), do: with(:undefined <- explained(:ram_singleton.whereis(name)), do: nil)
+  def whereis(name), do: with(:undefined <- :ram_singleton.whereis(name), do: nil)
 end

@@ -11,8 +11,6 @@ defmodule Ram.Table do
   All functions take part in a `Ram.transaction/2`.
   """
 
-  import Ram.Explained
-
   @type t :: atom()
 
   @stream_chunk 500
@@ -24,48 +22,48 @@ defmodule Ram.Table do
   @spec new(t(), keypos: pos_integer(), type: :set | :ordered_set) :: t()
   def new(name, options \\ []) do
     options = Keyword.validate!(options, keypos: 1, type: :set)
-    explained(:ram_ets.new(name, [options[:type], keypos: options[:keypos]]))
+    :ram_ets.new(name, [options[:type], keypos: options[:keypos]])
   end
 
   @doc "Deletes the table and its objects."
   @spec drop(t()) :: true
-  def drop(table), do: explained(:ram_ets.delete(table))
+  defdelegate drop(table), to: :ram_ets, as: :delete
 
   @doc "Deletes all objects."
   @spec clear(t()) :: true
-  def clear(table), do: explained(:ram_ets.delete_all_objects(table))
+  defdelegate clear(table), to: :ram_ets, as: :delete_all_objects
 
   @doc "Returns the number of objects, or `nil` if there is no such table."
   @spec size(t()) :: non_neg_integer() | nil
-  def size(table), do: with(:undefined <- explained(:ram_ets.info(table, :size)), do: nil)
+  def size(table), do: with(:undefined <- :ram_ets.info(table, :size), do: nil)
 
   @doc "Inserts one object, or a list of them atomically."
   @spec insert(t(), tuple() | [tuple()]) :: true
-  def insert(table, objects), do: explained(:ram_ets.insert(table, objects))
+  defdelegate insert(table, objects), to: :ram_ets
 
   @doc "As `insert/2`, but inserts nothing and returns `false` if any of the keys exists."
   @spec insert_new(t(), tuple() | [tuple()]) :: boolean()
-  def insert_new(table, objects), do: explained(:ram_ets.insert_new(table, objects))
+  defdelegate insert_new(table, objects), to: :ram_ets
 
   @doc "Returns the object with `key`, or `nil`."
   @spec get(t(), Ram.key()) :: tuple() | nil
-  def get(table, key), do: List.first(explained(:ram_ets.lookup(table, key)))
+  def get(table, key), do: List.first(:ram_ets.lookup(table, key))
 
   @doc "Returns the object with `key` in a list, or `[]`."
   @spec lookup(t(), Ram.key()) :: [tuple()]
-  def lookup(table, key), do: explained(:ram_ets.lookup(table, key))
+  defdelegate lookup(table, key), to: :ram_ets
 
   @doc "Returns whether there is an object with `key`."
   @spec member?(t(), Ram.key()) :: boolean()
-  def member?(table, key), do: explained(:ram_ets.member(table, key))
+  defdelegate member?(table, key), to: :ram_ets, as: :member
 
   @doc "Deletes the object with `key`, if there is one."
   @spec delete(t(), Ram.key()) :: true
-  def delete(table, key), do: explained(:ram_ets.delete(table, key))
+  defdelegate delete(table, key), to: :ram_ets
 
   @doc "Deletes the object with `key`, and returns it or `nil`."
   @spec take(t(), Ram.key()) :: tuple() | nil
-  def take(table, key), do: List.first(explained(:ram_ets.take(table, key)))
+  def take(table, key), do: List.first(:ram_ets.take(table, key))
 
   @doc "As `:ets.update_counter/3`. With `:default`, an absent key starts from that object."
   @spec update_counter(t(), Ram.key(), operation | [operation], default: tuple()) ::
@@ -73,56 +71,54 @@ defmodule Ram.Table do
         when operation: integer() | :ram_ets.counter_operation()
   def update_counter(table, key, operation, options \\ []) do
     case Keyword.validate!(options, [:default]) do
-      [] -> explained(:ram_ets.update_counter(table, key, operation))
-      [default: default] -> explained(:ram_ets.update_counter(table, key, operation, default))
+      [] -> :ram_ets.update_counter(table, key, operation)
+      [default: default] -> :ram_ets.update_counter(table, key, operation, default)
     end
   end
 
   @doc "As `:ets.update_element/3`."
   @spec update_element(t(), Ram.key(), update | [update]) :: boolean()
         when update: {pos_integer(), term()}
-  def update_element(table, key, updates) do
-    explained(:ram_ets.update_element(table, key, updates))
-  end
+  defdelegate update_element(table, key, updates), to: :ram_ets
 
   @doc "Returns the lowest key of an ordered set, or `:error` if it is empty."
   @spec first(t()) :: {:ok, Ram.key()} | :error
-  def first(table), do: found(explained(:ram_ets.first(table)))
+  def first(table), do: found(:ram_ets.first(table))
 
   @doc "Returns the highest key of an ordered set, or `:error` if it is empty."
   @spec last(t()) :: {:ok, Ram.key()} | :error
-  def last(table), do: found(explained(:ram_ets.last(table)))
+  def last(table), do: found(:ram_ets.last(table))
 
   @doc "Returns the nearest key of an ordered set above `key`, or `:error`."
   @spec next(t(), Ram.key()) :: {:ok, Ram.key()} | :error
-  def next(table, key), do: found(explained(:ram_ets.next(table, key)))
+  def next(table, key), do: found(:ram_ets.next(table, key))
 
   @doc "Returns the nearest key of an ordered set below `key`, or `:error`."
   @spec prev(t(), Ram.key()) :: {:ok, Ram.key()} | :error
-  def prev(table, key), do: found(explained(:ram_ets.prev(table, key)))
+  def prev(table, key), do: found(:ram_ets.prev(table, key))
 
   defp found(:"$end_of_table"), do: :error
   defp found(key), do: {:ok, key}
 
   @doc "As `select/2`, but from the highest key of an ordered set on."
   @spec select_reverse(t(), :ets.match_spec()) :: [term()]
-  def select_reverse(table, spec), do: explained(:ram_ets.select_reverse(table, spec))
+  defdelegate select_reverse(table, spec), to: :ram_ets
 
   @doc "Returns the results of a match specification."
   @spec select(t(), :ets.match_spec()) :: [term()]
-  def select(table, spec), do: explained(:ram_ets.select(table, spec))
+  defdelegate select(table, spec), to: :ram_ets
 
   @doc "Returns the number of objects for which the match specification returns `true`."
   @spec select_count(t(), :ets.match_spec()) :: non_neg_integer()
-  def select_count(table, spec), do: explained(:ram_ets.select_count(table, spec))
+  defdelegate select_count(table, spec), to: :ram_ets
 
   @doc "Deletes the objects for which the match specification returns `true`, and counts them."
   @spec select_delete(t(), :ets.match_spec()) :: non_neg_integer()
-  def select_delete(table, spec), do: explained(:ram_ets.select_delete(table, spec))
+  defdelegate select_delete(table, spec), to: :ram_ets
 
   @doc "Returns all objects."
   @spec to_list(t()) :: [tuple()]
-  def to_list(table), do: explained(:ram_ets.tab2list(table))
+  defdelegate to_list(table), to: :ram_ets, as: :tab2list
 
   @doc """
   Returns a lazy stream of all objects, or of the results of a match specification. It is no
@@ -130,10 +126,10 @@ defmodule Ram.Table do
   """
   @spec stream(t(), :ets.match_spec()) :: Enumerable.t()
   def stream(table, spec \\ [{:_, [], [:"$_"]}]) do
-    fn -> explained(:ram_ets.select(table, spec, @stream_chunk)) end
+    fn -> :ram_ets.select(table, spec, @stream_chunk) end
     |> Stream.unfold(fn next_page ->
       case next_page.() do
-        {page, continuation} -> {page, fn -> explained(:ram_ets.select(continuation)) end}
+        {page, continuation} -> {page, fn -> :ram_ets.select(continuation) end}
         :"$end_of_table" -> nil
       end
     end)
