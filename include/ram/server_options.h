@@ -64,6 +64,10 @@ struct ServerOptions : NodeOptions {
   // process may use, but at least 1 and at most 8.
   size_t io_threads = 0;
 
+  // How long one run of a script may take; above 0 and at most 24 h. Other writes may have to wait
+  // this long. Empty: client_timeout if that is set, and otherwise 5 s.
+  std::optional<std::chrono::nanoseconds> script_timeout;
+
   // Use kLeader for clients that expect one master. Set it on every node that has a port for
   // clients.
   RedisRoles redis_roles = RedisRoles::kMaster;

@@ -257,6 +257,15 @@ constexpr OptionRow kRows[] = {
      [](const ServeOptions& options) {
        return options.request_timeout > 0ns && options.request_timeout <= 24h;
      }},
+    {"script-timeout", kLimits, &ServeOptions::script_limit, "",
+     "How long one run of a script may take. Other writes may\n"
+     "have to wait this long. If you set --request-timeout, that\n"
+     "is the default",
+     "above 0 and at most 24h",
+     [](const ServeOptions& options) {
+       const auto fits = [](std::chrono::nanoseconds limit) { return limit > 0ns && limit <= 24h; };
+       return fits(options.script_limit) && fits(options.script_timeout.value_or(kScriptTimeout));
+     }},
     {"max-clients", kLimits, &ServeOptions::clients_max, "N",
      "The limit on client connections. It is lower if the\n"
      "process may not open enough files (ulimit -Hn)",

@@ -1,6 +1,7 @@
 // What `ram serve` is told: the options of its server, and those of the process around it.
 #pragma once
 
+#include <chrono>
 #include <string>
 
 #include "base/limits.h"
@@ -9,12 +10,16 @@
 
 namespace ram {
 
+inline constexpr std::chrono::seconds kScriptTimeout{5};
+
 struct ServeOptions : ServerOptions {
   // A file with more of these options; empty: none.
   std::string config;
   LogFormat log_format = LogFormat::kText;
   // A dump that the cluster takes while it is being founded; empty: none.
   std::string found_from;
+  // --script-timeout, which has a value even while ServerOptions::script_timeout is empty.
+  std::chrono::nanoseconds script_limit = kScriptTimeout;
 };
 
 }  // namespace ram

@@ -108,6 +108,8 @@ resp::ServerOptions front_of(const ServerOptions& options) {
   front.limits.roles_follow_leader = options.redis_roles == RedisRoles::kLeader;
   front.limits.redis_version = options.redis_version;
   front.limits.request_timeout = client_timeout_of(options);
+  front.limits.script_timeout =
+      options.script_timeout.value_or(options.client_timeout.value_or(kScriptTimeout));
   front.limits.leave_timeout = options.leave_timeout;
   front.limits.all_unread_bytes_max = unread_room(memory_room().bytes);
   return front;

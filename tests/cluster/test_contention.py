@@ -140,10 +140,26 @@ class FrozenHolder(unittest.TestCase):
             self.assertIn(b"ram_reservations_expired:", leader.ask("INFO"))
 
 
-class TooLong(unittest.TestCase):
-    def test_a_script_that_is_too_long_for_a_reservation_is_told_why(self):
+class LongScripts(unittest.TestCase):
+    def test_one_commits_and_the_writers_that_wait_for_it_do_not_fail(self):
         with nodes.Nodes() as started:
-            cluster = started.cluster(1, ("--failover-after", "100ms", "--request-timeout", "1s"))
+            cluster = started.cluster(3, ("--failover-after", "2s", "--request-timeout", "1500ms",
+                                          "--script-timeout", "60s"))
+            leader = nodes.leader_of(cluster)
+            holder = next(node for node in cluster if node is not leader)
+            began = time.monotonic()
+            holder.ask("EVAL_RO", "for i = 1, 2e7 do end", 0)
+            rounds = int(2e7 * 1.6 / (time.monotonic() - began))
+            add = "return redis.call('INCR', KEYS[1])"
+            with (writing(cluster, "INCR", "hits") as plain,
+                  writing([leader, leader, holder], "EVAL", add, 1, "hits") as scripted):
+                self.assertEqual(holder.ask("EVAL", BUSY, 1, "hits", rounds), 1)
+            self.assertEqual(int(holder.ask("GET", "hits")), sum(plain + scripted))
+
+    def test_below_level_3_it_is_told_why_it_cannot(self):
+        with nodes.Nodes() as started:
+            cluster = started.cluster(1, ("--failover-after", "100ms", "--request-timeout", "1s",
+                                          "--hold-level", "2", "--script-timeout", "20s"))
             with writing(cluster, "INCR", "hits"), self.assertRaisesRegex(
                     resp.NotApplied, r"^TRYAGAIN .* at most 33 ms \(a third of --failover-after\)"):
                 # Twice as long each time, until it no longer fits.

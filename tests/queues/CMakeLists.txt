@@ -12,3 +12,5 @@ foreach(library IN ITEMS bullmq sidekiq celery rq)
   ram_script_test(NAME queues_${library} COMMAND python3 ${test_queues} ${library}
     LABELS process long TIMEOUT 1500)
 endforeach()
+ram_script_test(NAME queues_cleanup COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_cleanup.py
+  LABELS process long TIMEOUT 1500)

@@ -254,9 +254,15 @@ class Scripts(unittest.TestCase):
 
     def test_a_script_ends_at_its_limits(self):
         with support.nodes.Nodes() as nodes, Raw(nodes.cluster(1)[0].client_port) as hasty:
+            self.assertIn(b"\n5000\r", hasty.ask("CONFIG", "GET", "lua-time-limit"))
+            for name, value, limit in (("request-timeout", "9s", b"9s"),
+                                       ("script-timeout", "200ms", b"200ms"),
+                                       ("request-timeout", "8s", b"200ms")):
+                self.assertEqual(hasty.ask("CONFIG", "SET", name, value), b"+OK\r\n")
+                self.assertIn(limit, hasty.ask("CONFIG", "GET", "script-timeout"))
             self.assertRegex(hasty.ask("EVAL", FOR_EVER, "0"),
-                             rb"^-ERR the script took longer than \d+ ms, its limit "
-                             rb"\(request-timeout\); nothing was applied")
+                             rb"^-ERR the script took longer than 200 ms, its limit "
+                             rb"\(script-timeout\); nothing was applied")
             self.assertEqual(hasty.ask("EXISTS", "a"), b":0\r\n")
         self.assertRegex(self.ours.ask("EVAL", "return string.rep('x', 1e9)", "0"),
                          rb"^-ERR the script needed more than \d+ MiB of memory, its limit")

@@ -123,6 +123,27 @@ class Tracking(unittest.TestCase):
             catch_up()
         return [each for each in news if b"a mark" not in each]
 
+    def test_noloop_covers_the_writes_of_scripts(self):
+        (node,) = self.enterContext(nodes.Nodes()).cluster(1)
+        script = ("EVAL", "redis.call('GET', 'k') return redis.call('INCR', 'k')", "0")
+        for options in ((), ("BCAST",)):
+            cache = Cache(node.client_port, "NOLOOP", *options)
+            self.enterContext(cache.raw)
+
+            def change(key):
+                cache.get(key)
+                node.ask("INCR", key)
+                nodes.wait_until(lambda: cache.catch_up() or key not in cache.kept, "it is told")
+
+            cache.get(b"k")
+            for commands in ([script], [script] * 3, [("MULTI",), script, ("EXEC",)]):
+                cache.raw.send(b"".join(support.encode(*words) for words in commands))
+                for _ in commands:
+                    self.assertFalse(cache.reply().startswith(b"-"))
+                change(b"later")
+                self.assertIn(b"k", cache.kept, (options, commands))
+            change(b"k")
+
     def test_caches_end_up_right_whichever_node_was_written(self):
         all_nodes = self.enterContext(nodes.Nodes()).cluster(3)
         keys = [b"k%d" % i for i in range(20)]

@@ -24,6 +24,11 @@ constexpr Live kLive[] = {
     {"request-timeout",
      [](const ServeOptions& options, resp::FrontOptions& front) {
        front.request_timeout = options.request_timeout;
+       front.script_timeout = options.script_limit;
+     }},
+    {"script-timeout",
+     [](const ServeOptions& options, resp::FrontOptions& front) {
+       front.script_timeout = options.script_limit;
      }},
 };
 
@@ -46,6 +51,10 @@ Status LiveOptions::change(const std::map<std::string, std::string>& values,
         live ? read_option(*find_option(name), value, changed)
              : "it cannot be changed at run time; restart the node with --" + name;
     if (!wrong.empty()) return Status::invalid(std::string(name).append(": ").append(wrong));
+  }
+  if (values.contains("script-timeout")) changed.script_timeout = changed.script_limit;
+  if (values.contains("request-timeout")) {
+    changed.script_limit = changed.script_timeout.value_or(changed.request_timeout);
   }
   if (Status bad = check_ranges(changed); !bad.ok()) return bad;
   if (values.contains("max-clients") && changed.clients_max > clients_room_) {

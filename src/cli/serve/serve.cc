@@ -79,6 +79,7 @@ ServeOptions fit_to_machine(const OptionSources& sources, const MemoryRoom& room
                                                 options.memory_bytes_max_is_set, room, options.log);
   }
   if (sources.is_set("request-timeout")) options.client_timeout = options.request_timeout;
+  if (sources.is_set("script-timeout")) options.script_timeout = options.script_limit;
   return options;
 }
 
@@ -96,6 +97,7 @@ Result<server::Plan> plan_of(ServeOptions options, const std::string& allocator)
   options.advertise_client = plan->options.advertise_client;
   options.clients_max = limits.clients_max;
   options.request_timeout = limits.patience();
+  options.script_limit = limits.script_timeout;
   const size_t clients_room =
       server::client_share(server::descriptor_limit(), options.io_threads).taken;
   limits.program = std::make_shared<LiveOptions>(std::move(options), clients_room);

@@ -53,8 +53,8 @@ std::string to_log_level(std::string_view word) {
   return {};
 }
 
-std::string patience(const Front& front) {
-  const Duration most = front.options().patience();
+std::string script_timeout_ms(const Front& front) {
+  const Duration most = front.options().script_timeout;
   return std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(most).count());
 }
 
@@ -64,7 +64,7 @@ std::string own_memory_limit(const Front& front) {
 
 constexpr std::string_view kNoDisk = "nothing is written to disk; `ram dump` makes a backup";
 constexpr std::string_view kScriptsEnd =
-    "a script is stopped after request-timeout, and blocks no other client";
+    "a script is stopped after script-timeout; set that instead";
 
 // What Redis has, and programs ask for or set when they connect.
 struct Parameter {
@@ -92,7 +92,7 @@ constexpr Parameter kParameters[] = {
     {.name = "appendonly",
      .value = [](const Front&) { return std::string("no"); },
      .fixed = kNoDisk},
-    {.name = "busy-reply-threshold", .value = patience, .fixed = kScriptsEnd},
+    {.name = "busy-reply-threshold", .value = script_timeout_ms, .fixed = kScriptsEnd},
     {.name = kOutputLimitName,
      .value = [](const Front& front) { return front.options().output_limits.text(); }},
     {.name = "databases",
@@ -105,7 +105,7 @@ constexpr Parameter kParameters[] = {
      .value = [](const Front&) { return std::string("0"); },
      .fixed = "ram has no latency monitor; use SLOWLOG and LATENCY HISTOGRAM"},
     {.name = "loglevel", .value = log_level, .option = "log-level", .to_option = to_log_level},
-    {.name = "lua-time-limit", .value = patience, .fixed = kScriptsEnd},
+    {.name = "lua-time-limit", .value = script_timeout_ms, .fixed = kScriptsEnd},
     {.name = "maxclients",
      .value = [](const Front& front) { return std::to_string(front.options().clients_max); },
      .option = "max-clients"},
@@ -367,7 +367,7 @@ const Command kRows[] = {
         config_rewrite, "0.2.0"),
     row("config|set", "name value [name value ...]", -4, kAlways, "O(n), n: options",
         "Changes settings of this node until it stops: `loglevel`, `maxclients`, `maxmemory`, "
-        "`request-timeout`, `client-output-buffer-limit`, `slowlog-*` and "
+        "`request-timeout`, `script-timeout`, `client-output-buffer-limit`, `slowlog-*` and "
         "`tracking-table-max-keys`. The lowest `maxmemory` of all nodes limits the data on every "
         "node. `notify-keyspace-events` takes Redis' letters, and applies to the tables 0 to 15 on "
         "all nodes. Setting `maxmemory` or `notify-keyspace-events` needs a quorum. Redis' "

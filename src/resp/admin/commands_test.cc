@@ -340,7 +340,7 @@ TEST_F(Commands, Config) {
 TEST_F(Commands, ConfigIsSetToWhatItIs) {
   EXPECT_EQ(ask("CONFIG SET save '' appendonly no timeout 0 loglevel notice"), "+OK\r\n");
   EXPECT_EQ(ask("CONFIG SET lua-time-limit 1800 latency-monitor-threshold 0"), "+OK\r\n");
-  EXPECT_NE(ask("CONFIG SET lua-time-limit 5000").find("request-timeout"), std::string::npos);
+  EXPECT_NE(ask("CONFIG SET lua-time-limit 5000").find("script-timeout"), std::string::npos);
   EXPECT_NE(ask("CONFIG SET loglevel loud").find("must be one of"), std::string::npos);
   EXPECT_NE(ask("CONFIG SET save '' save ''").find("duplicate parameter"), std::string::npos);
 }

@@ -77,7 +77,9 @@ void Executor::on_watch_failed() {
   attempt_.reset();
   port_.release();
   if (!port_.renew_watches(*transaction_)) return refuse({});
-  if (context_.clock->now() >= options_.deadline) {
+  const Instant now = context_.clock->now();
+  if (!first_restart_) first_restart_ = now;
+  if (now - *first_restart_ >= options_.patience) {
     return refuse(
         "TRYAGAIN other keys were deleted too often to confirm that the watched keys are still "
         "absent; nothing was applied. Watch fewer absent keys, or use SET NX or MSETNX");

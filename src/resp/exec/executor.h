@@ -68,8 +68,8 @@ class ExecutorPort {
 class Executor {
  public:
   struct Options {
-    bool tracks_rows;  // the client caches, and a command reads a range
-    Instant deadline;
+    bool tracks_rows;   // the client caches, and a command reads a range
+    Duration patience;  // for starting again, from the first time
   };
   // What the connection may still do in this turn.
   struct Budget {
@@ -139,6 +139,7 @@ class Executor {
   RetryPolicy policy_;  // whatever takes waiting or a second commit is left to a worker
   std::vector<Looked> looked_;
 
+  std::optional<Instant> first_restart_;
   size_t next_control_ = 0;
 };
 

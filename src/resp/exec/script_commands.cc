@@ -47,19 +47,12 @@ ScriptCommands::End refuse(ScriptJob& job, std::string why) {
 
 }  // namespace
 
-std::string why_late(const ScriptJob& job, const ScriptTries& tries, Instant now) {
+std::string why_late(const ScriptJob& job, const ScriptTries& tries) {
   if (job.is_outrun) {
     return "TRYAGAIN the transaction kept conflicting with other writes; nothing was applied" +
            (tries.why_not_reserved.empty() ? "" : "; " + tries.why_not_reserved);
   }
-  const Duration patience = job.deadline - job.asked;
-  const Duration waited = now - job.asked - job.ran;
-  if (waited > patience / 2) {
-    return "TRYAGAIN timed out while waiting for other transactions; nothing was applied";
-  }
-  const auto limit = std::chrono::duration_cast<std::chrono::milliseconds>(patience);
-  return "ERR the script took longer than " + std::to_string(limit.count()) +
-         " ms, its limit (request-timeout); nothing was applied";
+  return "TRYAGAIN timed out while waiting for other transactions; nothing was applied";
 }
 
 ScriptCommands::ScriptCommands(const Clock& clock, Log& log, ScriptSources& sources)
@@ -82,12 +75,11 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
   job.strays = false;
   job.allows_oom = true;
   began_ = clock_.now();
-  slice_end_ = tries_->slice < job.deadline - began_ ? began_ + tries_->slice : job.deadline;
+  slice_end_ = began_ + std::min(tries_->slice, job.context.script_timeout);
   has_begun_ = false;
   late_ = nullptr;
   const End end = run_commands(job);
   ended_ = take_time();
-  job.ran += ended_ - began_;
   return end;
 }
 
@@ -108,6 +100,7 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
   UpdateCall& call = commands.call();
   host_.begin(call, job, /*may_look_at_all=*/!has_slice(job), shares_revision());
   const auto tells = [](const Deferred& one) { return tells_revision(one.command(), one.words()); };
+  if (job.context.needs_own_revision && shares_revision()) return End::kSlow;
   if (shares_revision() && std::ranges::any_of(job.said->commands, tells)) return End::kSlow;
   if (!job.is_row && !job.said->commands.empty()) begin_portion(job);
   End end = End::kDone;
@@ -338,7 +331,7 @@ std::optional<std::string> ScriptCommands::select_by_source(std::string_view sou
 
 Duration ScriptCommands::compile_allowance(const KnownScript& known, const ScriptJob& job) const {
   constexpr Duration kAllowance = 2 * kQuickCompile;
-  return known.compiles_quickly && slice_end_ + kAllowance < job.deadline ? kAllowance : Duration();
+  return known.compiles_quickly && slice_end_ + kAllowance < run_end(job) ? kAllowance : Duration();
 }
 
 std::string ScriptCommands::why_ended(script::Ending ending, const ScriptJob& job,
@@ -348,7 +341,9 @@ std::string ScriptCommands::why_ended(script::Ending ending, const ScriptJob& jo
     why = "the script needed more than " + std::to_string(kScriptBytesMax >> 20U) +
           " MiB of memory, its limit";
   } else if (ending == script::Ending::kTime) {
-    return why_late(job, *tries_, began_) + ". script: " + program.name();
+    const auto limit = std::chrono::floor<std::chrono::milliseconds>(job.context.script_timeout);
+    why = "the script took longer than " + std::to_string(limit.count()) +
+          " ms, its limit (script-timeout)";
   } else if (is_closing_) {
     why = "this node is stopping";
   } else {
@@ -392,7 +387,7 @@ ScriptCommands::End ScriptCommands::manage_functions(ScriptJob& job, const Defer
                           .arguments = {},
                           .version = static_cast<int>(job.context.version),
                           .host = host_,
-                          .deadline = job.deadline,
+                          .deadline = run_end(job),
                           .stop = &stop_,
                           .library = source};
     script::Ending ending = interpreter_.load(run, functions, reply);

@@ -44,10 +44,12 @@ struct ScriptTries {
   CallTime time = {};
   // Why the last request for a reservation was refused; empty if it was not.
   std::string why_not_reserved = {};
+  // For this many more runs, progress restarts the timeouts of the jobs.
+  uint32_t patient_runs = 8;
 };
 
-// The error line for a job that had no time left when its turn came, or would have come, at `now`.
-std::string why_late(const ScriptJob& job, const ScriptTries& tries, Instant now);
+// The error line for a job that had no time left when its turn came.
+std::string why_late(const ScriptJob& job, const ScriptTries& tries);
 
 class ScriptCommands {
  public:
@@ -113,7 +115,8 @@ class ScriptCommands {
   std::string why_ended(script::Ending ending, const ScriptJob& job,
                         const script::Program& program) const;
 
-  bool has_slice(const ScriptJob& job) const { return slice_end_ < job.deadline; }
+  Instant run_end(const ScriptJob& job) const { return began_ + job.context.script_timeout; }
+  bool has_slice(const ScriptJob& job) const { return slice_end_ < run_end(job); }
   // Whether other jobs may write in the same transaction. If so, a revision in this job's reply
   // could be that of another job's portion.
   bool shares_revision() const { return writes_together(tries_->pool); }
@@ -129,7 +132,7 @@ class ScriptCommands {
   bool has_flushed_ = false;  // SCRIPT FLUSH
   // The script that ran last on this attempt. The next is often the same, and needs no lookup then.
   ScriptSources::Known current_;
-  // For the current job. Its slice ends no later than its deadline.
+  // For the current job. Its slice ends no later than its run.
   Instant began_{};
   Instant ended_{};
   Instant slice_end_{};

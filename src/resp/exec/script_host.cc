@@ -148,7 +148,7 @@ void ScriptHost::run_control(const Command& command, Words words, Reply& reply) 
     return reply.error("ERR the script runs again on a thread of its own");
   }
   const bool is_ready =
-      deferred.wait_for(job_->deadline - clock_.now()) == std::future_status::ready;
+      deferred.wait_for(job_->deadline - job_->asked) == std::future_status::ready;
   const std::optional<std::string> written = is_ready ? deferred.get() : std::nullopt;
   written ? reply.raw(*written) : reply.error("TRYAGAIN this node did not answer in time");
 }

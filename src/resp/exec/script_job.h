@@ -3,6 +3,7 @@
 // Created on the loop thread, then owned by the thread that runs it.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <memory>
@@ -34,6 +35,9 @@ inline bool is_script(const Command& command) {
 // The context of a request, and what a worker cannot look up at the front.
 struct JobContext : RequestContext {
   bool asks_for_looks = false;
+  // For CLIENT TRACKING NOLOOP. The jobs of a group are not told which revision is whose.
+  bool needs_own_revision = false;
+  Duration script_timeout = std::chrono::hours(1);  // for each run
   size_t memory_limit = 0;  // of the cluster, which sizes the script cache; 0: none
   // May be null: an EXEC runs again after a conflict, and its user may be disabled by then.
   std::shared_ptr<const access::User> user = nullptr;
@@ -52,7 +56,8 @@ struct ScriptJob {
     std::string_view denied;  // "command", "key", ...; empty: no denial
     std::string denied_object;
     Lookups lookups;
-    std::vector<Looked> looked;  // only with asks_for_looks
+    std::vector<Looked> looked;       // only with asks_for_looks
+    std::vector<uint64_t> revisions;  // of its commits; only with needs_own_revision
   };
 
   // Marks the job as not applied. `why` becomes Replies::refusal.
@@ -64,6 +69,10 @@ struct ScriptJob {
   }
   // Completes the job with its current replies. Call it once.
   void answer();
+  // Counts its timeout from `progress`, if that is later than before.
+  void restart_timeout(Instant progress) {
+    if (progress > asked) deadline = progress + (deadline - std::exchange(asked, progress));
+  }
 
   std::shared_ptr<const Transaction> said;
   // Whether the commands were merely pipelined together, so that each has its own reply or error.
@@ -73,10 +82,9 @@ struct ScriptJob {
   // ephemeral keys would never be deleted.
   std::shared_ptr<const Owner> owner = nullptr;
   Instant asked;
-  Instant deadline;
+  Instant deadline;  // for waiting and retrying; a run that has begun is not stopped by it
   std::function<void(Replies)> done;  // once, from any thread; `loop` is woken afterwards
   Replies replies;                    // so far
-  Duration ran{};                     // the time that it has run
   bool writes = false;                // it has tried to write, at least once
   bool allows_oom = false;            // all its writes come from scripts with that flag
   bool strays = false;                // it read a key that it had not declared

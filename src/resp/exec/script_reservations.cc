@@ -7,7 +7,10 @@
 #include <vector>
 
 #include "base/waiter.h"
+#include "ram/detail.h"
 #include "resp/exec/await.h"
+#include "resp/exec/script_runner.h"
+#include "resp/exec/staged_upload.h"
 #include "resp/registry/key_words.h"
 
 namespace ram::resp {
@@ -34,6 +37,14 @@ bool names_key_changed_after(const ScriptJob& job, const Moment& moment, uint64_
   });
 }
 
+// The timeout of a request also limits a long reservation. That must cover a whole run and its
+// commit, but little more: the node then notices a script that has run into its limit.
+Duration slow_request_timeout(const ScriptJob& job, Duration run_time, Duration patience) {
+  const Duration limit = job.context.script_timeout;
+  const bool may_reach_limit = has_scripts(*job.said) && run_time > limit / 10;
+  return std::max(limit + limit / 4, may_reach_limit ? Duration::zero() : patience);
+}
+
 }  // namespace
 
 bool ScriptReservations::is_needed(std::span<const ScriptJob> jobs, const ScriptTries& tries,
@@ -45,16 +56,18 @@ bool ScriptReservations::is_needed(std::span<const ScriptJob> jobs, const Script
          policy_.after_pause({.left = patience}) == RetryPolicy::Step::kReserve;
 }
 
-void ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& tries,
+bool ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& tries,
                                  Duration patience) {
-  if (!is_needed(jobs, tries, patience)) return;
+  if (!is_needed(jobs, tries, patience)) return false;
   const bool is_contended = tries.pool == ScriptPool::kContended;
   // Jobs of the contended pool come with conflicts from another pool, or of earlier jobs.
   const uint32_t conflicts = policy_.conflicts() + (is_contended ? kConflictsBeforeReservation : 0);
+  const Duration timeout =
+      is_contended ? patience : slow_request_timeout(jobs[0], policy_.run_time(), patience);
   Waiter<Result<Reservation>> answer;
-  Reservation::request(
-      node_, {.run_time = policy_.run_time(), .conflicts = conflicts, .timeout = patience},
-      answer.callback());
+  Reservation::request(node_,
+                       {.run_time = policy_.run_time(), .conflicts = conflicts, .timeout = timeout},
+                       answer.callback());
   Result<Reservation> reserved = answer.wait();
   const bool is_unavailable = reserved.status().code() == Code::kUnavailable;
   unavailable_until_.reset();
@@ -68,6 +81,9 @@ void ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& t
   } else {
     tries.why_not_reserved = reserved.status().message();
   }
+  if (held_ || reserved.status().code() == Code::kOverloaded) return true;
+  tries.patient_runs = 0;
+  return false;
 }
 
 void ScriptReservations::before_run(const ScriptTries& tries) {
@@ -76,6 +92,12 @@ void ScriptReservations::before_run(const ScriptTries& tries) {
 
 void ScriptReservations::before_commit(Attempt& attempt, ScriptTries& tries) const {
   if (tries.may_add) tries.has_added |= turns_.take(attempt);
+  // Nobody else writes, so one guard can replace those of a table's keys, of which a slow job may
+  // have a million. If a reservation has failed the job before, key guards have the better chance.
+  if (held_ && tries.pool == ScriptPool::kSlow && !StagedUpload::is_needed(attempt) &&
+      policy_.conflicts() <= kConflictsBeforeReservation) {
+    Detail::guard_unchanged_tables(attempt, attempt.revision());
+  }
 }
 
 void ScriptReservations::on_conflict() {

@@ -32,8 +32,9 @@ class ScriptReservations {
   ScriptReservations(Node& node, const Clock& clock, const RetryPolicy& policy, uint64_t name)
       : node_(node), clock_(clock), policy_(policy), turns_(node, clock, name) {}
 
-  // Waits for a reservation if `jobs` need one. If it is refused, `tries` gets the reason.
-  void reserve(std::span<const ScriptJob> jobs, ScriptTries& tries, Duration patience);
+  // Waits for a reservation if `jobs` need one. If it is refused, `tries` gets the reason. Returns
+  // whether it has waited for the reservations of others, or has got one.
+  bool reserve(std::span<const ScriptJob> jobs, ScriptTries& tries, Duration patience);
   void release() { held_.reset(); }
   // Call these around each attempt. The third may add a write to it.
   void before_run(const ScriptTries& tries);

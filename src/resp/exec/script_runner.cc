@@ -262,6 +262,7 @@ void ScriptRunner::run_one_by_one(const std::shared_ptr<ScriptJob>& row) {
                reply = std::move(its.each.at(0));
              }
              row->replies.lookups += its.lookups;
+             std::ranges::copy(its.revisions, std::back_inserter(row->replies.revisions));
              std::ranges::move(its.looked, std::back_inserter(row->replies.looked));
              if (row->replies.denied.empty()) {
                row->replies.denied = its.denied;

@@ -84,6 +84,16 @@ uint64_t seed_of(const ScriptWorker* worker, const Clock& clock) {
   return Random(reinterpret_cast<uintptr_t>(worker) ^ time).next();
 }
 
+// The client knows what its job has written, also to the keys that the job had read before.
+void note_own_write(ScriptJob& job, const Node& node) {
+  job.replies.revisions.push_back(job.revision);
+  const Moment now = node.moment();
+  for (Looked& looked : job.replies.looked) {
+    const View found = now.find(looked.table, looked.key);
+    if (found.exists() && found.revision() == job.revision) looked.revision = job.revision;
+  }
+}
+
 TimeBudget budget_of(const ScriptJob& job, Instant now) {
   return {job.deadline - now, job.deadline - job.asked};
 }
@@ -104,24 +114,26 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
                                       const TakeMore& take_more) {
   ScriptTries tries{.slice = slice, .pool = pool};
   policy_.restart();
+  for (ScriptJob& job : jobs) job.restart_timeout(last_progress_);
   const bool only_reads = pool == ScriptPool::kReading;
   Jobs later;
   if (only_reads) {
     for (ScriptJob& job : jobs) job.deadline = std::max(job.deadline, clock_.now() + kToRead);
   }
   drop_late(jobs, tries);
-  reservations_.reserve(jobs, tries, patience_of(jobs));
+  reserve(jobs, tries);
   if (reservations_.is_held() && take_more) {
     std::ranges::move(take_more(jobs.size()), std::back_inserter(jobs));
+    on_progress(jobs, tries);
   }
   drop_late(jobs, tries);
   // Its read barrier may need a write, which must not wait for the reservation.
-  reservations_.run([&] { look_up(jobs); });
+  reservations_.run([&] { look_up(jobs, tries); });
   policy_.set_fresh(node_.may_read_all({.reads = reads_of(jobs), .timeout = std::nullopt}));
   while (!jobs.empty()) {
     if (only_reads && !policy_.is_fresh()) {
       read_named(jobs, tries, later);
-      if (jobs.empty() || !fence(jobs)) break;
+      if (jobs.empty() || !fence(jobs, tries)) break;
     }
     std::optional<Batch> batch;
     const Step step = run(jobs, batch, tries, later);
@@ -134,10 +146,10 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
         break;
       upload_.reset();
       drop_late(jobs, tries);
-      reservations_.reserve(jobs, tries, patience_of(jobs));
+      reserve(jobs, tries);
     } else {
       reservations_.release();
-      if (jobs.empty() || step == Step::kDone || !fence(jobs)) break;
+      if (jobs.empty() || step == Step::kDone || !fence(jobs, tries)) break;
     }
     drop_late(jobs, tries);
     if (pool == ScriptPool::kWriting && policy_.conflicts() >= kOutrunsTogether) {
@@ -171,9 +183,21 @@ RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, Scr
     }
   }
   reservations_.on_run(jobs, attempt);
+  if (tries.patient_runs > 0) --tries.patient_runs;
+  if (tries.pool == ScriptPool::kSlow && !jobs.empty()) on_progress(jobs, tries);
   // A reservation has to last for the upload, too.
   const Duration took = clock_.now() - began + (upload_ ? upload_->expected_time() : Duration());
   return policy_.on_run({attempt.changes(), needs_preparation, took});
+}
+
+void ScriptWorker::reserve(Jobs& jobs, ScriptTries& tries) {
+  if (reservations_.reserve(jobs, tries, patience_of(jobs))) on_progress(jobs, tries);
+}
+
+void ScriptWorker::on_progress(Jobs& jobs, const ScriptTries& tries) {
+  if (tries.patient_runs == 0) return;
+  last_progress_ = clock_.now();
+  for (ScriptJob& job : jobs) job.restart_timeout(last_progress_);
 }
 
 // As Attempt::prepare(). A stale read does not wait for anything.
@@ -216,6 +240,7 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
   node_.commit(std::move(calls), {.timeout = patience});
   for (auto& [alone, answer] : sent) {
     const Result<BatchResult> done = answer.wait();
+    if (done.ok()) on_progress(alone, tries);
     if (done.ok() && done->outcome == ram::Outcome::kApplied) {
       alone[0].answer();
     } else if (done.ok() || done.status().code() == Code::kInvalid) {
@@ -230,6 +255,7 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
 // What Attempt::prepare() asked for. The jobs that are left run again.
 void ScriptWorker::commit_preparation(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later) {
   const Status done = reservations_.commit_preparation(std::move(batch), patience_of(jobs));
+  if (done.ok()) on_progress(jobs, tries);
   if (policy_.on_prepared(done) == Step::kGiveUp) {
     work_apart(jobs, RetryPolicy::preparation_error(done), tries, later);
   }
@@ -249,9 +275,11 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
     work_apart(jobs, done.status(), tries, later);
     return true;
   }
+  on_progress(jobs, tries);
   const bool has_lost_table = table_guards_.on_commit(*done);
   if (done->outcome == ram::Outcome::kApplied) {
     for (ScriptJob& job : jobs) job.revision = done->revision;
+    if (jobs.size() == 1 && jobs[0].context.needs_own_revision) note_own_write(jobs[0], node_);
     policy_.on_applied(round_trip);
     return true;
   }
@@ -324,16 +352,17 @@ void ScriptWorker::read_named(Jobs& jobs, ScriptTries& tries, Jobs& later) {
 }
 
 // Waits until this node has all that was acknowledged before now. False: all were refused.
-bool ScriptWorker::fence(Jobs& jobs) {
+bool ScriptWorker::fence(Jobs& jobs, const ScriptTries& tries) {
   const Status passed = fenced(node_, {.reads = reads_of(jobs), .timeout = patience_of(jobs)});
   if (!passed.ok()) {
     for (ScriptJob& job : std::exchange(jobs, {})) refuse_job(job, error_line(passed));
   }
+  if (passed.ok()) on_progress(jobs, tries);
   return passed.ok() && policy_.on_barrier() == Step::kRun;
 }
 
 // Sees to it that what is asked for by name is known if it was loaded anywhere.
-void ScriptWorker::look_up(const Jobs& jobs) {
+void ScriptWorker::look_up(Jobs& jobs, const ScriptTries& tries) {
   std::vector<std::string> names;
   for (const ScriptJob& job : jobs) {
     for (const Deferred& command : job.said->commands) {
@@ -356,7 +385,9 @@ void ScriptWorker::look_up(const Jobs& jobs) {
     if (!node_.may_read(value::kScriptsTable, keys,
                         {.reads = Reads::kLocal, .timeout = std::nullopt})) {
       // If it fails, so will what follows.
-      (void)fenced(node_, {.reads = Reads::kLocal, .timeout = patience_of(jobs)});
+      if (fenced(node_, {.reads = Reads::kLocal, .timeout = patience_of(jobs)}).ok()) {
+        on_progress(jobs, tries);
+      }
     }
   }
   // In any case: what these bring is not to be forgotten for a flush before them.
@@ -392,7 +423,7 @@ void ScriptWorker::drop_late(Jobs& jobs, const ScriptTries& tries) const {
     if (!job.writes && writes_together(tries.pool)) {
       pass_on_(std::move(job), PoolReason::kOnlyReads);
     } else {
-      refuse_job(job, why_late(job, tries, now));
+      refuse_job(job, why_late(job, tries));
     }
     return true;
   });

@@ -9,6 +9,9 @@
 // pool, so that the others do not wait for it. There it commits in a reservation
 // (script_reservations.h).
 //
+// A job's timeout counts from the worker's last progress: a commit, a reservation, or a slow run
+// that has finished. So a job does not fail for waiting behind others, or for a long reservation.
+//
 // Not thread-safe, except where noted. It blocks while it waits for the node.
 #pragma once
 
@@ -57,14 +60,16 @@ class ScriptWorker {
 
   Step run(Jobs& jobs, std::optional<Batch>& batch, ScriptTries& tries, Jobs& later);
   std::optional<Batch> prepare(Attempt& attempt, const Jobs& jobs, ScriptTries& tries) const;
+  void reserve(Jobs& jobs, ScriptTries& tries);
+  void on_progress(Jobs& jobs, const ScriptTries& tries);
   void sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later);
   void commit_preparation(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
   bool take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs& later);
   Result<BatchResult> commit(Batch batch, Duration patience, Instant& sent);
   void work_apart(Jobs& jobs, const Status& why, ScriptTries& tries, Jobs& later);
   void read_named(Jobs& jobs, ScriptTries& tries, Jobs& later);
-  bool fence(Jobs& jobs);
-  void look_up(const Jobs& jobs);
+  bool fence(Jobs& jobs, const ScriptTries& tries);
+  void look_up(Jobs& jobs, const ScriptTries& tries);
   Duration patience_of(const Jobs& jobs) const;
   bool may_guard_tables(const Jobs& jobs, ScriptPool pool, Instant now) const;
   bool has_no_time_to_commit(const ScriptJob& job, Instant now) const;
@@ -79,6 +84,7 @@ class ScriptWorker {
   ScriptReservations reservations_;
   TableGuards table_guards_;
   std::unique_ptr<StagedUpload> upload_;  // of the last attempt, if it has large values
+  Instant last_progress_ = Instant::min();
 };
 
 }  // namespace ram::resp

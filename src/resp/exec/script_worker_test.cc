@@ -76,6 +76,7 @@ class ScriptWorking : public testing::Test {
     const Instant now = clock_.now();
     JobContext context{{.node = node_.get(), .clock = &clock_}};
     context.user = users_.find(access::kDefaultUser);
+    context.script_timeout = patience.count() > 0 ? patience : kPatience;
     jobs_.push_back({.said = std::move(said),
                      .context = std::move(context),
                      .asked = now,
@@ -503,8 +504,8 @@ TEST_F(ScriptWorking, WhatCameAfterAFlushInTheSameTransactionIsKnown) {
 
 TEST_F(ScriptWorking, WhoHadNoTurnIsNotToldThatItTookLong) {
   add({"EVAL", "while true do end", "0"}, std::chrono::milliseconds(50));
-  jobs_[0].asked = clock_.now() - std::chrono::seconds(5);
-  work();
+  jobs_[0].deadline = clock_.now();
+  work(std::chrono::hours(1), ScriptPool::kSlow);
   EXPECT_TRUE(replies_[0].starts_with("-TRYAGAIN timed out while waiting")) << replies_[0];
   add({"EVAL", "while true do end", "0"}, std::chrono::milliseconds(50));
   work();
@@ -621,7 +622,7 @@ TEST_F(ScriptWorking, WhoHadNoTurnMayYetRead) {
   jobs_ = work(std::chrono::hours(1), ScriptPool::kReading).writing;
   ASSERT_EQ(jobs_.size(), 1U);
   EXPECT_EQ(replies_[0], "$-1\r\n");
-  jobs_[0].deadline = clock_.now();
+  jobs_[0].asked = jobs_[0].deadline = clock_.now();
   work();
   EXPECT_TRUE(replies_[1].starts_with("-TRYAGAIN timed out while waiting")) << replies_[1];
   EXPECT_EQ(fake_node().commits, 0U);
@@ -700,12 +701,36 @@ TEST_F(ScriptWorking, LongSourcesAreReadElsewhere) {
   EXPECT_EQ(work(std::chrono::milliseconds(1)).slow.size(), 2U);
 }
 
-TEST_F(ScriptWorking, WhoUsedUpItsTimeIsNotToldThatOthersDid) {
-  add({"EVAL", "while true do end", "0"}, std::chrono::milliseconds(50));
-  jobs_[0].ran = std::chrono::seconds(5);
-  jobs_[0].asked = clock_.now() - std::chrono::seconds(5);
+TEST_F(ScriptWorking, EachRunHasTheWholeScriptTimeout) {
+  fake_node().reservation_status = [] { return Status(); };
+  come_between(1'000'000);
+  const std::string source = std::string("for i = 1, 1e6 do end ") + kAdd;
+  add({"EVAL", source, "1", "quiet"});
+  const Instant began = clock_.now();
+  work(std::chrono::hours(1), ScriptPool::kSlow);
+  const Duration run_time = clock_.now() - began;
+  add({"EVAL", source, "1", "k"});
+  jobs_[0].context.script_timeout = run_time * 5 / 4;
+  jobs_[0].deadline = jobs_[0].asked + run_time / 2;
+  work(std::chrono::hours(1), ScriptPool::kSlow);
+  EXPECT_EQ(replies_[1], ":201\r\n");
+}
+
+TEST_F(ScriptWorking, ACommitThatWasHeldBackFailsNeitherItsJobNorTheNext) {
+  fake_node().write_status = [this] {
+    if (fake_node().commits > 1) return Status();
+    for (const Instant until = clock_.now() + 2 * kPatience; clock_.now() < until;) {
+    }
+    (void)fake_node().cluster().commit(Batch().add("0", "k", 100));
+    return Status();
+  };
+  add_script(kAdd);
+  Jobs queued = std::exchange(jobs_, {});
+  add_script(kAdd);
   work();
-  EXPECT_TRUE(replies_[0].starts_with("-ERR the script took longer than")) << replies_[0];
+  jobs_ = std::move(queued);
+  work();
+  EXPECT_EQ(replies_, (std::vector<std::string>{":102\r\n", ":101\r\n"}));
 }
 
 }  // namespace script_worker_test

@@ -25,6 +25,9 @@ void note_script_job(const ScriptJob::Replies& replies, Front& front, uint64_t c
                      bool is_tracked) {
   front.stats().lookups += replies.lookups;
   front.note_misses(replies.looked);
+  for (const uint64_t revision : replies.revisions) {
+    if (const auto& tracked = front.find(client)->client().tracked) tracked->wrote(revision);
+  }
   if (is_tracked) front.tracking().follow(*front.find(client), replies.looked);
   if (replies.denied.empty()) return;
   Connection& connection = *front.find(client);
@@ -45,9 +48,10 @@ Execution::Execution(Front& front, Connection& connection, const RequestContext&
       connection_(connection),
       context_(context),
       options_(std::move(options)),
-      deadline_(front.clock().now() + front.options().patience()),
       tracks_rows_(options_.is_tracked && reads_a_range(*transaction)),
-      executor_(*this, context, {.tracks_rows = tracks_rows_, .deadline = deadline_}, transaction) {
+      executor_(*this, context,
+                {.tracks_rows = tracks_rows_, .patience = front.options().patience()},
+                transaction) {
   // Spares a first try that would fail on the stamps of absent keys.
   if (!transaction->watches.empty()) renew_watches(*transaction);
   if (options_.is_tracked) {
@@ -86,7 +90,7 @@ void Execution::hand_to_worker(std::shared_ptr<const Transaction> transaction) {
              {.transaction = std::move(transaction),
               .call = *call_,
               .is_tracked = options_.is_tracked,
-              .deadline = deadline_,
+
               .owner = options_.owner,
               .replies = from_worker_.get()});
 }
@@ -138,12 +142,16 @@ bool Execution::renew_watches(Transaction& transaction) {
 
 void submit_job(Front& front, const Connection& connection, const RequestContext& context,
                 JobRequest request) {
+  const Instant now = front.clock().now();
   ScriptJob job{.said = std::move(request.transaction),
                 .is_row = request.replies == nullptr,
                 .context = {context},
                 .owner = std::move(request.owner),
-                .asked = front.clock().now(),
-                .deadline = request.deadline};
+                .asked = now,
+                .deadline = now + front.options().patience()};
+  const TrackingState* const tracked = connection.client().tracked.get();
+  job.context.needs_own_revision = tracked != nullptr && tracked->no_loop;
+  job.context.script_timeout = front.options().script_timeout;
   job.context.asks_for_looks = request.is_tracked || context.events.have_misses();
   job.context.memory_limit = front.server().memory()->cluster_limit();
   job.context.user = connection.login().claimed().user;

@@ -52,7 +52,6 @@ class Execution final : private ExecutorPort {
   Connection& connection_;
   const RequestContext& context_;
   const Options options_;
-  const Instant deadline_;
   const bool tracks_rows_;  // as in Executor::Options
   // The open request, if any.
   std::optional<uint32_t> call_;
@@ -65,7 +64,6 @@ struct JobRequest {
   std::shared_ptr<const Transaction> transaction;
   uint32_t call;  // from NodeCalls::begin_call()
   bool is_tracked;
-  Instant deadline;
   std::shared_ptr<const Owner> owner = nullptr;  // as in ScriptJob
   // Where the replies of a transaction go. Null: the commands were merely pipelined together, and
   // their replies are the call's answer.

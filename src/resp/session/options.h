@@ -80,6 +80,8 @@ struct FrontOptions {
   std::optional<std::chrono::nanoseconds> request_timeout;
   // The timeout for work that this front retries itself.
   Duration patience() const { return request_timeout.value_or(kClientPatience); }
+  // How long one run of a script may take.
+  Duration script_timeout = kClientPatience;
 
   // Unless the cluster exists already, it is bootstrapped from a dump. Clients wait until then.
   bool bootstraps_from_dump = false;

@@ -166,8 +166,7 @@ void Pipeline::hand_over_scripts() {
   submit_job(front_, connection_, context(front_.key_events()),
              {.transaction = std::exchange(scripts_, nullptr),
               .call = queue_.back().call,
-              .is_tracked = queue_.back().is_tracked,
-              .deadline = front_.clock().now() + front_.options().patience()});
+              .is_tracked = queue_.back().is_tracked});
 }
 
 }  // namespace ram::resp

@@ -1,0 +1,31 @@
+"""Real BullMQ removes a large backlog on three nodes with default options, while a producer runs.
+
+RAM_JOBS is the size of the backlog.
+"""
+
+import os
+import subprocess
+import unittest
+
+import libraries  # also puts tests/cluster on the path
+
+import nodes
+
+JOBS = os.environ.get("RAM_JOBS", "100000")
+
+
+class Cleanup(unittest.TestCase):
+    def test_remove_on_complete_clean_and_drain(self):
+        with nodes.Nodes() as started:
+            cluster = started.cluster(3)
+            leader = nodes.leader_of(cluster)
+            term = leader.status()["term"]
+            ports = [str(node.client_port) for node in cluster if node is not leader]
+            subprocess.run(["node", libraries.APPS / "bullmq_cleanup.cjs", JOBS, *ports],
+                           check=True, timeout=1200)
+            self.assertEqual(leader.status()["term"], term)
+
+
+if __name__ == "__main__":
+    os.environ.update(libraries.BULLMQ.prepare())
+    unittest.main(verbosity=2)
