@@ -148,6 +148,7 @@ class Describe {
   void operator()(const ReservationGrant& m) {
     out_ << "reservation grant " << m.id.value << " index " << m.index.value;
   }
+  void operator()(const ReservationRenewal& m) { out_ << "reservation renewal " << m.id.value; }
   void operator()(const ReservationRelease& m) {
     out_ << "reservation release " << m.id.value << " last " << m.last.value;
   }
@@ -191,16 +192,18 @@ Level level_of_frame(const SharedBytes& bytes) {
   constexpr size_t kKindAt = 33;
   constexpr uint8_t kLastOfLevelZero = 26;
   constexpr uint8_t kLastOfLevelOne = 32;
+  constexpr uint8_t kLastOfLevelTwo = 39;
   const std::string_view frame = bytes.view();
   if (frame.size() <= kKindAt) return kLevelZero;
   const auto kind = static_cast<uint8_t>(frame[kKindAt]);
   if (kind <= kLastOfLevelZero) return kLevelZero;
+  if (kind > kLastOfLevelTwo) return kLevelThree;
   return kind <= kLastOfLevelOne ? kLevelOne : kLevelTwo;
 }
 
 size_t frame_kind(const SharedBytes& bytes) {
-  // The three kinds for reservations count as records, so that kept seeds replay the same frames.
-  constexpr size_t kPeerKinds = std::variant_size_v<PeerMessage> - 3;
+  // The four kinds for reservations count as records, so that kept seeds replay the same frames.
+  constexpr size_t kPeerKinds = std::variant_size_v<PeerMessage> - 4;
   static_assert(kPeerKinds + std::variant_size_v<consensus::Message> <= kFrameKinds);
   const auto frame = decode_frame(bytes);
   if (!frame) return 0;

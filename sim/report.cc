@@ -112,6 +112,8 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"attempt-apart", &mistakes.attempt.reads_two_moments, true},
       {"reserved-leader-writes", &mistakes.leader_ignores_reservation, true},
       {"reserved-holder-writes", &mistakes.holder_ignores_reservation, true},
+      {"reserved-not-renewed", &mistakes.skips_renewals, true},
+      {"reserved-writes-fail", &mistakes.held_writes_time_out, true},
       {"reserved-for-ever", &mistakes.reservations_last, true},
       {"reserved-reordered", &mistakes.reorders_held_records, true},
       {"writes-withdrawn-whole", &mistakes.withdraws_whole_groups, true},

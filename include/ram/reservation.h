@@ -1,4 +1,4 @@
-// Reservation: for a short time, the cluster takes writes from one caller only. An optimistic
+// Reservation: for a limited time, the cluster takes writes from one caller only. An optimistic
 // transaction that keeps conflicting uses one to commit.
 //
 // Node::transact() and Table::update() take reservations by themselves. You need this class only if
@@ -11,10 +11,14 @@
 //   ram::Result<ram::BatchResult> done =
 //       reserved.ok() ? reserved->commit(attempt.batch()) : node.commit(attempt.batch());
 //
-// A reservation is not a lock. It ends after at most half of failover_after, and when the leader
-// changes, and you are not told. The attempt's conditions still decide whether it commits.
+// A reservation is not a lock. It ends when its time is over and when the leader changes, and you
+// are not told. The attempt's conditions still decide whether it commits.
 //
-// While a reservation lasts, all other writes in the cluster wait. Reads do not.
+// It lasts at most half of failover_after. If `run_time` exceeds a third of failover_after, it is a
+// long one, and lasts ten times `run_time`, but no longer than `timeout`.
+//
+// While a reservation lasts, all other writes in the cluster wait. For a long one they wait even
+// beyond their timeouts. Reads do not wait.
 #pragma once
 
 #include <chrono>
@@ -60,9 +64,10 @@ class RAM_EXPORT Reservation {
   // turns, and the callers of one node are served in order.
   //
   // Blocks; not to be called from a callback. Cost: up to three round trips, after the queue.
-  // Errors: kInvalid, `run_time` exceeds a third of failover_after; kOverloaded, the queue is too
-  // long or the timeout has passed; kUnavailable, there is no quorum or the cluster version is
-  // below 2; kJoining. After any of them you can still commit without a reservation.
+  // Errors: kInvalid, a long one is refused, because `run_time` exceeds `timeout`, the last ones
+  // were wasted, or the cluster version is below 3; kOverloaded, the queue is too long or the
+  // timeout has passed; kUnavailable, there is no quorum or the cluster version is below 2;
+  // kJoining. After any of them you can still commit without a reservation.
   static Result<Reservation> request(Node& node, const ReservationOptions& options);
   static void request(Node& node, const ReservationOptions& options,
                       Callback<Result<Reservation>> callback);

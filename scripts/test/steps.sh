@@ -66,7 +66,8 @@ catch_injected_bugs() {
     expect_caught "$bug" 200 --seconds 10
   done
   for bug in promote-non-voting keep-dead-voters reserved-leader-writes reserved-holder-writes \
-    reserved-for-ever reserved-reordered retry-no-barrier; do
+    reserved-for-ever reserved-reordered reserved-not-renewed reserved-writes-fail \
+    retry-no-barrier; do
     expect_caught "$bug" 200 --seconds 10
   done
   # Groups of writes (src/node/writes/write_group.h).

@@ -42,8 +42,9 @@ std::string HeldRecordsChecker::look(const Place& place) {
   if (before.leader != now.leader || before.cluster != now.cluster || before.term != now.term) {
     return {};
   }
-  if (now.held.since != kNever &&
-      place.clock().now() - now.held.since > swarm_.parameters.failover_after / 2) {
+  const Instant confirmed = now.held.renewed == kNever ? now.held.since : now.held.renewed;
+  if (confirmed != kNever &&
+      place.clock().now() - confirmed > swarm_.parameters.failover_after / 2) {
     return place.name() + " holds writes for longer than a reservation may last";
   }
   const bool has_ended =

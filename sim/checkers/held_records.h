@@ -1,6 +1,6 @@
 // Checks the records that a leader holds during a reservation. None waits longer than half of
-// --failover-after. When the reservation ends, the log gets all of them, in order, unless the
-// leadership moves or their origin was removed.
+// --failover-after since the grant or its last renewal. When the reservation ends, the log gets all
+// of them, in order, unless the leadership moves or their origin was removed.
 #pragma once
 
 #include <cstddef>

@@ -192,8 +192,16 @@ void Calls::on_written(uint64_t number, const Status& status, const value::Reply
   const auto found = calls_.find(number);
   if (found == calls_.end()) return;  // its process is being torn down
   Call& call = found->second;
+  const node::NodeCore& core = call.place->core();
+  call.deadline = std::max(call.deadline, core.writes_wait_until());
   check_in_time(call);
   if (!status.ok()) {
+    const Instant renewed = core.held_records().renewed;
+    if (renewed != kNever &&
+        call.place->clock().now() - renewed < swarm_.parameters.failover_after &&
+        status.message().find("deadline") != std::string::npos) {
+      world_.fail("a write at " + call.place->name() + " timed out behind a long reservation");
+    }
     const bool too_new = status.message().starts_with("needs ram ");
     if (status.code() == Code::kInvalid && !too_new) world_.fail("invalid: " + status.message());
     end(number, status.perhaps_applied() ? Ending::kUnknown : Ending::kRefused);

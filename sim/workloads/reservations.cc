@@ -1,8 +1,10 @@
 // Clients that read a contended counter and write it back in a reservation, while plain writers on
 // all nodes add to it. Some clients never use their reservation, like a thread that has frozen.
+// With some seeds, a few run for so long that their reservation must be renewed.
 //
 // The check: a write in a reservation does not conflict, unless the term has changed or the
 // reservation's time may be over. checkers/held_records.h checks the leader's side.
+#include <algorithm>
 #include <chrono>
 #include <memory>
 #include <string>
@@ -18,7 +20,9 @@ namespace {
 class Reservations final : public Workload {
  public:
   explicit Reservations(const Scene& scene)
-      : Workload(scene), random_(scene.world.stream("reserving clients")) {}
+      : Workload(scene),
+        random_(scene.world.stream("reserving clients")),
+        has_long_runs_(scene.world.stream("long reservations").one_in(2)) {}
 
   std::vector<KeyName> keys() const override { return {counter_}; }
 
@@ -28,17 +32,26 @@ class Reservations final : public Workload {
     place.deliver([this, &place, conflicts](node::NodeCore& core, Instant now) {
       if (core.replica() == nullptr) return;
       const Duration timeout = scene_.swarm.parameters.failover_after;
-      const Duration length = conflicts > kConflictsBeforeReservation ? timeout / 2 : timeout / 6;
+      Duration length = conflicts > kConflictsBeforeReservation ? timeout / 2 : timeout / 6;
+      Duration run_time{};
+      if (has_long_runs_ && scene_.world.now() >= next_long_run_) {
+        run_time = timeout / 2 + up_to(timeout);
+        next_long_run_ = scene_.world.now() + 4 * run_time;
+        // The renewals of other nodes can be lost.
+        if (core.replica()->is_leader()) length = 4 * run_time;
+      }
       const Call call{.place = &place,
                       .id = Nonce(++last_id_),
                       .life = place.life(),
                       .cluster = core.cluster(),
                       .term = core.replica()->term(),
                       // The leader's clock may be fast.
-                      .lasts_until = scene_.world.now() + length / 2};
+                      .lasts_until = scene_.world.now() + length / 2,
+                      .run_time = run_time};
       core.reserve(now, {.id = call.id,
+                         .run_time = run_time,
                          .conflicts = conflicts,
-                         .deadline = now + timeout,
+                         .deadline = now + std::max(timeout, 4 * run_time),
                          .done = [this, call](const Status& status) {
                            if (status.ok()) run(call);
                          }});
@@ -55,6 +68,7 @@ class Reservations final : public Workload {
     ClusterId cluster;
     Term term;
     WorldTime lasts_until;  // at least
+    Duration run_time;
   };
 
   bool is_over() const { return scene_.world.now().time_since_epoch() >= scene_.swarm.length; }
@@ -80,7 +94,7 @@ class Reservations final : public Workload {
     const Version seen = look_up(store::Reading(call.place->slot()), counter_, ElapsedMs{});
     add_at_some_nodes();
     if (random_.one_in(16)) return;
-    scene_.world.after(up_to(std::chrono::milliseconds(5)), [this, call, seen] {
+    scene_.world.after(call.run_time + up_to(std::chrono::milliseconds(5)), [this, call, seen] {
       if (call.place->lives() && call.place->life() == call.life && !is_over()) commit(call, seen);
     });
   }
@@ -114,6 +128,8 @@ class Reservations final : public Workload {
 
   const KeyName counter_{"reserved", "counter"};
   Random random_;
+  const bool has_long_runs_;
+  WorldTime next_long_run_{};
   uint64_t last_id_ = 0;
 };
 

@@ -96,7 +96,7 @@ class Trials {
   }
 
   Next on_reserved(Result<Reservation> reserved) {
-    no_reservation_ = reserved.status();
+    if (!reserved.ok()) no_reservation_ = reserved.status();
     const Step step = policy_.on_reserved(budget());
     if (step == Step::kRun && reserved.ok()) reservation_.emplace(*std::move(reserved));
     return follow(step);
@@ -167,7 +167,7 @@ class Trials {
   Step step_ = Step::kRun;  // that followed the last run
   std::optional<Reservation> reservation_;
   std::optional<Kind> wrong_kind_;  // of the attempt that was sent last
-  Status no_reservation_;           // why the last request failed
+  Status no_reservation_;           // the last refusal
   CallTime time_;
   Instant sent_{};                   // the last commit
   std::unique_ptr<Attempt> unsure_;  // changed nothing, and may have seen an old moment

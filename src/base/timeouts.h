@@ -79,10 +79,13 @@ struct Timeouts {
   Duration client_request = 3 * failover_after;
   // A subscription is confirmed after this long, even if a member has not counted it.
   Duration subscription = failover_after;
-  // The longest reservation. It is well below resend_records, because the leader holds records.
+  // A reservation that is not renewed ends. This is well below resend_records, because the leader
+  // holds records.
   Duration reservation = failover_after / 2;
   // The longest transaction that fits into it. The rest is for round trips.
   Duration reserved_run = failover_after / 3;
+  // No write times out for this long after a renewal: enough for a large commit, or a failover.
+  Duration reservation_grace = 4 * failover_after;
   // The leader forgets a request for a reservation that is not repeated.
   Duration reservation_request_lifetime = failover_after * 2 / 5;
   // A leadership transfer accepts a less current successor, gives up, and is tried again.

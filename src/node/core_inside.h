@@ -71,6 +71,9 @@ class NodeCore::Inside final : public consensus::Transport,
   void submit(Instant now, const std::shared_ptr<WriteGroup>& group, InReservation in = {});
   void reserve(Instant now, Reserve call);
   void release(Nonce reservation);
+  WriteDone follow_commit(Instant now, Nonce reservation, WriteDone done) {
+    return own_reservations_.follow_commit(now, reservation, std::move(done));
+  }
   void fence(Instant now, Instant deadline, Trust trust, FenceDone done);
   void wait_applied(Instant now, LogIndex index, Instant deadline, FenceDone done);
   void look_at_clocks(const ClockReading& reading);
@@ -82,6 +85,7 @@ class NodeCore::Inside final : public consensus::Transport,
   Instant next_deadline() const;
   void turn(Instant now);
   HeldRecords held_records() const;
+  Instant writes_wait_until() const;
   void check_invariants() const;
 
   // Ports of the replica, and the machine's sink.
@@ -182,6 +186,9 @@ class NodeCore::Inside final : public consensus::Transport,
                   const ReservationGrant& grant);
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const ReservationRelease& release);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const ReservationRenewal& renewal);
+  void renew_grant(Instant now, NodeId holder, Nonce reservation);
 
   // ---- taking on a cluster's state (core_membership.cc) ----
   EphemeralKeys::Rules ephemeral_rules() const;
@@ -206,6 +213,7 @@ class NodeCore::Inside final : public consensus::Transport,
   std::vector<std::pair<Sequence, value::Reply>> held_replies_;
   OwnReservations own_reservations_;
   ReservationGrants grants_;
+  Instant last_renewal_ = Instant::min();  // of any node's reservation, as far as is known here
   WaitingReads reads_;
   FenceRounds rounds_;  // that others' reads wait for, too
   ReplicationWaits replication_waits_;

@@ -23,7 +23,9 @@ void NodeCore::Inside::heartbeat(Instant now) {
   const size_t ways = node_.replica().latest().servers.size();
   const Duration carried =
       carried_in(ways * own_.in_flight_bytes()) + node_.timeouts().resend_records;
-  if (const Instant sent = own_.oldest_sent(); sent != kNever && now - sent >= carried) {
+  // Records that wait for a long reservation are not lost.
+  if (const Instant sent = std::max(own_.oldest_sent(), last_renewal_);
+      sent != kNever && now - sent >= carried) {
     own_.doubt();
   }
   replication_waits_.ask(node_.context(now));

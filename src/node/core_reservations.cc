@@ -24,7 +24,8 @@ void NodeCore::Inside::reserve(Instant now, Reserve call) {
                                   " on all nodes"));
   } else {
     node_.wake();
-    own_reservations_.add(std::move(call), node_.timeouts());
+    own_reservations_.add(now, std::move(call), node_.timeouts(),
+                          /*may_be_long=*/node_.machine().level() >= kLevelThree);
   }
 }
 
@@ -37,8 +38,17 @@ void NodeCore::Inside::release(Nonce reservation) {
 // do not wait for the next reservation, too; and a caller runs only when no eviction is due.
 void NodeCore::Inside::turn_own_reservations(Instant now) {
   if (node_.no_quorum(now)) own_reservations_.fail_all(no_majority());
-  if (!node_.leader() || own_.has_reserved_writes()) return;
-  if (const std::optional<Nonce> ended = own_reservations_.take_release()) send_release(*ended);
+  if (!node_.leader()) return;
+  const auto renewal = own_reservations_.take_renewal(now, node_.timeouts().heartbeat_gap_min);
+  if (renewal && !node_.options().mistakes.skips_renewals) {
+    if (node_.leads()) {
+      renew_grant(now, node_.id(), *renewal);
+    } else {
+      node_.peers().post_to(node_.leader(), ReservationRenewal{*renewal});
+    }
+  }
+  if (own_.has_reserved_writes()) return;
+  if (const std::optional<Nonce> ended = own_reservations_.take_release(now)) send_release(*ended);
   if (node_.replica().installing() || !node_.is_member()) return;
   const Duration heartbeat = node_.timeouts().heartbeat;
   if (const auto request = own_reservations_.take_request(now, heartbeat)) {
@@ -119,8 +129,35 @@ void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& head
   if (node_.accepts(heading)) grants_.on_release(from.id, release.id, release.last);
 }
 
+void NodeCore::Inside::renew_grant(Instant now, NodeId holder, Nonce reservation) {
+  if (!grants_.on_renewal(now, holder, reservation, node_.timeouts().reservation)) return;
+  last_renewal_ = now;
+  for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (server.id != node_.id()) node_.peers().post_to(server.id, ReservationRenewal{reservation});
+  }
+}
+
+// ---- as any member ----
+
+void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const ReservationRenewal& renewal) {
+  if (!node_.accepts(heading)) return;
+  if (node_.leads()) {
+    renew_grant(now, from.id, renewal.id);
+  } else if (from.id == node_.leader()) {
+    last_renewal_ = now;
+  }
+}
+
+Instant NodeCore::Inside::writes_wait_until() const {
+  if (node_.options().mistakes.held_writes_time_out) return Instant::min();
+  return last_renewal_ + node_.timeouts().reservation_grace;
+}
+
 NodeCore::HeldRecords NodeCore::Inside::held_records() const {
-  HeldRecords held{.since = grants_.since(), .is_handing_over = membership_.is_handing_over()};
+  HeldRecords held{.since = grants_.since(),
+                   .renewed = grants_.renewed(),
+                   .is_handing_over = membership_.is_handing_over()};
   for (const auto& [origin, record] : grants_.held()) {
     held.records.emplace_back(origin, machine::RecordReader(record.view()).header().first);
   }

@@ -271,8 +271,63 @@ TEST(CoreReservations, ALongQueueAdmitsOnlyCallersWithManyConflicts) {
   EXPECT_TRUE(cluster.await(cluster.ask(cluster.first, 3).ended).ok());
 }
 
-TEST(CoreReservations, ARefusalSaysWhy) {
+TEST(CoreReservations, ALongOneLastsAndTheWritesThatWaitDoNotTimeOut) {
   Cluster cluster;
+  for (const size_t holder : {cluster.leader, cluster.first}) {
+    ASSERT_TRUE(cluster.await(cluster.village.write(holder, put("k", "5"))).ok());
+    const Cluster::Reserved reserved = cluster.ask(holder, 1, 1s, 5s);
+    ASSERT_TRUE(cluster.await(reserved.ended).ok());
+    const Transaction transaction = cluster.guarded(holder);
+    std::vector<Ended> writes(3);
+    for (size_t at = 0; at < 3; ++at) {
+      writes[at] = cluster.write_in({at, Nonce(), nullptr}, Transaction().add("k", 1), false);
+    }
+    cluster.village.run(3s);  // their timeout is 2 s
+    EXPECT_EQ(cluster.village.read(cluster.second, "k"), "5");
+    EXPECT_LE(cluster.village.core(cluster.leader).held_records().records.size(), 2U) << "resent";
+    EXPECT_TRUE(cluster.await(cluster.commit(reserved, transaction)).ok());
+    for (const Ended& write : writes) EXPECT_LE(cluster.time_until(write), kFewRoundTrips);
+    EXPECT_EQ(cluster.village.read(holder, "k"), "3");
+  }
+}
+
+TEST(CoreReservations, ALongOneEndsSoonAfterItsHoldersNode) {
+  Cluster cluster;
+  ASSERT_TRUE(cluster.await(cluster.ask(cluster.first, 1, 1s).ended).ok());
+  cluster.village.run(4 * kLongest);
+  EXPECT_NE(cluster.village.core(cluster.leader).held_records().since, kNever);
+  cluster.village.kill(cluster.first);
+  cluster.village.run(kLongest + 2ms);
+  EXPECT_EQ(cluster.village.core(cluster.leader).held_records().since, kNever);
+}
+
+TEST(CoreReservations, LongOnesThatAreWastedDoNotHoldUpWritesAgainAndAgain) {
+  for (const bool conflicts : {false, true}) {
+    Cluster cluster;
+    const auto ask = [&](Duration run_time) {
+      return cluster.ask(cluster.first, 1, run_time, 200ms);
+    };
+    for (int i = 0; i < 2; ++i) {
+      const Cluster::Reserved reserved = ask(100ms);
+      ASSERT_TRUE(cluster.await(reserved.ended).ok());
+      cluster.village.run(100ms);
+      if (conflicts) cluster.commit(reserved, Transaction().if_present("none").put("a", "1"));
+      cluster.village.run(110ms);
+    }
+    EXPECT_THAT(cluster.await(ask(100ms).ended).message(), HasSubstr("without committing"));
+    const Cluster::Reserved shorter = ask(40ms);
+    EXPECT_TRUE(cluster.await(shorter.ended).ok());
+    cluster.release(shorter);
+    cluster.village.run(2100ms);
+    EXPECT_TRUE(cluster.await(ask(100ms).ended).ok());
+  }
+}
+
+TEST(CoreReservations, ARefusalSaysWhy) {
+  Cluster current;
+  EXPECT_THAT(current.await(current.ask(0, 2, 3s).ended).message(), HasSubstr("too little time"));
+
+  Cluster cluster({}, {kLevelThree, kLevelTwo, kLevelThree});
   const Status too_long = cluster.await(cluster.ask(cluster.first, 2, 34ms).ended);
   EXPECT_EQ(too_long.code(), Code::kInvalid);
   EXPECT_THAT(too_long.message(), HasSubstr("at most 33 ms (a third of --failover-after)"));

@@ -204,8 +204,9 @@ void NodeCore::Inside::on_time(Instant now) {
   if (now >= next_call_deadline_) {
     // Who is told that its time is over may call again, with a deadline of its own.
     next_call_deadline_ = kNever;
-    for (const Instant next : {own_.expire(now), reads_.expire(now), admin_.expire(now),
-                               replication_waits_.expire(now)}) {
+    const Instant next_write = now < writes_wait_until() ? writes_wait_until() : own_.expire(now);
+    for (const Instant next :
+         {next_write, reads_.expire(now), admin_.expire(now), replication_waits_.expire(now)}) {
       next_call_deadline_ = std::min(next_call_deadline_, next);
     }
   }
@@ -264,6 +265,7 @@ void NodeCore::resolved(Instant now, const std::string& name, std::vector<std::s
 void NodeCore::submit(Instant now, HeadroomBuffer transaction, Instant deadline, WriteDone done,
                       bool allow_oom, owners::Writers writers, InReservation in,
                       Queueing queueing) {
+  if (in.is_prepared) done = inside_->follow_commit(now, in.id, std::move(done));
   const auto write =
       std::make_shared<SingleWrite>(std::move(transaction), deadline, std::move(done));
   write->allow_oom = allow_oom;
@@ -276,6 +278,9 @@ void NodeCore::submit(Instant now, const std::shared_ptr<WriteGroup>& group) {
 }
 void NodeCore::reserve(Instant now, Reserve call) {
   inside_->reserve(now, std::move(call));
+}
+Instant NodeCore::writes_wait_until() const {
+  return inside_->writes_wait_until();
 }
 void NodeCore::release(Nonce reservation) {
   inside_->release(reservation);

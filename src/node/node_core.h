@@ -107,6 +107,8 @@ struct Mistakes {
   // Of reservations:
   bool leader_ignores_reservation = false;  // it submits its own writes meanwhile
   bool holder_ignores_reservation = false;  // the holder's node sends its other writes meanwhile
+  bool skips_renewals = false;              // of a long reservation
+  bool held_writes_time_out = false;        // while they wait for one
   bool reservations_last = false;           // until they are released, however long that takes
   bool reorders_held_records = false;
   // Of groups of writes:
@@ -300,11 +302,14 @@ class NodeCore {
   Instant complete_until(Instant now) const;
   // What this node holds back as the leader, for a reservation.
   struct HeldRecords {
-    Instant since = kNever;  // the reservation's start; kNever: there is none
+    Instant since = kNever;    // the reservation's start; kNever: there is none
+    Instant renewed = kNever;  // kNever: not at all
     bool is_handing_over = false;
     std::vector<std::pair<NodeId, Sequence>> records = {};  // origin and first number
   };
   HeldRecords held_records() const;
+  // Before then no write times out, because a long reservation may have delayed it.
+  Instant writes_wait_until() const;
   void check_invariants() const;
 
  private:

@@ -303,6 +303,16 @@ TEST_F(ContendedTransact, CommitsWhoeverElseWrites) {
   }
 }
 
+TEST_F(ContendedTransact, ALongProgramCommitsToo) {
+  const Result<uint64_t> done =
+      cluster_[(cluster_.leader() + 1) % 3].transact([&](Attempt& attempt) {
+        attempt.put("t", "seen", std::to_string(number(attempt, "t", "hot")));
+        let_others_write(50ms);
+        std::this_thread::sleep_for(800ms);  // tidy: sleep: stands for long work
+      });
+  EXPECT_TRUE(done.ok()) << done.status().message();
+}
+
 TEST_F(ContendedTransact, AProgramMayWriteInItsReservation) {
   Node& node = cluster_[(cluster_.leader() + 1) % 3];
   int runs = 0;
@@ -315,7 +325,7 @@ TEST_F(ContendedTransact, AProgramMayWriteInItsReservation) {
   EXPECT_EQ(node.table("log").get("runs")->value_or(""), std::to_string(runs));
 }
 
-TEST(Transact, AProgramThatIsTooLongForAReservationIsToldWhy) {
+TEST(Transact, ALongProgramThatConflictsWithItselfIsToldWhy) {
   TestCluster cluster(1, [](NodeOptions& options) { options.failover_after = 100ms; });
   const Result<uint64_t> done = cluster[0].transact(
       [&](Attempt& attempt) {
@@ -323,9 +333,9 @@ TEST(Transact, AProgramThatIsTooLongForAReservationIsToldWhy) {
         attempt.put("t", "seen", std::to_string(number(attempt, "t", "hot")));
         while (std::chrono::steady_clock::now() < until) (void)cluster[0].table("t").add("hot", 1);
       },
-      {.timeout = 500ms});
+      {.timeout = 1500ms});
   EXPECT_EQ(done.status().code(), Code::kUnavailable);
-  EXPECT_THAT(done.status().message(), HasSubstr("a third of --failover-after"));
+  EXPECT_THAT(done.status().message(), HasSubstr("it ran for"));
 }
 
 TEST(Transact, AReservationMayOutliveItsNode) {

@@ -200,6 +200,7 @@ void write_body(PieceWriter& frame, const PeerMessage& message) {
                    out.varint(m.id.value);
                    out.varint(m.index.value);
                  },
+                 [&](const ReservationRenewal& m) { out.varint(m.id.value); },
                  [&](const ReservationRelease& m) {
                    out.varint(m.id.value);
                    out.varint(m.last.value);
@@ -320,6 +321,8 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
       return ReservationGrant{Nonce(in.varint()), LogIndex(in.varint())};
     case 39:
       return ReservationRelease{Nonce(in.varint()), Sequence(in.varint())};
+    case 40:
+      return ReservationRenewal{Nonce(in.varint())};
     default:
       return read_membership(kind, in);
   }

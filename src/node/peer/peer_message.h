@@ -387,14 +387,19 @@ struct ReservationRelease {
   Sequence last;
 };
 
-using PeerMessage =
-    std::variant<RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing,
-                 FoundingNote, JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal,
-                 CopiesRequest, CopiesAnswer, MembershipQuery, Removed, AdminRequest, AdminRefusal,
-                 Relay, RecoveryQuestion, RecoveryAnswer, Refounded, TransferReport, Pace,
-                 StateComing, ClusterTime, OwnOrder, StableOnceTold, Subscribers,
-                 SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
-                 StatusReport, ReservationRequest, ReservationGrant, ReservationRelease>;
+// 40 From the holder, each heartbeat: extends its reservation. The leader passes it on to all
+//    members, whose writes then do not time out. From level 3 on. body := id
+struct ReservationRenewal {
+  Nonce id;
+};
+
+using PeerMessage = std::variant<
+    RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing, FoundingNote,
+    JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal, CopiesRequest, CopiesAnswer,
+    MembershipQuery, Removed, AdminRequest, AdminRefusal, Relay, RecoveryQuestion, RecoveryAnswer,
+    Refounded, TransferReport, Pace, StateComing, ClusterTime, OwnOrder, StableOnceTold,
+    Subscribers, SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
+    StatusReport, ReservationRequest, ReservationGrant, ReservationRelease, ReservationRenewal>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

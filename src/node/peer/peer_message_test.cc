@@ -128,7 +128,8 @@ std::vector<PeerMessage> all_kinds() {
                         {.id = NodeId(2)}}},
           ReservationRequest{Nonce(7), 250ms},
           ReservationGrant{Nonce(7), LogIndex(9)},
-          ReservationRelease{Nonce(7), Sequence(300)}};
+          ReservationRelease{Nonce(7), Sequence(300)},
+          ReservationRenewal{Nonce(7)}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {
@@ -194,9 +195,9 @@ TEST(PeerMessage, GoldenBytes) {
             "0c");
 }
 
-// The kinds that 0.3.0 added, with their bodies. ReadsBackWhatItWrote decodes the same bytes.
-TEST(PeerMessage, GoldenBytesOfKinds33To39) {
-  static_assert(std::variant_size_v<PeerMessage> == 39, "a new kind needs golden bytes");
+// The kinds since 0.3.0, with their bodies. ReadsBackWhatItWrote decodes the same bytes.
+TEST(PeerMessage, GoldenBytesOfKinds33To40) {
+  static_assert(std::variant_size_v<PeerMessage> == 40, "a new kind needs golden bytes");
   std::vector<std::string> written;
   for (const PeerMessage& message : all_kinds()) {
     if (message.index() + 1 < 33) continue;
@@ -210,7 +211,8 @@ TEST(PeerMessage, GoldenBytesOfKinds33To39) {
           "0200000000000000 00 00 00 00 00 00 00",
       "25 07 80e59a77",
       "26 07 09",
-      "27 07 ac02"};
+      "27 07 ac02",
+      "28 07"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
 }

@@ -9,9 +9,17 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "ram/reservation.h"
+#include "value/answer.h"
 
 namespace ram::node {
 namespace {
+
+// A long reservation lasts at most this many times the last run, in case its holder hangs.
+constexpr int kRunsPerLongReservation = 10;
+// One wasted long reservation may be chance. After more, other writers get this many times its
+// length without another.
+constexpr uint32_t kWastedAllowed = 1;
+constexpr int kRestPerWastedTime = 10;
 
 // Reservations are served one at a time, while optimistic attempts on different keys commit in
 // parallel. So a long queue admits only callers that have conflicted often. Any caller is admitted
@@ -29,30 +37,64 @@ Duration reservation_length(const NodeCore::Reserve& call, const Timeouts& timeo
   return std::min(2 * std::max(call.run_time, Duration::zero()) + round_trips, longest);
 }
 
+Status refuse_run(Duration run_time, const std::string& why) {
+  const auto rounded = std::chrono::ceil<std::chrono::milliseconds>(run_time);
+  return Status::invalid("it ran for " + std::to_string(rounded.count()) + " ms, and " + why);
+}
+
 Status too_long_to_reserve(Duration run_time, Duration longest) {
-  using std::chrono::milliseconds;
-  return Status::invalid("it ran for " +
-                         std::to_string(std::chrono::ceil<milliseconds>(run_time).count()) +
-                         " ms, and other writes wait only for one that takes at most " +
-                         std::to_string(std::chrono::floor<milliseconds>(longest).count()) +
-                         " ms (a third of --failover-after): split it into shorter ones");
+  const auto rounded = std::chrono::floor<std::chrono::milliseconds>(longest);
+  return refuse_run(run_time,
+                    "other writes wait only for one that takes at most " +
+                        std::to_string(rounded.count()) +
+                        " ms (a third of --failover-after) until the upgrade to 0.4 is finalized");
 }
 
 }  // namespace
 
-void OwnReservations::add(NodeCore::Reserve call, const Timeouts& timeouts) {
-  if (const Duration longest = timeouts.reserved_run; call.run_time > longest) {
-    call.done(too_long_to_reserve(call.run_time, longest));
-    return;
+Status OwnReservations::admit_long(Instant now, const NodeCore::Reserve& call) const {
+  if (call.run_time > call.deadline - now) {
+    return refuse_run(call.run_time, "has too little time left to run again: raise its timeout");
   }
-  if (queue_.size() >= queue_length_allowed(call.conflicts)) {
+  if (wasted_.count > kWastedAllowed && now < wasted_.refuse_until &&
+      call.run_time > wasted_.run_time / 2) {
+    return refuse_run(
+        call.run_time,
+        "long transactions have just held up other writes without committing: try again later");
+  }
+  return {};
+}
+
+void OwnReservations::note_wasted(Instant now, const Long& reservation) {
+  wasted_ = {.count = wasted_.count + 1,
+             .run_time = reservation.run_time,
+             .refuse_until = now + kRestPerWastedTime * (now - reservation.since)};
+}
+
+void OwnReservations::add(Instant now, NodeCore::Reserve call, const Timeouts& timeouts,
+                          bool may_be_long) {
+  const bool is_long = call.run_time > timeouts.reserved_run;
+  Duration renewed_length{};
+  if (is_long) {
+    const Status admitted = may_be_long ? admit_long(now, call)
+                                        : too_long_to_reserve(call.run_time, timeouts.reserved_run);
+    if (!admitted.ok()) return call.done(admitted);
+    const Duration run_time = std::min<Duration>(call.run_time, std::chrono::hours(24));
+    renewed_length = std::min(kRunsPerLongReservation * run_time, call.deadline - now);
+  }
+  // For a long transaction, another optimistic run costs more than the wait.
+  if (queue_.size() >= (is_long ? kMailboxCallsMax : queue_length_allowed(call.conflicts))) {
     call.done(Status::overloaded("many other transactions wait for a reservation: try again"));
     return;
   }
-  const Duration length = reservation_length(call, timeouts);
+  const Duration length = is_long ? timeouts.reservation : reservation_length(call, timeouts);
   next_deadline_ = std::min(next_deadline_, call.deadline);
-  queue_.push_back(
-      {.id = call.id, .length = length, .deadline = call.deadline, .done = std::move(call.done)});
+  queue_.push_back({.id = call.id,
+                    .length = length,
+                    .renewed_length = renewed_length,
+                    .run_time = call.run_time,
+                    .deadline = call.deadline,
+                    .done = std::move(call.done)});
 }
 
 void OwnReservations::release(Nonce id) {
@@ -74,7 +116,10 @@ bool OwnReservations::on_grant(Instant now, const ReservationGrant& grant) {
   Waiter& first = queue_.front();
   first.asked.reset();  // this node has lost its place in the leader's queue
   if (first.id != grant.id) return false;
-  held_ = {.grant = grant, .until = now + first.length};
+  held_ = {.grant = grant, .until = now + std::max(first.length, first.renewed_length)};
+  if (first.renewed_length > Duration::zero()) {
+    long_ = Long{.id = grant.id, .run_time = first.run_time, .since = now, .until = held_->until};
+  }
   return true;
 }
 
@@ -86,9 +131,37 @@ void OwnReservations::start() {
   done(Status());
 }
 
-std::optional<Nonce> OwnReservations::take_release() {
+std::optional<Nonce> OwnReservations::take_release(Instant now) {
   if (!is_in(Stage::kEnded)) return std::nullopt;
+  if (long_ && !long_->is_committing) {
+    // A holder that stops well before its limit has merely found nothing to write.
+    if (long_->until - now < (long_->until - long_->since) / 4) note_wasted(now, *long_);
+    long_.reset();
+  }
   return std::exchange(held_, std::nullopt)->grant.id;
+}
+
+std::optional<Nonce> OwnReservations::take_renewal(Instant now, Duration interval) {
+  if (!long_ || now >= long_->until) return std::nullopt;
+  if (long_->renewed && now - *long_->renewed < interval) return std::nullopt;
+  long_->renewed = now;
+  return long_->id;
+}
+
+NodeCore::WriteDone OwnReservations::follow_commit(Instant now, Nonce id,
+                                                   NodeCore::WriteDone done) {
+  if (!long_ || long_->id != id || !is_running(id)) return done;
+  long_->is_committing = true;
+  return [this, now, ended = *long_, then = std::move(done)](const Status& status,
+                                                             const value::Reply* reply) {
+    if (long_ && long_->id == ended.id) long_.reset();
+    if (status.ok() && reply->outcome == value::Outcome::kApplied) {
+      wasted_ = {};
+    } else {
+      note_wasted(now, ended);
+    }
+    then(status, reply);
+  };
 }
 
 void OwnReservations::expire(Instant now) {
@@ -121,11 +194,13 @@ Instant OwnReservations::next_deadline() const {
 
 void OwnReservations::on_leader_change() {
   held_.reset();
+  long_.reset();
   if (!queue_.empty()) queue_.front().asked.reset();
 }
 
 void OwnReservations::fail_all(const Status& status) {
   held_.reset();
+  long_.reset();
   for (const Waiter& waiter : std::exchange(queue_, {})) waiter.done(status);
 }
 

@@ -5,6 +5,9 @@
 // node's other writes are paused. The caller is told once this node has caught up: it has applied
 // the leader's log as of the grant, and all its own writes in flight.
 //
+// A run above Timeouts::reserved_run gets a long reservation, which this node renews at the leader.
+// After two long ones in a row were wasted, runs of a similar length get none for a while.
+//
 // One thread. Callbacks may call add() and release().
 #pragma once
 
@@ -24,7 +27,7 @@ namespace ram::node {
 class OwnReservations {
  public:
   // Queues `call`, or refuses it at once.
-  void add(NodeCore::Reserve call, const Timeouts& timeouts);
+  void add(Instant now, NodeCore::Reserve call, const Timeouts& timeouts, bool may_be_long);
   void release(Nonce id);
 
   // Returns the request to send, if it is new or was last sent `repeat_after` ago.
@@ -38,7 +41,12 @@ class OwnReservations {
   // Tells that caller to run. Requires: has_caught_up().
   void start();
   // Returns the reservation that has ended here, once. The leader should be told.
-  std::optional<Nonce> take_release();
+  std::optional<Nonce> take_release(Instant now);
+  // Returns the long reservation, if it is new or was last renewed `interval` ago.
+  std::optional<Nonce> take_renewal(Instant now, Duration interval);
+  // Returns the callback to use instead of `done` for the commit of reservation `id`. A long one is
+  // renewed until that is called, because a large record may reach the leader after the release.
+  NodeCore::WriteDone follow_commit(Instant now, Nonce id, NodeCore::WriteDone done);
 
   // Whether this node's writes wait, except those of the holder.
   bool pauses_writes() const { return is_in(Stage::kCatchingUp) || is_running(); }
@@ -57,6 +65,8 @@ class OwnReservations {
   struct Waiter {
     Nonce id;
     Duration length;
+    Duration renewed_length;  // zero unless it is a long one
+    Duration run_time;
     Instant deadline;
     NodeCore::FenceDone done;
     std::optional<Instant> asked = {};  // when the leader was last asked
@@ -67,10 +77,29 @@ class OwnReservations {
     Stage stage = Stage::kCatchingUp;
   };
 
+  struct Long {
+    Nonce id;
+    Duration run_time;
+    Instant since;
+    Instant until;
+    std::optional<Instant> renewed = {};
+    bool is_committing = false;
+  };
+  // The long reservations in a row that ran out of time, or whose commit failed.
+  struct Wasted {
+    uint32_t count = 0;
+    Duration run_time{};  // that the last one was asked for
+    Instant refuse_until{};
+  };
+
+  Status admit_long(Instant now, const NodeCore::Reserve& call) const;
+  void note_wasted(Instant now, const Long& reservation);
   bool is_in(Stage stage) const { return held_ && held_->stage == stage; }
 
   std::deque<Waiter> queue_;
-  std::optional<Held> held_;        // of the first in queue_ while it catches up
+  std::optional<Held> held_;  // of the first in queue_ while it catches up
+  std::optional<Long> long_;
+  Wasted wasted_;
   Instant next_deadline_ = kNever;  // of queue_; none is earlier
 };
 

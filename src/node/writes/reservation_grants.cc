@@ -19,6 +19,13 @@ void ReservationGrants::on_request(Instant now, NodeId node, Nonce id, Duration 
   }
 }
 
+bool ReservationGrants::on_renewal(Instant now, NodeId node, Nonce id, Duration length) {
+  if (!is_current(node, id)) return false;
+  current_->renewed = now;
+  current_->until = now + length;
+  return true;
+}
+
 void ReservationGrants::on_release(NodeId node, Nonce id, Sequence last) {
   if (is_current(node, id) && !current_->released_at) current_->released_at = last;
 }
@@ -36,7 +43,11 @@ std::vector<ReservationGrants::Held> ReservationGrants::end_if_over(
   // A release travels on another link than records, and may overtake them.
   const bool is_released =
       current_->released_at && logged(current_->grant.holder) >= *current_->released_at;
-  if (!is_released && now < current_->until && held_bytes_ < held_bytes_max_) return {};
+  // During a long one, several origins can fill their windows of records in flight.
+  constexpr size_t kWindows = 4;
+  const size_t bytes_max =
+      current_->renewed == kNever ? held_bytes_max_ : kWindows * held_bytes_max_;
+  if (!is_released && now < current_->until && held_bytes_ < bytes_max) return {};
   if (!is_released && now >= current_->until) ++totals_.expired;
   totals_.length += now - current_->since;
   current_.reset();

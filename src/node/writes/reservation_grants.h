@@ -45,6 +45,8 @@ class ReservationGrants {
 
   // A node that is in the queue keeps its place, also for another `id`.
   void on_request(Instant now, NodeId node, Nonce id, Duration length);
+  // Extends it to `length` from now. Returns false if it is not the current one.
+  bool on_renewal(Instant now, NodeId node, Nonce id, Duration length);
   // The reservation ends once the log has the holder's writes up to number `last`.
   void on_release(NodeId node, Nonce id, Sequence last);
 
@@ -64,6 +66,8 @@ class ReservationGrants {
   Instant next_deadline() const { return current_ ? current_->until : kNever; }
   // When the current reservation began; kNever: there is none.
   Instant since() const { return current_ ? current_->since : kNever; }
+  // When it was last renewed; kNever: not at all.
+  Instant renewed() const { return current_ ? current_->renewed : kNever; }
   const std::vector<Held>& held() const { return held_; }
   const Totals& totals() const { return totals_; }
 
@@ -78,6 +82,7 @@ class ReservationGrants {
     Grant grant;
     Instant since;
     Instant until;
+    Instant renewed = kNever;
     bool is_sent = false;
     std::optional<Sequence> released_at = {};
   };
