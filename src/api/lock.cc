@@ -12,9 +12,9 @@
 #include <mutex>
 #include <tuple>
 
-#include "api/stoppable_waiter.h"
 #include "api/table_access.h"
 #include "api/table_inside.h"
+#include "base/stoppable_waiter.h"
 
 namespace ram {
 namespace {

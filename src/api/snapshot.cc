@@ -10,12 +10,12 @@
 #include <stop_token>
 #include <thread>
 
-#include "api/stoppable_waiter.h"
 #include "api/table_access.h"
 #include "api/table_inside.h"
 #include "base/check.h"
 #include "base/home_process.h"
 #include "base/named_thread.h"
+#include "base/stoppable_waiter.h"
 
 namespace ram {
 
