@@ -224,6 +224,7 @@ contended_funs_commit_in_a_reservation(_) ->
     ok = ram:put(hot, 0),
     Copy = fun() -> Hot = ram:get(hot), let_another_write(30), ram:put(seen, Hot) end,
     ok = ram:transaction(Copy, #{timeout => 30000}),
+    ok = ram:transaction(fun() -> Copy(), timer:sleep(300), Copy() end, #{timeout => 30000}),
     Read = fun() -> _ = ram:get(seen), let_another_write(30), ram:get(hot) end,
     ?assert(ram:transaction(Read, #{timeout => 30000}) > ram:get(seen)),
     ok = ram:update(hot, 0, fun(_) -> let_another_write(30), -1000 end, #{timeout => 30000}),
