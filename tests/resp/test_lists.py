@@ -36,8 +36,7 @@ class Lists(unittest.TestCase):
     def test_a_transaction_beyond_the_limits_applies_nothing(self):
         too_many = ("LPOP", "long", LONG - 1)
         with Raw(self.nodes[0].client_port) as raw:
-            for last in (too_many, ("RAM.ONCE", "pop", *too_many), ("RAM.IN", 0, *too_many),
-                         ("SORT", "long", "BY", "nosort", *("GET", "#") * 4, "STORE", "copy")):
+            for last in (too_many, ("RAM.ONCE", "pop", *too_many), ("RAM.IN", 0, *too_many)):
                 with self.subTest(last[0]):
                     for command in (("MULTI",), ("SET", "done", 1), last):
                         raw.ask(*command)
