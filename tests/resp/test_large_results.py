@@ -116,6 +116,16 @@ class Results(LargeResults):
         self.start(flags=("--found-from", str(path)))
         self.assertEqual(self.call("LLEN", "c"), 34)
 
+    def test_a_cluster_bootstraps_from_a_large_restore(self):
+        self.start()
+        self.client.call_all([
+            ("ZADD", "z", *(word for i in range(at, at + 1000) for word in (i, f"m{i}")))
+            for at in range(0, 180_000, 1000)])
+        path = pathlib.Path(self.enterContext(scratch())) / "commands"
+        path.write_bytes(encode("SELECT", 0) + encode("RESTORE", "r", 0, self.call("DUMP", "z")))
+        self.start(flags=("--found-from", str(path)))
+        self.assertEqual(self.call("ZCARD", "r"), 180_000)
+
     def test_a_result_that_exceeds_the_memory_limit_leaves_nothing(self):
         self.start(flags=("--max-memory", "50MiB"))
         self.fill_list()
@@ -133,7 +143,10 @@ class Faults(LargeResults):
         self.call("RPUSH", "l", *[0] * 20)
         with self.assertRaisesRegex(resp.CommandError, "too large.*268435456 bytes"):
             self.call("SORT", "l", "GET", "v*", "STORE", "d")
-        self.assertEqual(self.call("EXISTS", "d"), 0)
+        with self.assertRaisesRegex(resp.CommandError, "nothing was applied"):
+            self.call("EVAL", "redis.call('SET', 'done', 1) redis.pcall(unpack(ARGV))", 0,
+                      "SORT", "l", "GET", "v*", "STORE", "d")
+        self.assertEqual(self.call("EXISTS", "d", "done"), 0)
 
     def test_the_parts_of_a_dead_node_expire(self):
         self.start(3, flags=())

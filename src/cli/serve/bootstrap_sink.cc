@@ -122,9 +122,11 @@ Status BootstrapSink::amend(std::string_view table, resp::Words words) {
       commands_ >= bootstrap_sink::kCommandsMax) {
     if (Status flushed = flush(); !flushed.ok()) return flushed;
   }
+  // Only update() can store a value in parts.
+  const bool may_need_parts = bytes > bootstrap_sink::kBytesMax && command.name == "restore";
   if (is_user(words)) {
     if (Status added = bootstrap_sink::add_user(words, batch_.step()); !added.ok()) return added;
-  } else if (command.is<resp::WriteHandler>() &&
+  } else if (command.is<resp::WriteHandler>() && !may_need_parts &&
              resp::update_of(command, node_.moment()) == nullptr) {
     Step step{.index = batch_.steps(), .command = &command, .answer = nullptr};
     Status added = bootstrap_sink::add_write(command, table, words, batch_.step(), step.answer);
