@@ -72,15 +72,31 @@ size_t leading_size(std::string_view text, std::span<const std::string_view> cha
   return 0;
 }
 
+// The size of the character that `text` begins with, if an editor shows nothing for it; else 0.
+size_t invisible_size(std::string_view text) {
+  // Windows' `copy a+b` appends 0x1A, and 0xA0 is the no-break space of Latin-1.
+  constexpr std::array<std::string_view, 4> kBytes = {"\v", "\f", "\x1A", "\xA0"};
+  // Unicode's spaces, joiners and marks of direction.
+  const std::string_view three = text.substr(0, 3);
+  const auto is_within = [three](std::string_view first, std::string_view last) {
+    return three.size() == 3 && first <= three && three <= last;
+  };
+  if (is_within("\xE2\x80\x80", "\xE2\x80\x8F") || is_within("\xE2\x80\xA8", "\xE2\x80\xAF") ||
+      is_within("\xE2\x81\x9F", "\xE2\x81\xAF")) {
+    return three.size();
+  }
+  return leading_size(text, kBytes) + leading_size(text, kUnusualSpaces) +
+         leading_size(text, kZeroWidthCharacters);
+}
+
 std::string_view without_invisible_start(std::string_view line) {
   // Each of several files that were joined may have had a mark.
   while (line.starts_with(kUtf8Mark)) line.remove_prefix(kUtf8Mark.size());
   for (std::string_view rest = line;;) {
-    const size_t first = rest.find_first_not_of(" \t\v\f");
+    const size_t first = rest.find_first_not_of(" \t");
     if (first == std::string_view::npos || rest[first] == '#') return rest;
     rest.remove_prefix(first);
-    const size_t size =
-        leading_size(rest, kUnusualSpaces) + leading_size(rest, kZeroWidthCharacters);
+    const size_t size = invisible_size(rest);
     if (size == 0) return line;
     rest.remove_prefix(size);
   }

@@ -36,6 +36,11 @@ TEST(SavedText, IsTheSameHoweverItWasSaved) {
 TEST(SavedText, InvisibleCharactersHideNoCommentOrBlankLine) {
   EXPECT_EQ(text_of("\uFEFFnew\r\n\uFEFF\uFEFFold\r\uFEFF# a\n"), "new\nold\n# a\n");
   EXPECT_EQ(text_of("\u00A0\u200B# a\n\u3000\n  # b\n \u00A0c"), "# a\n\n  # b\n \u00A0c");
+  for (const std::string odd : {"\f", "\v", "\x1A", "\xA0", "\u200A", "\u200D", "\u205F"}) {
+    EXPECT_EQ(text_of(odd + "# a"), "# a");
+    EXPECT_EQ(text_of("a\n" + odd), "a\n");
+    EXPECT_EQ(text_of(odd + "a"), odd + "a");
+  }
   EXPECT_EQ(doubtful_comment("# a\u00A0b\nvoil\u00E0\n"), "");
   EXPECT_TRUE(doubtful_comment("a\nnew\uFEFFold\n").starts_with("line 2 has a byte order mark"));
 }
