@@ -99,6 +99,8 @@ class Trials {
     if (!reserved.ok()) no_reservation_ = reserved.status();
     const Step step = policy_.on_reserved(budget());
     if (step == Step::kRun && reserved.ok()) reservation_.emplace(*std::move(reserved));
+    // Other writers must not wait for a run that will probably be too late to commit.
+    if (policy_.spare_time(budget()) <= policy_.run_time()) reservation_.reset();
     return follow(step);
   }
 

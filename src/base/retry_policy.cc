@@ -69,8 +69,7 @@ RetryPolicy::Step RetryPolicy::after_pause(TimeBudget time) const {
 }
 
 RetryPolicy::Step RetryPolicy::on_reserved(TimeBudget time) const {
-  // Other writers must not wait for a run that will be too late to commit.
-  return spare_time(time) > run_time() ? Step::kRun : Step::kGiveUp;
+  return has_time(time) ? Step::kRun : Step::kGiveUp;
 }
 
 Duration RetryPolicy::spare_time(TimeBudget time) const {

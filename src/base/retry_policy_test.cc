@@ -46,6 +46,13 @@ TEST(RetryPolicy, OnlyTheFirstCommitIsSentCloseToTheDeadline) {
   EXPECT_EQ(policy.on_run({.changes = true}, {49ms, 1s}), Step::kGiveUp);
 }
 
+TEST(RetryPolicy, OneSlowRunDoesNotEndTheCallEarly) {
+  RetryPolicy policy;
+  EXPECT_EQ(policy.on_run({.changes = true, .took = 600ms}, {400ms, 1s}), Step::kCommit);
+  EXPECT_EQ(policy.on_conflict(1ms, {399ms, 1s}), Step::kPause);
+  EXPECT_EQ(policy.on_reserved({398ms, 1s}), Step::kRun);
+}
+
 TEST(RetryPolicy, AFailedPreparationEndsAWriteButNotARead) {
   const Status lost = Status::unknown_outcome("lost");
   for (const bool changes : {false, true}) {
