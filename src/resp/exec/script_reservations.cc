@@ -82,7 +82,7 @@ bool ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& t
     tries.why_not_reserved = reserved.status().message();
   }
   if (held_ || reserved.status().code() == Code::kOverloaded) return true;
-  tries.patient_runs = 0;
+  tries.patient_runs = std::min(tries.patient_runs, 1U);  // the conflict may have been chance
   return false;
 }
 

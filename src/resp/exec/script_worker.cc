@@ -183,8 +183,8 @@ RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, Scr
     }
   }
   reservations_.on_run(jobs, attempt);
-  if (tries.patient_runs > 0) --tries.patient_runs;
   if (tries.pool == ScriptPool::kSlow && !jobs.empty()) on_progress(jobs, tries);
+  if (tries.patient_runs > 0) --tries.patient_runs;
   // A reservation has to last for the upload, too.
   const Duration took = clock_.now() - began + (upload_ ? upload_->expected_time() : Duration());
   return policy_.on_run({attempt.changes(), needs_preparation, took});
@@ -288,6 +288,11 @@ bool ScriptWorker::take_effect(Jobs& jobs, Batch batch, ScriptTries& tries, Jobs
     return false;
   }
   for (ScriptJob& job : jobs) job.is_outrun = true;
+  if (tries.pool == ScriptPool::kSlow && tries.patient_runs == 0 &&
+      policy_.run_time() >= patience) {
+    // Another run would end too late to commit, and might hold up all other writers.
+    for (ScriptJob& job : jobs) job.deadline = clock_.now();
+  }
   if (policy_.on_conflict(round_trip, {patience, patience}) == Step::kPause) {
     std::this_thread::sleep_for(policy_.pause());  // tidy: sleep: others get ahead
   }

@@ -716,6 +716,25 @@ TEST_F(ScriptWorking, EachRunHasTheWholeScriptTimeout) {
   EXPECT_EQ(replies_[1], ":201\r\n");
 }
 
+TEST_F(ScriptWorking, ALongScriptWithoutAReservationGetsOneMoreChance) {
+  fake_node().reservation_status = [] { return Status::invalid("refused"); };
+  const std::string source =
+      std::string("redis.log(redis.LOG_WARNING, 'run') for i = 1, 1e6 do end ") + kAdd;
+  add_script(source);
+  const Instant began = clock_.now();
+  work(std::chrono::hours(1), ScriptPool::kSlow);
+  const Duration run_time = clock_.now() - began;
+  for (const int conflicts : {1, 2}) {
+    come_between(conflicts);
+    log_.lines = 0;
+    add_script(source);
+    jobs_[0].deadline = jobs_[0].asked + run_time / 2;
+    work(std::chrono::hours(1), ScriptPool::kSlow);
+    EXPECT_EQ(log_.lines, 2U) << "runs";
+    EXPECT_THAT(replies_.back(), testing::StartsWith(conflicts == 1 ? ":102" : "-TRYAGAIN"));
+  }
+}
+
 TEST_F(ScriptWorking, ACommitThatWasHeldBackFailsNeitherItsJobNorTheNext) {
   fake_node().write_status = [this] {
     if (fake_node().commits > 1) return Status();
