@@ -15,5 +15,6 @@ foreach(suite IN LISTS suites)
   string(REGEX REPLACE "[\n.]" "" suite "${suite}")
   add_test(${name}.${suite} ${emulator} "${program}" --gtest_brief=1 "--gtest_filter=${suite}.*")
   set_tests_properties(${name}.${suite} PROPERTIES
-                       LABELS quick TIMEOUT ${timeout} ENVIRONMENT "${environment}")
+                       LABELS quick TIMEOUT ${timeout} ENVIRONMENT "${environment}"
+                       WORKING_DIRECTORY "${CMAKE_CURRENT_LIST_DIR}/..")
 endforeach()

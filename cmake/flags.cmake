@@ -13,10 +13,14 @@ if(PROJECT_IS_TOP_LEVEL)
   endif()
   find_program(RAM_CCACHE ccache)
   if(RAM_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-    # Without the sloppiness, ccache caches nothing that uses a precompiled header. Depend mode
-    # saves a run of the preprocessor on each miss.
+    # Without the sloppiness, ccache caches nothing that uses a precompiled header. No object names
+    # the checkout's path, so all clones share the cache.
     set(CMAKE_CXX_COMPILER_LAUNCHER
-        env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_DEPEND=1 "${RAM_CCACHE}")
+        env CCACHE_SLOPPINESS=pch_defines,time_macros
+        "CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}" CCACHE_NOHASHDIR=1 "${RAM_CCACHE}")
+    set(CMAKE_C_COMPILER_LAUNCHER ${CMAKE_CXX_COMPILER_LAUNCHER})
+    file(RELATIVE_PATH ram_source_from_build "${PROJECT_BINARY_DIR}" "${PROJECT_SOURCE_DIR}")
+    add_compile_options("-ffile-prefix-map=${PROJECT_SOURCE_DIR}/=${ram_source_from_build}")
   endif()
 else()
   # A parent project without a build type still gets an optimised library.

@@ -15,7 +15,7 @@ if(RAM_TESTS)
   # Test code is not optimised, so that it compiles sooner. The code under test is.
   add_library(ram_test_flags INTERFACE)
   target_compile_options(ram_test_flags INTERFACE -O0)
-  target_compile_definitions(ram_test_flags INTERFACE RAM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+  target_compile_definitions(ram_test_flags INTERFACE RAM_SOURCE_DIR=".")
   target_link_libraries(ram_test_flags INTERFACE GTest::gtest GTest::gmock)
   ram_precompiled_header(ram_precompiled_tests LINK ram_test_flags
                          HEADERS <gmock/gmock.h> <gtest/gtest.h>)
@@ -73,7 +73,7 @@ endfunction()
 #            [OPTIMISED readers_test.cc] [TIMEOUT seconds])
 #
 # The GoogleTest program of a folder, <NAME>_test. Each suite is a ctest entry, <NAME>.<Suite>, with
-# the label `quick`. RAM_SOURCE_DIR is defined as the root of the tree, for golden files.
+# the label `quick`. It runs in the root of the tree (RAM_SOURCE_DIR), where it finds golden files.
 # OPTIMISED names more sources, compiled like the product: those whose threads race through inline
 # code, or that would run for long.
 function(ram_test)
