@@ -48,6 +48,9 @@ set(CMAKE_C_VISIBILITY_PRESET hidden)
 set(CMAKE_CXX_VISIBILITY_PRESET hidden)
 set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 
+# All nodes must compute the same scores, whatever options a parent project passes down.
+add_compile_options(-fno-fast-math -ffp-contract=off)
+
 # For ram's own code, not for libraft and Lua.
 add_library(ram_flags INTERFACE)
 target_compile_features(ram_flags INTERFACE cxx_std_20)

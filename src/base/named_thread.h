@@ -13,7 +13,8 @@ namespace ram {
 
 inline constexpr size_t kThreadNameBytesMax = 15;  // Linux's limit
 
-void name_this_thread(const std::string& name);
+// Names the calling thread, which must be ram's own, and resets its floating-point mode.
+void set_up_thread(const std::string& name);
 
 // Names the threads that a library starts in this scope, by renaming their creator meanwhile.
 class InheritedThreadName {
@@ -31,7 +32,7 @@ class InheritedThreadName {
 template <class Thread = std::thread, class Body>
 Thread named_thread(std::string name, Body body) {
   return Thread([own_name = std::move(name), run = std::move(body)](auto&&... stop) mutable {
-    name_this_thread(own_name);
+    set_up_thread(own_name);
     run(stop...);
   });
 }

@@ -11,7 +11,7 @@ SizedThread::SizedThread(std::string name, size_t stack_bytes, std::function<voi
     : name_(std::move(name)), body_(std::move(body)) {
   const auto run = [](void* self) noexcept -> void* {
     const SizedThread& thread = *static_cast<SizedThread*>(self);
-    name_this_thread(thread.name_);
+    set_up_thread(thread.name_);
     thread.body_();
     return nullptr;
   };

@@ -13,7 +13,7 @@ namespace ram {
 
 class SizedThread {
  public:
-  // `name` is as for name_this_thread().
+  // `name` is as for set_up_thread().
   SizedThread(std::string name, size_t stack_bytes, std::function<void()> body);
   ~SizedThread();
   SizedThread(const SizedThread&) = delete;

@@ -6,6 +6,8 @@
 #include <cstdint>
 #include <string_view>
 
+#include "base/floating_point.h"
+
 namespace ram::tree {
 
 // Counts in inner nodes have 32 bits. Callers refuse the element after this many.
@@ -25,7 +27,7 @@ uint32_t hash_prefix(std::string_view key);
 // Prefixes compare as their scores do. -0 becomes 0. Requires: `score` is not NaN.
 constexpr uint64_t score_prefix(double score) {
   constexpr uint64_t kSign = uint64_t{1} << 63;
-  const auto bits = std::bit_cast<uint64_t>(score == 0 ? 0.0 : score);
+  const auto bits = std::bit_cast<uint64_t>(without_negative_zero(score));
   return (bits & kSign) != 0 ? ~bits : bits | kSign;
 }
 constexpr double score_of(uint64_t prefix) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "base/copy_bytes.h"
+#include "base/floating_point.h"
 #include "value/kind.h"
 
 namespace ram::value {
@@ -64,7 +65,7 @@ size_t inline_size(Kind kind, const Element& element) {
 void write_inline(char* to, Kind kind, const Element& element) {
   if (kind == Kind::kSortedSet) {
     // As in a tree, -0 becomes 0.
-    const double score = element.score == 0 ? 0.0 : element.score;
+    const double score = without_negative_zero(element.score);
     std::memcpy(to, &score, sizeof score);
     to += sizeof score;
   }
