@@ -62,8 +62,15 @@ configure_package_config_file(
   PATH_VARS CMAKE_INSTALL_INCLUDEDIR CMAKE_INSTALL_LIBDIR)
 write_basic_package_version_file("${PROJECT_BINARY_DIR}/package/ramConfigVersion.cmake"
                                  COMPATIBILITY AnyNewerVersion)
-# ram.pc finds the package from its own location, so the package can be moved.
-file(RELATIVE_PATH ram_package_up "/prefix/${CMAKE_INSTALL_LIBDIR}/pkgconfig" "/prefix")
+# ram.pc finds the package from its own location, so the package can be moved. A directory that
+# was given as an absolute path stays as it is.
+set(ram_package_prefix "${CMAKE_INSTALL_PREFIX}")
+if(NOT IS_ABSOLUTE "${CMAKE_INSTALL_LIBDIR}")
+  file(RELATIVE_PATH ram_package_up "/prefix/${CMAKE_INSTALL_LIBDIR}/pkgconfig" "/prefix")
+  set(ram_package_prefix "\${pcfiledir}/${ram_package_up}")
+endif()
+cmake_path(APPEND ram_package_libdir "\${prefix}" "${CMAKE_INSTALL_LIBDIR}")
+cmake_path(APPEND ram_package_includedir "\${prefix}" "${CMAKE_INSTALL_INCLUDEDIR}")
 configure_file("${PROJECT_SOURCE_DIR}/cmake/ram.pc.in" "${PROJECT_BINARY_DIR}/package/ram.pc" @ONLY)
 
 install(TARGETS ram_library)
