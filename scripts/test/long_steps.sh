@@ -3,11 +3,11 @@
 
 # The ctest entries cluster_NAME that have the label `long` (tests/cluster/CMakeLists.txt).
 long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long splits_long
-  hand_off_long upgrade security_0_1)
+  hand_off_long upgrade upgrade_0_2 security_0_1)
 mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
 long_steps=(plain analyzer seeds-3 seeds-5 seeds-short seeds-collections rare-bugs asan-seeds
   deb-source image generated newer-peers round-trip queues beam-projects beam-newest
-  every-write large-results "${platforms[@]}" "${long_cluster_tests[@]}")
+  subproject every-write large-results "${platforms[@]}" "${long_cluster_tests[@]}")
 
 long_usage() {
   cat <<USAGE
@@ -17,6 +17,7 @@ long_usage() {
                up to 20,000 seeds with 3 nodes, with 5 nodes, of short runs, and with collections
   rare-bugs    the injected bugs that take thousands of seeds
   asan-seeds   up to 2,500 seeds under the address sanitizer
+  subproject   the server library as part of another project, shared and static
   deb-source   the Debian packages, built from source and checked by lintian
   image        the container image
   generated    1,000 generated command sequences for each family, against Redis 7.0
@@ -73,6 +74,7 @@ long_step() {
     seeds-collections) many_seeds --from 20001 --seconds 10 --collections ;;
     rare-bugs) build_preset release ram-sim && catch_rare_bugs ;;
     asan-seeds) build_preset asan ram-sim && sanitized_seeds ;;
+    subproject) run_command env RAM_LONG=1 tests/package/subproject build/release ;;
     deb-source) run_command tests/package/deb_source build/release ;;
     image) build_preset release ram ram_library && run_command tests/package/image build/release ;;
     generated) build_preset release ram && run_ctest build/release -R '^resp_generated_long$' ;;

@@ -6,12 +6,18 @@ expect_blue() {
   [[ $said == *'the sky is blue'* ]] || fail "$* printed: $said"
 }
 
-# Copies the project consumer/ to $scratch/$1 unless it is there, configures it with the other
-# arguments, builds it, and runs its program and its plug-in.
-try_consumer() {
+# Copies the project consumer/ to $scratch/$1 unless it is there, and configures it with the other
+# arguments.
+configure_consumer() {
   local project=$scratch/$1
   [[ -d $project ]] || cp -r "$here/consumer" "$project"
   cmake -S "$project" -B "$project/build" -G Ninja "${@:2}" >/dev/null
+}
+
+# The same; then builds it, and runs its program and its plug-in.
+try_consumer() {
+  local project=$scratch/$1
+  configure_consumer "$@"
   cmake --build "$project/build" -j "${CMAKE_BUILD_PARALLEL_LEVEL:-$(nproc)}" >"$project/log" ||
     fail "$(tail -n 40 "$project/log")"
   expect_blue "$project/build/consumer"

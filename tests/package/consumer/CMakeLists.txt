@@ -26,6 +26,13 @@ if(SERVER)
   set(components COMPONENTS server)
 endif()
 
+if(FAST_MATH)
+  add_compile_options(-ffast-math)
+  add_link_options(-ffast-math)
+  add_executable(fast_math fast_math.cc)
+  target_link_libraries(fast_math PRIVATE ram::ram)
+endif()
+
 settings(before)
 if(WAY STREQUAL "fetch")
   include(FetchContent)
