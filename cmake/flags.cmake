@@ -89,6 +89,8 @@ if(RAM_SANITIZE)
     # Sanitized code confuses the flow analysis; -Wtsan complains of every fence.
     target_compile_options(ram_flags INTERFACE -Wno-maybe-uninitialized -Wno-stringop-overflow
                            -Wno-array-bounds)
+    # A call for each check compiles in two thirds of the time of inline code.
+    target_compile_options(ram_flags INTERFACE --param=asan-instrumentation-with-call-threshold=0)
     if(RAM_SANITIZE MATCHES "thread")
       target_compile_options(ram_flags INTERFACE -Wno-tsan)
     endif()

@@ -28,13 +28,21 @@ function(ram_precompile target precompiled)
 endfunction()
 
 # GCC lets a large unit grow by only 40 % through inlining, where a small file may grow freely.
+# It would also collect its garbage from 128 MiB on, which every batch exceeds.
 if(RAM_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
-  target_compile_options(ram_flags INTERFACE --param=inline-unit-growth=100)
+  target_compile_options(ram_flags INTERFACE --param=inline-unit-growth=100
+                         --param=ggc-min-heapsize=524288)
 endif()
 
-# An edit rebuilds its whole batch, so batches stay small.
+# An edit rebuilds its whole batch, so batches stay small. A sanitized build is usually made from
+# scratch, and larger batches instantiate the same templates less often.
 function(ram_unity target)
-  set_target_properties(${target} PROPERTIES UNITY_BUILD ${RAM_UNITY} UNITY_BUILD_BATCH_SIZE 16)
+  set(size 16)
+  if(RAM_SANITIZE)
+    set(size 48)
+  endif()
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ${RAM_UNITY}
+                        UNITY_BUILD_BATCH_SIZE ${size})
 endfunction()
 
 ram_precompiled_header(ram_precompiled)

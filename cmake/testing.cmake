@@ -14,7 +14,7 @@ if(RAM_TESTS)
 
   # Test code is not optimised, so that it compiles sooner. The code under test is.
   add_library(ram_test_flags INTERFACE)
-  target_compile_options(ram_test_flags INTERFACE -O0)
+  target_compile_options(ram_test_flags INTERFACE -O0 $<$<CONFIG:Release>:-g0>)
   target_compile_definitions(ram_test_flags INTERFACE RAM_SOURCE_DIR=".")
   target_link_libraries(ram_test_flags INTERFACE GTest::gtest GTest::gmock)
   ram_precompiled_header(ram_precompiled_tests LINK ram_test_flags

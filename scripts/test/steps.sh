@@ -17,8 +17,9 @@ step_unit() {
 }
 
 step_process() {
-  # They wait more than they compute.
-  build_preset release && run_ctest build/release -L process -LE long -j $((jobs + 1))
+  # They wait more than they compute. The protocol tests get three I/O threads in the step tsan.
+  build_preset release &&
+    run_ctest build/release -L process -LE long -E '^resp_.*_3_threads$' -j $((jobs + 1))
   end
 }
 
