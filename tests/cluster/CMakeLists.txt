@@ -48,13 +48,14 @@ foreach(part IN ITEMS blocking crowd owned tls)
 endforeach()
 ram_cluster_test(embedded ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
 # These two run the last released version, which is built first.
-ram_cluster_test(upgrade_0_2)
+ram_cluster_test(upgrade_0_3)
 ram_cluster_test(security)
 ram_script_test(NAME cluster_released_build TIMEOUT 3600
   COMMAND nice -n 10 ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/released.py)
 set_tests_properties(cluster_released_build PROPERTIES FIXTURES_SETUP released COST 1000)
-set_tests_properties(cluster_upgrade_0_2 cluster_security PROPERTIES FIXTURES_REQUIRED released)
+set_tests_properties(cluster_upgrade_0_3 cluster_security PROPERTIES FIXTURES_REQUIRED released)
 ram_cluster_test(upgrade LABELS long TIMEOUT 3300 ENVIRONMENT RAM_RELEASED=0.1.0)
+ram_cluster_test(upgrade_0_2 LABELS long TIMEOUT 3300 ENVIRONMENT RAM_RELEASED=0.2.0)
 ram_cluster_test(security_0_1 FILE security LABELS long TIMEOUT 3300
                  ENVIRONMENT RAM_RELEASED=0.1.0)
 # Steps of `./test long` (scripts/test/long_steps.sh), with figures in their logs.

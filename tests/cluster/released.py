@@ -1,5 +1,5 @@
-"""`ram` as it was released, for tests of upgrades: built from its commit, once, in a folder of its
-own beside the build that is tested."""
+"""`ram` as it was released, for tests of upgrades: built from its commit, once, below the user's
+cache folder."""
 
 import os
 import pathlib
@@ -7,12 +7,14 @@ import subprocess
 import sys
 import tempfile
 
-COMMITS = {"0.1.0": "aa66af5", "0.2.0": "bba5895"}
-# CI builds the last release; `./test long` sets this for the older one.
-VERSION = os.environ.get("RAM_RELEASED", "0.2.0")
+COMMITS = {"0.1.0": "aa66af5", "0.2.0": "bba5895", "0.3.0": "bc57f1d4"}
+# CI builds the last release; `./test long` sets this for the older ones.
+VERSION = os.environ.get("RAM_RELEASED", "0.3.0")
 COMMIT = COMMITS[VERSION]
 SOURCE = pathlib.Path(os.environ.get("RAM_SOURCE_DIR", "."))
 BUILD = pathlib.Path(os.environ.get("RAM_BUILD_DIR", "build/release"))
+CACHE = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache",
+                     "ram-releases")
 
 
 class Missing(Exception):
@@ -58,7 +60,7 @@ def _unpack(target):
 
 def binary():
     """The path of the program. Takes minutes when it is not there yet. Raises Missing or Broken."""
-    home = BUILD.resolve().parent / f"released-{COMMIT}"
+    home = CACHE / COMMIT
     program = home / "build" / "ram"
     if program.exists():
         return str(program)
@@ -72,11 +74,13 @@ def binary():
     settings = pathlib.Path(__file__).resolve().with_suffix(".cmake")
     # Not optimised: these tests move little data, and the build is shorter.
     flags = ["-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_CXX_FLAGS_DEBUG=-O0 -w", "-DRAM_TESTS=OFF",
-             f"-DCMAKE_PROJECT_ram_INCLUDE={settings}" if VERSION == "0.1.0"
-             else "-DRAM_PRECOMPILE=ON"]
-    if (BUILD / "third_party" / "libraft").is_dir():
+             {"0.1.0": f"-DCMAKE_PROJECT_ram_INCLUDE={settings}",
+              "0.2.0": "-DRAM_PRECOMPILE=ON",
+              "0.3.0": f"-DRAM_DOWNLOAD_DIR={BUILD.resolve().parent / 'downloads'}"}[VERSION]]
+    if (BUILD / "third_party" / "libraft" / "lib" / "libraft.a").exists():
         flags.append(f"-DRAM_LIBRAFT_ROOT={(BUILD / 'third_party' / 'libraft').resolve()}")
-    _run("cmake", "-S", source, "-B", home / "build", "-G", "Ninja", *flags, env=environment)
+    _run("cmake", "--fresh", "-S", source, "-B", home / "build", "-G", "Ninja", *flags,
+         env=environment)
     _run("cmake", "--build", home / "build", "--target", "ram", "--parallel", str(os.cpu_count()),
          env=environment)
     return str(program)

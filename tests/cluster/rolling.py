@@ -6,6 +6,7 @@ import time
 import nodes
 import resp
 
+LEVEL = 3  # of this version
 FAILOVER_SECONDS = 2
 FLAGS = ("--failover-after", f"{FAILOVER_SECONDS}s", "--request-timeout", "20s")
 

@@ -9,7 +9,7 @@ import unittest
 import clients
 import nodes
 import released
-from rolling import FAILOVER_SECONDS, FLAGS, Waiting, refusal, replace
+from rolling import FAILOVER_SECONDS, FLAGS, LEVEL, Waiting, refusal, replace
 
 
 class Upgrade(clients.Checks, unittest.TestCase):
@@ -68,7 +68,7 @@ class Upgrade(clients.Checks, unittest.TestCase):
     def check_features_follow(self, cluster, all_nodes, old):
         self.assertEqual({node.status()["level"] for node in cluster}, {0})
         self.assertEqual(cluster[0].ask("RAM.RAISE"), b"OK")
-        nodes.wait_until(lambda: all(node.status().get("level") == 2 for node in cluster),
+        nodes.wait_until(lambda: all(node.status().get("level") == LEVEL for node in cluster),
                          "all nodes use what is new")
         self.assertEqual(cluster[0].ask("SET", "new", "1", "PX", 60_000), b"OK")
         self.assertIn(cluster[1].ask("PTTL", "new"), range(1, 60_001))
@@ -77,7 +77,7 @@ class Upgrade(clients.Checks, unittest.TestCase):
         late = all_nodes.add("late", client, peer, [node.peer for node in cluster], FLAGS)
         late.become(old)
         late.start()
-        nodes.wait_until(lambda: "needs ram 0.3 on all nodes; late runs 0.1.0" in
+        nodes.wait_until(lambda: "needs ram 0.4 on all nodes; late runs 0.1.0" in
                          late.status().get("waiting_for", ""), "the old one knows why it waits")
         self.assertTrue(late.runs())
         late.kill()
