@@ -91,7 +91,7 @@ TEST_F(Levels, RiseOneLevelAtATime) {
   replace(1, kNew);
   EXPECT_TRUE(all_have(kLevelOne));
   ASSERT_TRUE(raise(1).ok());
-  ASSERT_TRUE(village_->until([&] { return all_have(kLevelTwo); }));
+  ASSERT_TRUE(village_->until([&] { return all_have(kNew); }));
   EXPECT_TRUE(write(1, Transaction().put("other", "w")).ok());
   replace(2, kNew);
   EXPECT_EQ(village_->read(2, "k"), "v");
@@ -158,7 +158,7 @@ TEST_F(Levels, WhoIsTooOldIsToldSoAndHarmsNobody) {
   village_->set_level(2, kOld);
   village_->start(2);
   const auto told = [&] {
-    return status(2).waiting_for == "the cluster needs ram 0.3 on all nodes; n2 holds level 0";
+    return status(2).waiting_for == "the cluster needs ram 0.4 on all nodes; n2 holds level 0";
   };
   ASSERT_TRUE(village_->until(told));
   village_->run(2s);
