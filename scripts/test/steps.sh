@@ -17,7 +17,7 @@ step_unit() {
 }
 
 step_process() {
-  # They wait more than they compute. The protocol tests get three I/O threads in the step tsan.
+  # They wait more than they compute. The steps tsan and io-threads run the *_3_threads ones.
   build_preset release &&
     run_ctest build/release -L process -LE long -E '^resp_.*_3_threads$' -j $((jobs + 1))
   end
