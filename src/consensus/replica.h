@@ -34,6 +34,8 @@ struct ReplicaOptions {
   Duration heartbeat = std::chrono::milliseconds(50);
   Duration heartbeat_gap_min = std::chrono::milliseconds(25);
   Duration resend_after = std::chrono::milliseconds(200);
+  // A longer gap between two calls is this node's own pause, and the engine's timers skip the rest.
+  Duration own_pause = Duration::max();
   Duration install_timeout = std::chrono::seconds(1);
   size_t inflight_entries_max = 65'536;
   size_t inflight_bytes_max = kReplicationBytesMax;

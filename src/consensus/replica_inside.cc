@@ -53,6 +53,7 @@ void Replica::Inside::begin(Instant at) {
 
 EngineTime Replica::Inside::tick(Instant at) {
   RAM_CHECK(started);
+  if (at - now > options.own_pause) start += at - now - options.own_pause;
   now = std::max(now, at);
   time = static_cast<EngineTime>(std::chrono::floor<milliseconds>(now - start).count()) + 1;
   return time;

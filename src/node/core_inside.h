@@ -124,6 +124,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void turn_ephemeral(Instant now);
   void turn_leases(Instant now);
   void send_messages(Instant now);
+  void send_before_applying(Instant now);
   void apply_visible();
   void apply_up_to(LogIndex visible);
   void turn_fences(Instant now);

@@ -71,5 +71,23 @@ TEST_F(LongValues, ANewLeaderGoesOnWithWhatItsLogHas) {
   EXPECT_LT(village.log_bytes() - sent, 5 * kMiB);
 }
 
+TEST_F(LongValues, AnEntryThatTakesThreeElectionTimeoutsToApplyFailsNothing) {
+  for (size_t origin = 0; origin < 3; ++origin) {
+    Village village(3);
+    ASSERT_TRUE(village.until([&] { return village.all_ok(); }));
+    const size_t leader = village.leader();
+    const consensus::Replica& replica = *village.core(leader).replica();
+    const Term term = replica.term();
+    const auto done = write(village, origin);
+    ASSERT_TRUE(village.until([&] { return is_logged(village, leader); }));
+    village.slow_down(replica.last(), 300ms);
+    ASSERT_TRUE(village.until([&] { return *done; }));
+    for (size_t at = 0; at < 3; ++at) EXPECT_TRUE(village.write_and_wait(at, "other", "v"));
+    village.run(1s);
+    EXPECT_EQ(replica.term(), term);
+    EXPECT_EQ(village.leader(), leader);
+  }
+}
+
 }  // namespace
 }  // namespace ram::node

@@ -23,6 +23,9 @@ constexpr size_t kReplyChunksFreedPerTurn = 2;  // of as many replies each
 // barrier of all cores to each.
 constexpr size_t kLeftForLater = size_t{128} << 10;
 
+// Entries of this size can hold enough edits to take longer than a heartbeat.
+constexpr size_t kLongApplyBytes = size_t{128} << 10;
+
 // Of a log that is `full`: half at least.
 size_t kept_of(size_t full, size_t forgotten) {
   return full > 2 * forgotten ? full - forgotten : full / 2;
@@ -58,11 +61,7 @@ void NodeCore::Inside::turn(Instant now) {
     node_.replica().flush(now);
     membership_.turn_hand_over(now, [&](SharedBytes& record) { submit_record(now, record); });
     turn_leases(now);
-    if (!node_.leads() && node_.applied() < node_.stable()) {
-      // Writers wait for a follower's acknowledgement, and that does not depend on its store.
-      send_messages(now);
-      node_.peers().flush();
-    }
+    if (node_.applied() < node_.stable()) send_before_applying(now);
     apply_visible();
     node_.wake_if(own_.note_log(node_.applied(), node_.replica().last()));
     node_.wake_if(may_start_reservation());
@@ -249,6 +248,21 @@ void NodeCore::Inside::send_messages(Instant now) {
   outbox_.send(node_.context(now),
                {node_.stable(), rounds_.latest(), node_.leases(), snapshots_.backpressure(),
                 node_.options().limits.stable_delay_scale});
+}
+
+// Writers wait for a follower's acknowledgement, and that does not depend on its store. The leader
+// announces a long apply, so that all nodes pause together and none takes another for silent.
+void NodeCore::Inside::send_before_applying(Instant now) {
+  if (node_.leads()) {
+    const consensus::EntryLog& log = node_.replica().log();
+    if (log.bytes_after(node_.applied()) - log.bytes_after(node_.stable()) < kLongApplyBytes)
+      return;
+    for (const consensus::Server& server : node_.replica().latest().servers) {
+      outbox_.expedite(server.id);
+    }
+  }
+  send_messages(now);
+  node_.peers().flush();
 }
 
 void NodeCore::Inside::apply_visible() {

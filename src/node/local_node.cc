@@ -73,6 +73,7 @@ consensus::ReplicaOptions LocalNode::replica_options() const {
   options.heartbeat = timeouts_.heartbeat;
   options.heartbeat_gap_min = timeouts_.heartbeat_gap_min;
   options.resend_after = timeouts_.resend_message;
+  options.own_pause = timeouts_.own_pause;
   options.install_timeout = timeouts_.snapshot_offer;
   options.inflight_bytes_max = options_.limits.replication_bytes;
   options.message_entries_max = options_.limits.message_entries;

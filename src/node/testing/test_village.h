@@ -144,13 +144,17 @@ class Village {
         for (size_t i = 0; i < list_.size(); ++i) {
           if (list_[i] == letter.to && houses_[i].core && !houses_[i].cut_off &&
               !is_cut(letter.from.address, letter.to)) {
-            houses_[i].core->receive(now_, letter.from, letter.bytes);
+            if (resumes_at(i) > now_) {
+              letters_.emplace(resumes_at(i), letter);
+            } else {
+              houses_[i].core->receive(now_, letter.from, letter.bytes);
+            }
           }
         }
       }
       for (size_t i = 0; i < houses_.size(); ++i) {
         House& house = houses_[i];
-        if (!house.core) continue;
+        if (!house.core || resumes_at(i) > now_) continue;
         if (house.owners->take_ended()) house.core->end_owners();
         if (house.core->next_deadline() <= now_) house.core->on_time(now_);
         house.core->turn(now_);
@@ -264,6 +268,11 @@ class Village {
   }
   void set_level(size_t at, Level level) { houses_[at].level = level; }
   void set_evict_after(Duration silence) { evict_after_ = silence; }
+  // Applying entry `index` takes each node so long. It neither sends nor receives meanwhile.
+  void slow_down(LogIndex index, Duration time) {
+    slow_index_ = index;
+    slow_time_ = time;
+  }
   // Nothing from or to `at` arrives.
   void cut_off(size_t at, bool off) { houses_[at].cut_off = off; }
   // A fenced read.
@@ -321,7 +330,7 @@ class Village {
       village->relayed_ += sent && std::holds_alternative<Relay>(sent->message);
       ++village->sent_to_[address];
       village->letters_.emplace(
-          village->arrival(at, address, lane, bytes.size()),
+          std::max(village->arrival(at, address, lane, bytes.size()), village->resumes_at(at)),
           Letter{{village->houses_[at].id, village->list_[at]}, address, std::move(bytes)});
     }
     void forget(const std::string&) override {}
@@ -345,7 +354,16 @@ class Village {
     std::vector<std::string> list;   // empty: all
     std::optional<LogIndex> wanted;  // how new a state it asked for last
     size_t pieces = 0;               // of states, that it sent
+    std::optional<Instant> applies_until;
   };
+
+  Instant resumes_at(size_t at) {
+    House& house = houses_[at];
+    if (slow_index_ && !house.applies_until && visible(at) >= slow_index_) {
+      house.applies_until = now_ + slow_time_;
+    }
+    return house.applies_until.value_or(now_);
+  }
 
   Instant arrival(size_t from, const std::string& to, Lane lane, size_t bytes) {
     if (lane == Lane::kBulk) {
@@ -376,6 +394,8 @@ class Village {
   Instant now_{1s};
   VillageClock clock_{now_};
   Duration evict_after_ = 5min;
+  LogIndex slow_index_;
+  Duration slow_time_{};
   Lines log_;
   std::vector<House> houses_;
   std::multimap<Instant, Letter> letters_;
