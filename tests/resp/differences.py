@@ -63,6 +63,7 @@ KEPT = (
 
     # Odd arguments that ram accepts, as Redis 7.0 does.
     Difference(NEWER, "SCAN -1", "SCAN (-1|)( |$)", NO_ERROR, "-ERR invalid cursor"),
+    Difference((REDIS_8,), "BITCOUNT k 1", r"BITCOUNT \S* +\S*$", ":0|-WRONGTYPE", "-ERR syntax"),
     Difference((VALKEY_9,), "CLIENT LIST ID 0", "CLIENT LIST ID", r"\$0", "-ERR client-id"),
     Difference((VALKEY_9,), "GETEX k EX 0", "GETEX ", r"\$-1|_|-WRONGTYPE",
                "-ERR (invalid expire time|value is not an integer)"),
@@ -76,7 +77,8 @@ KEPT = (
 
     # Arguments that ram refuses, as Redis 7.0 does.
     Difference(NEWER, "SCAN ' 1'", "SCAN  1", "-ERR invalid cursor", NO_ERROR),
-    Difference((VALKEY_9,), "BITCOUNT k 1", r"BITCOUNT \S* +\S*$", "-ERR syntax error", ""),
+    Difference((VALKEY_9,), "SET k a; BITCOUNT k 1", r"BITCOUNT \S* +\S*$", "-ERR syntax error",
+               ""),
     # The newer servers cut the index to 32 bits, and overwrite another element.
     Difference(NEWER, "RPUSH k a; LSET k 4294967296 b", r"LSET \S+ -?\d{10}", "-ERR index out",
                r"\+OK", diverges=True),

@@ -9,6 +9,7 @@
 #include "resp/data/bits.h"
 #include "resp/data/edits.h"
 #include "resp/data/ranges.h"
+#include "resp/protocol/numbers.h"
 #include "resp/protocol/words.h"
 #include "resp/registry/command_table.h"
 #include "value/answer.h"
@@ -79,6 +80,11 @@ Range in_bits(Range range, Unit unit) {
 
 void bitcount(ReadCall& call, Reply& reply) {
   Args args(call.words, reply, 2);
+  // Redis 8 and Valkey disagree on a start without an end, so an absent key answers as in 7.0.
+  if (args.left() == 1 && parse_i64(call.words[2]) &&
+      !call.view(call.words[1], Kind::kString).exists()) {
+    return reply.integer(uint64_t{0});
+  }
   args.require(args.left() != 1 && args.left() <= 3);
   Range range;
   if (args.more()) range = {.first = args.integer(), .last = args.integer()};
