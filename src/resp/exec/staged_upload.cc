@@ -17,6 +17,7 @@ StagedUpload::StagedUpload(Node& node, const Attempt& attempt, bool allows_oom)
 StagedUpload::~StagedUpload() {
   std::vector<Node::Call> calls;
   calls.push_back({std::move(cleanup_), [](const Result<BatchResult>&) {}});
+  calls.back().restarts_timeout = true;
   node_.commit(std::move(calls), {});
 }
 
