@@ -428,9 +428,11 @@ Staging::Item& Staging::item_of(const value::Operation& operation) {
   if (step_at_ != 0) save(*item, is_new);
   const uint32_t cleared = cleared_at(use);
   if (is_new || item->is_stale || item->at < cleared) {
+    const bool was_brief = !is_new && is_brief(*item);
     item->is_stale = false;
     const Tables::Table* table = uses_[use].table;
     load(*item, cleared != 0 || table == nullptr ? nullptr : tables_.find(*table, item->key));
+    if (was_brief) item->cell.erase();  // it still counts as changed
   }
   // Each portion leaves a version of its own.
   if (item->at < portion_at_ && item->cell.is_touched()) {

@@ -64,8 +64,10 @@ TEST_F(AbsentKeysTest, AKeyThatCameAndWentAbortsExec) {
 }
 
 TEST_F(AbsentKeysTest, AKeyThatOneTransactionCreatesAndRemovesAbortsExec) {
-  for (const std::string both : {"SADD k 1\r\nSREM k 1", "SET k 1\r\nDEL k", "SET k 1\r\nFLUSHDB",
-                                 "RPUSH k 1\r\nRPOPLPUSH k l", "INCRBYFLOAT k 1\r\nRENAME k m"}) {
+  for (const std::string both :
+       {"SADD k 1\r\nSREM k 1", "SET k 1\r\nDEL k", "SET k 1\r\nFLUSHDB",
+        "SET k 1\r\nFLUSHDB\r\nGET k", "SET k 1\r\nDEL k\r\nFLUSHALL\r\nDEL k",
+        "RPUSH k 1\r\nRPOPLPUSH k l", "INCRBYFLOAT k 1\r\nRENAME k m"}) {
     say(one, "WATCH k");
     say(two, "MULTI\r\n" + both + "\r\nEXEC");
     EXPECT_EQ(exec_behind("", "PING"), "*-1") << both;
