@@ -752,6 +752,23 @@ TEST_F(ScriptWorking, ACommitThatWasHeldBackFailsNeitherItsJobNorTheNext) {
   EXPECT_EQ(replies_, (std::vector<std::string>{":102\r\n", ":101\r\n"}));
 }
 
+TEST_F(ScriptWorking, ACommitAfterARefusedReservationRestartsTheTimeoutsOfQueuedJobs) {
+  fake_node().reservation_status = [] { return Status::invalid("refused"); };
+  fake_node().write_status = [this] {
+    for (const Instant until = clock_.now() + 2 * kPatience; clock_.now() < until;) {
+    }
+    return Status();
+  };
+  add_script(kAdd);
+  Jobs queued = std::exchange(jobs_, {});
+  add_script(kAdd);
+  jobs_[0].is_outrun = true;
+  work(std::chrono::hours(1), ScriptPool::kContended);
+  jobs_ = std::move(queued);
+  work(std::chrono::hours(1), ScriptPool::kContended);
+  EXPECT_EQ(replies_, (std::vector<std::string>{":2\r\n", ":1\r\n"}));
+}
+
 }  // namespace script_worker_test
 }  // namespace
 }  // namespace ram::resp
