@@ -1,6 +1,7 @@
 // The parts of an Attempt's large values (value/staged_values.h).
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "api/attempt_inside.h"
 #include "api/batch_access.h"
@@ -48,15 +49,21 @@ std::vector<Batch> Attempt::staged_batches(Batch& cleanup) const {
     if (++guards <= kGuardsMax) BatchAccess::condition(guarded, guard);
   });
   std::vector<Batch> parts;
-  std::string_view key;
+  std::vector<value::Operation> renewals;  // the last edit of each value, which sets its TTL
   for (const std::string_view transaction : inside.ahead()) {
     Batch& part = parts.emplace_back(guarded);
     value::TransactionReader reader(transaction);
     for (value::Condition own; reader.next(own);) BatchAccess::condition(part, own);
     for (value::Operation edit; reader.next(edit);) {
       BatchAccess::edit(part, edit);
-      if (std::exchange(key, edit.key) != edit.key) cleanup.erase(edit.table, key);
+      if (renewals.empty() || renewals.back().key != edit.key) {
+        cleanup.erase(edit.table, edit.key);
+        renewals.emplace_back();
+      }
+      renewals.back() = edit;
     }
+    // The finished values must not expire while this one is sent.
+    for (size_t i = 0; i + 1 < renewals.size(); ++i) BatchAccess::edit(part, renewals[i]);
   }
   return parts;
 }

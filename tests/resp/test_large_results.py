@@ -81,6 +81,14 @@ class Results(LargeResults):
         self.assertEqual(replies[-1], [1, 1])
         self.assertEqual([self.call("LLEN", key) for key in "cd"], [17, 17])
 
+    def test_many_results_that_are_smaller_than_a_part(self):
+        self.start()
+        self.call("RPUSH", "l", *[b"v" * (MIB // 4)] * 4)
+        copies = [("COPY", "l", f"c{i}") for i in range(36)]
+        self.assertEqual(self.client.call_all([("MULTI",), *copies, ("EXEC",)])[-1], [1] * 36)
+        for _, _, key in copies:
+            self.assertEqual((self.call("LLEN", key), self.call("TTL", key)), (4, -1))
+
     def test_a_stream_keeps_its_groups(self):
         self.start()
         self.client.call_all([("XADD", "x", i, "f", b"v" * MIB) for i in range(1, 35)])

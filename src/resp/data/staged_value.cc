@@ -31,7 +31,8 @@ std::string new_staged_key() {
 bool EditSize::fits(const Attempt* attempt) const {
   // For the guards, and for a few more commands.
   constexpr EditSize kSpare{.parts = 4'096, .bytes = size_t{256} << 10};
-  if (attempt != nullptr && fills_a_part()) {
+  // Smaller results are not worth a pass over the attempt's edits, or a round trip each.
+  if (attempt != nullptr && (parts >= kSpare.parts || bytes >= kSpare.bytes)) {
     return StagedParts::has_room(*attempt, parts + kSpare.parts, bytes + kSpare.bytes);
   }
   return parts + kSpare.parts <= kTransactionParts && bytes + kSpare.bytes <= kTransactionBytesMax;
@@ -41,6 +42,7 @@ StagedValue::StagedValue(UpdateCall& call, bool is_computed)
     : call_(call), is_computed_(is_computed), key_(new_staged_key()) {}
 
 bool StagedValue::finish_part() {
+  // This must be the last edit: the parts of later values repeat it.
   part_.expire(value::kStagedTable, key_, kStagedTtl);
   // Without the first part, the attempt would have nothing to move.
   const bool is_visible = std::exchange(is_first_, false) || is_computed_;

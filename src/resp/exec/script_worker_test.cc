@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/limits.h"
+#include "resp/data/staged_parts.h"
 #include "resp/exec/script_store.h"
 #include "resp/registry/command_table.h"
 #include "resp/testing/fake_cluster.h"
@@ -767,6 +768,27 @@ TEST_F(ScriptWorking, ACommitAfterARefusedReservationRestartsTheTimeoutsOfQueued
   jobs_ = std::move(queued);
   work(std::chrono::hours(1), ScriptPool::kContended);
   EXPECT_EQ(replies_, (std::vector<std::string>{":2\r\n", ":1\r\n"}));
+}
+
+TEST_F(ScriptWorking, AStagedPartRenewsTheTtlsOfEarlierValues) {
+  std::vector<Batch> parts;
+  {
+    Attempt attempt = node_->attempt();
+    for (const std::string_view key : {"k", "second", "second"}) {
+      Batch part;
+      part.put("0", key, "v").expire("0", key, std::chrono::seconds(10));
+      ASSERT_TRUE(StagedParts::add(attempt, std::move(part), /*is_visible=*/false).ok());
+    }
+    Batch cleanup;
+    parts = StagedParts::batches(attempt, cleanup);
+  }
+  for (Batch& part : parts) {
+    fake_node().pass(std::chrono::seconds(4));
+    ASSERT_TRUE(fake_node().cluster().commit(std::move(part)).ok());
+  }
+  add_script("return redis.call('TTL', KEYS[1])");
+  work();
+  EXPECT_EQ(replies_[0], ":10\r\n");
 }
 
 }  // namespace script_worker_test
