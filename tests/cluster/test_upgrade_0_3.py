@@ -105,6 +105,18 @@ class Upgrade(RollingUpgrade, unittest.TestCase):
         self.dump = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "old.ram")
         subprocess.run([released.binary(), "dump", f"127.0.0.1:{node.client_port}", "--output",
                         self.dump], check=True)
+        self.check_log_loads_into_old(node)
+
+    def check_log_loads_into_old(self, node):
+        """The old version lacks XSETID ... FORCE."""
+        text = ""
+        for words in map(str.split, ("SELECT 0", "XADD logged 1-1 a 1", "XSETID logged 5-1")):
+            text += f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
+        log = self.dump.with_name("appendonly.aof")
+        log.write_bytes(text.encode())
+        subprocess.run([nodes.BINARY, "load", log, f"127.0.0.1:{node.client_port}"], check=True)
+        self.assertEqual(node.ask("XADD", "logged", "5-*", "a", 2), b"5-2")
+        node.ask("DEL", "logged")
 
     def check_features(self, cluster):
         super().check_features(cluster)

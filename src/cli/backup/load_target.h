@@ -18,6 +18,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -99,6 +100,8 @@ class LoadTarget final : public LoadSink {
   // Returns a reply for each read. Of errors, only NOGROUP and WRONGTYPE are among them.
   Result<Replies> read_all(std::string_view table, const Reads& reads);
 
+  // Removes FORCE from an XSETID if the node runs version 0.3, which lacks it.
+  Status drop_unknown_force(std::string_view table, resp::Words& words);
   Status enqueue(Write write);
   // After the node has refused the transaction as a whole, probably for its size.
   Status flush_in_halves();
@@ -115,6 +118,7 @@ class LoadTarget final : public LoadSink {
   std::unique_ptr<RespClient> node_;
   bool is_refused_ = false;  // the last transaction as a whole, for the reason in why_
   bool answered_ = false;    // until then, the address may not be a ram node
+  std::optional<bool> knows_force_;
   Status why_;
   std::string key_;
   // The value at key_: the place, a space, and random digits that change with each write. Then a
