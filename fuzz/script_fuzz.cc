@@ -81,7 +81,7 @@ extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
       (void)run(std::string(bytes), bytes);
   }
   if (run("local t = {} for k in pairs(_G) do t[#t + 1] = k end return {#t, #ARGV}", "") !=
-      "*2\r\n:34\r\n:1\r\n") {
+      "*2\r\n:36\r\n:1\r\n") {
     std::abort();
   }
   return 0;
