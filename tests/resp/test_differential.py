@@ -334,7 +334,7 @@ class Differential(unittest.TestCase):
 
     def test_restore_reports_an_existing_key_first(self):
         self.same("SET", "k", "v")
-        good, short = sealed(b"\x00\x01a", 9), sealed(b"\x00\x05a", 9)
+        good, short = sealed(b"\x00\x01a", 9), sealed(b"\x00\x3fa", 9)
         for words in ((-1, good), ("x", good), (0, b"bad"), (0, short), (0, b"bad", "FOO")):
             for key in ("k", "absent"):
                 restore = ("RESTORE", key, *words)

@@ -18,9 +18,8 @@ def hold(ports, key, name):
     """At each step, yields the fencing token if this program holds the lock, or else None."""
     while True:
         for port in ports:
-            # Not from a pool: the key lives as long as this connection. The timeout is shorter
-            # than --owner-timeout, so that a silent node is noticed before the lock is lost.
-            node = redis.Connection(port=port, socket_timeout=2)
+            # Not from a pool: the key lives as long as this connection.
+            node = redis.Connection(port=port, socket_timeout=7)
             token = None
             try:
                 while True:
@@ -29,6 +28,8 @@ def hold(ports, key, name):
                         token = node.read_response()
                     else:  # another client may have deleted or overwritten the key
                         node.send_command("RAM.GETREV", key)
+                        if not node.can_read(timeout=2):
+                            break  # leave a silent node before --owner-timeout frees the lock
                         found = node.read_response()  # [b"value", ..., b"revision", ...]
                         token = token if found and found[3] == token else None
                     yield token

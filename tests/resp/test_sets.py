@@ -101,14 +101,14 @@ class Sets(unittest.TestCase):
                     self.assertEqual(sorted(reply), sorted(members(numbers)))
                 self.assertEqual(replies[3:], [5000, 4999, [member for _, member in sums]])
 
-    def test_a_result_beyond_one_transaction_is_refused_with_the_limit(self):
+    def test_a_result_beyond_one_transaction_is_stored(self):
         for key in range(5):
             self.call("SADD", key, bytes([key]) * (7 << 20))
         self.call("SADD", "result", "old")
         for words in (("SUNIONSTORE", "result"), ("ZUNIONSTORE", "result", 5)):
-            with self.assertRaisesRegex(CommandError, r"32 MiB|335\d{5} bytes"):
-                self.call(*words, *range(5))
-        self.assertEqual(self.call("SMEMBERS", "result"), [b"old"])
+            self.assertEqual(self.call(*words, *range(5)), 5)
+        self.assertEqual(self.call("ZRANK", "result", bytes([4]) * (7 << 20)), 4)
+        self.assertIsNone(self.call("ZSCORE", "result", "old"))
 
     def test_a_negative_count_is_bounded_by_the_size_of_a_reply(self):
         self.call("SADD", "s", "x" * 100_000)
