@@ -69,7 +69,6 @@ bool run_on_attempt(const Command& command, UpdateCall& call, Progress& progress
                      .words = call.words,
                      .lookups = call.lookups,
                      .progress = &progress,
-
                      .tracks_rows = call.looked != nullptr};
     run_read(command, reading, reply);
     if (reading.is_paused) return false;
@@ -82,7 +81,6 @@ bool run_on_attempt(const Command& command, UpdateCall& call, Progress& progress
                     .table = call.table,
                     .words = call.words,
                     .batch = Detail::begin_step(call.attempt),
-
                     .attempt_on_loop = call.is_on_loop ? &call.attempt : nullptr,
                     .update = &call,
                     .may_own = command.has(kOwns) && !call.is_nested};

@@ -145,7 +145,6 @@ bool Pipeline::answer_read(Queued& read, std::optional<Taken>& taken) {
                 .lookups = front_.stats().lookups,
                 .client = &client_,
                 .progress = own_moment ? &state.progress : nullptr,
-
                 .tracks_rows = read.is_tracked};
   const size_t before = output_.tail().size();
   const bool answered = reply([&](Reply& to) {
