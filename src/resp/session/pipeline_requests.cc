@@ -158,7 +158,8 @@ bool Pipeline::dispatch() {
                   "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in "
                   "this context");
   }
-  if (a_key_is_too_long(*command, words)) {
+  // No key is longer than its request.
+  if (parser_.size() > kKeyBytesMax && a_key_is_too_long(*command, words)) {
     return reject("ERR a key is at most " + std::to_string(kKeyBytesMax) + " bytes");
   }
   if (!command->has(kLoading) && !front_.server().serves()) {
