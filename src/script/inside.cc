@@ -14,9 +14,12 @@ Inside& inside_of(lua_State* lua) {
 }
 
 void* allocate(void* inside, void* block, size_t size, size_t wanted) {
+  // Lua allocates and frees the empty parts of a table too.
+  if (block == nullptr && wanted == 0) return nullptr;
   Inside& behind = *static_cast<Inside*>(inside);
+  if (wanted <= Budget::kLongBytes) return behind.budget.allocate(block, size, wanted);
   void* const moved = behind.budget.allocate(block, size, wanted);
-  if (wanted > Budget::kLongBytes) keep_pace(behind);
+  keep_pace(behind);
   return moved;
 }
 

@@ -79,7 +79,7 @@ int describe_error(lua_State* lua) {
 }
 
 // Writes `words` to the table on the stack.
-void fill_array(lua_State* lua, Words words) {
+[[gnu::always_inline]] inline void fill_array(lua_State* lua, Words words) {
   int index = 0;
   for (const std::string_view word : words) {
     lua_pushlstring(lua, word.data(), word.size());

@@ -11,10 +11,18 @@
 #include "script/inside.h"
 
 namespace ram::script {
+namespace {
+
+// Not inline, so that hashing a short string saves no registers.
+[[gnu::noinline]] unsigned int hash_long_string(const char* bytes, size_t size) {
+  return static_cast<unsigned int>(XXH3_64bits(bytes, size));
+}
+
+}  // namespace
 
 unsigned int hash_string(const char* bytes, size_t size) {
   constexpr size_t kShortBytes = 64;
-  if (size > kShortBytes) return static_cast<unsigned int>(XXH3_64bits(bytes, size));
+  if (size > kShortBytes) return hash_long_string(bytes, size);
   // Slower, but the function that Redis uses: `pairs` and cjson list keys in the same order.
   auto hash = static_cast<unsigned int>(size);
   for (size_t left = size; left > 0; --left) {

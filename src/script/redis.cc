@@ -26,7 +26,8 @@ int fail(lua_State* lua, std::string_view line) {
 }
 
 // All arguments. False: there is an error on the stack instead.
-bool take_words(lua_State* lua, std::vector<std::string_view>& words) {
+[[gnu::always_inline]] inline bool take_words(lua_State* lua,
+                                              std::vector<std::string_view>& words) {
   const int count = lua_gettop(lua);
   if (count == 0) {
     push_error(lua, "ERR Please specify at least one argument for this redis lib call");
