@@ -1,5 +1,6 @@
 """Collections that are too large for one transaction are stored, copied and restored atomically."""
 
+import concurrent.futures
 import os
 import pathlib
 import random
@@ -142,6 +143,56 @@ class Results(LargeResults):
             self.call("COPY", "l", "c", "REPLACE")
         self.assertEqual(self.call("GET", "c"), b"old")
         self.assertEqual(self.call("SET", "room", b"v" * (10 * MIB)), b"OK")
+
+    def fill_memory(self):
+        """Adds keys with TTLs, and lowers the limit to 1 MiB above the data."""
+        self.client.call_all([("SET", i, b"v" * MIB, "EX", 1000) for i in range(4)])
+        data = sum(self.call("MEMORY", "USAGE", key) for key in self.call("KEYS", "*"))
+        self.call("CONFIG", "SET", "maxmemory", data + MIB)
+
+    def test_an_overwrite_of_the_same_size_needs_no_room(self):
+        for policy, size in ("refuse", 1), ("expire-first", 1), ("evict-oldest", 2):
+            with self.subTest(policy):
+                self.start(size, ("--when-full", policy, "--failover-after", "10s"))
+                self.fill_list()
+                self.fill_memory()
+                # A node evicts only if it writes.
+                other = self.connect(self.all[-1])
+                with concurrent.futures.ThreadPoolExecutor() as pool:
+                    stored = pool.submit(self.call, "SORT", "l", "ALPHA", "DESC", "STORE", "l")
+                    while not stored.done():
+                        other.call("INCR", "n")
+                self.assertEqual(stored.result(), 34)
+                self.assertEqual(self.call("LINDEX", "l", 0)[:1], b"9")
+                self.assertEqual(self.call("EXISTS", *range(4)), 4)
+
+    def test_eviction_follows_the_result(self):
+        for policy in "expire-first", "evict-oldest":
+            with self.subTest(policy):
+                self.start(flags=("--when-full", policy))
+                self.fill_list()
+                self.call("EXPIRE", "l", 500)
+                self.fill_memory()
+                self.assertEqual(self.call("SORT", "l", "BY", "nosort", "STORE", "c"), 34)
+                nodes.wait_until(lambda: not self.call("EXISTS", "l"), "the eviction")
+                self.assertEqual(self.call("EXISTS", "c", *range(4)), 5)
+
+    def test_a_refused_result_evicts_nothing(self):
+        self.start(flags=("--when-full", "expire-first"))
+        self.fill_list()
+        self.fill_memory()
+        with self.assertRaisesRegex(resp.NotApplied, "OOM"):
+            self.call("COPY", "l", "c")
+        self.assertEqual(self.call("DBSIZE"), 5)
+
+    def test_unfinished_results_take_no_more_than_the_limit(self):
+        self.start(flags=("--when-full", "evict-oldest", "--max-memory", "16MiB"))
+        self.call("SET", "v0", b"v" * MIB)
+        self.call("RPUSH", "l", *[0] * 34)
+        script = "redis.call('SORT', 'l', 'GET', 'v*', 'STORE', 'd') redis.call('DEL', 'd')"
+        with self.assertRaisesRegex(resp.NotApplied, "OOM"):
+            self.call("EVAL", script, 0)
+        self.assertEqual(self.call("EXISTS", "l", "v0"), 2)
 
 
 class Faults(LargeResults):

@@ -222,9 +222,8 @@ Growth SizeOverlay::total() const {
   int64_t value_bytes = 0;
   for (const auto& [name, use] : tables_) {
     if (name == value::kOnceTable) growth.replies = use.name_bytes + use.value_bytes;
-    if (is_system_table(name) && name != value::kLibrariesTable && name != value::kStagedTable) {
-      continue;
-    }
+    if (name == value::kStagedTable) growth.staged = use.name_bytes + use.value_bytes;
+    if (is_system_table(name) && name != value::kLibrariesTable) continue;
     growth.data += use.name_bytes + use.value_bytes;
     keys += use.keys;
     value_bytes += use.value_bytes;
@@ -254,7 +253,7 @@ Growth growth_of(const store::Store& store, std::string_view transaction) {
     has_failed = true;
   }
   Growth growth = overlay.total();
-  growth.stores = none.stores || growth.data > 0;
+  growth.stores = none.stores || growth.data > 0 || growth.staged > 0;
   return growth;
 }
 
@@ -300,6 +299,11 @@ int64_t table_bytes(const store::Store& store, std::string_view table) {
   const store::Table* const stored = store.find_table(table);
   if (stored == nullptr || store.size(*stored) == 0) return 0;
   return static_cast<int64_t>(store.bytes(*stored));
+}
+
+size_t data_bytes(const store::Store& store) {
+  const size_t live = store.memory_bytes() - store.limbo_bytes();
+  return live - std::min(live, static_cast<size_t>(table_bytes(store, value::kStagedTable)));
 }
 
 }  // namespace ram::node

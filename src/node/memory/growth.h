@@ -5,6 +5,7 @@
 // Loop thread only.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string_view>
@@ -25,7 +26,9 @@ struct Growth {
   // Bytes of RAM.ONCE replies. Other system tables have small bounds of their own, and do not
   // count: revoking a right must not fail for lack of memory.
   int64_t replies = 0;
-  // Whether it stores a value in either place, if its conditions hold.
+  // Bytes of staged values (value/staged_values.h). They become data when they are moved to a key.
+  int64_t staged = 0;
+  // Whether it stores a value in any of these places, if its conditions hold.
   bool stores = false;
   // Whether it edits a collection. Then `data` does not count what that removes or replaces.
   bool edits_collections = false;
@@ -52,5 +55,8 @@ uint64_t string_bytes(const store::Store& store, std::string_view table, std::st
 
 // The bytes that a table takes; 0 if it has no keys.
 int64_t table_bytes(const store::Store& store, std::string_view table);
+
+// The bytes that count towards the memory limit: all but old versions and staged values.
+size_t data_bytes(const store::Store& store);
 
 }  // namespace ram::node

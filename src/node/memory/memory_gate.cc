@@ -9,6 +9,7 @@
 #include "value/tables/function_tables.h"
 #include "value/tables/memory_tables.h"
 #include "value/tables/once_table.h"
+#include "value/tables/staged_table.h"
 
 namespace ram::node {
 namespace {
@@ -50,6 +51,8 @@ bool has_keys_of_clients(const store::Store& store) {
 
 }  // namespace
 
+// data_ includes staged values. So while it is below the ceiling, there is room to move them to
+// their keys, which growth_bound_of() does not count.
 MemoryGate::MemoryGate(const store::Store& store, const MemoryLimit& limit, const Rules& rules)
     : store_(store),
       limit_(limit),
@@ -60,14 +63,16 @@ MemoryGate::MemoryGate(const store::Store& store, const MemoryLimit& limit, cons
   ceiling_ = most;
   if (rules.when_full == WhenFull::kExpireFirst) ceiling_ += signed_bytes(store.ending_bytes());
   if (rules.when_full == WhenFull::kEvictOldest && rules.may_evict) {
-    ceiling_ += std::max<int64_t>(data_ - signed_bytes(rules.pinned_bytes), 0);
+    ceiling_ +=
+        std::max<int64_t>(signed_bytes(data_bytes(store)) - signed_bytes(rules.pinned_bytes), 0);
   }
   window_ = most / (kWindowsDivisor * members);
   // All nodes may be evicting the same keys.
   window_when_over_ = signed_bytes(rules.evicting_bytes) / (2 * members);
   if (rules.evicting_bytes > 0) window_when_over_ = std::max<int64_t>(window_when_over_, 1);
   replies_room_ = signed_bytes(limit.replies_bytes()) - table_bytes(store, value::kOnceTable);
-  is_far_over_ = data_ > most + most / kWindowsDivisor;
+  const int64_t far_over = most + most / kWindowsDivisor;
+  is_far_over_ = data_ > far_over && signed_bytes(data_bytes(store)) > far_over;
   // Snapshot transfers slow the writers before this. A reader that keeps a Moment does not.
   const int64_t old_max = std::max(most / 4, signed_bytes(kViewKeptBytesMin));
   has_too_many_old_versions_ = signed_bytes(store.memory_bytes()) > std::max(most, data_) + old_max;
@@ -101,7 +106,13 @@ MemoryGate::Verdict MemoryGate::judge_by_growth(std::string_view transaction, in
   if (growth.replies > 0 && growth.replies > replies_room_) return {Action::kRepliesAreFull};
   if (allow_oom || !growth.stores) return {Action::kSend, footprint_of(growth, bound)};
   if (has_too_many_old_versions_ && net_of(growth) >= 0) return {Action::kOldVersionsAreFull};
-  const int64_t room = std::max<int64_t>(ceiling_ - data_ - in_flight.grows + in_flight.frees, 0);
+  // Staged values may take as much as the limit, beside the data.
+  const int64_t staged = table_bytes(store_, value::kStagedTable);
+  if (growth.staged > 0 && staged + in_flight.bound + growth.staged > signed_bytes(limit_.bytes)) {
+    return {in_flight.bound > 0 ? Action::kWait : Action::kDataIsFull};
+  }
+  const int64_t room =
+      std::max<int64_t>(ceiling_ - (data_ - staged) - in_flight.grows + in_flight.frees, 0);
   if (net_of(growth) > room) {
     if (in_flight.grows > 0) return {Action::kWait};
     if (!growth.removes_elements) return {Action::kDataIsFull};

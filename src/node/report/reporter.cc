@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/hex.h"
+#include "node/memory/growth.h"
 #include "node/peer/member_description.h"
 #include "node/report/text.h"
 #include "ram/version.h"
@@ -289,7 +290,7 @@ Instant Reporter::last_heard(NodeId member) const {
 
 void Reporter::look_at_members(Instant now) {
   view_.update(node_.context(now), node_.silence(now), node_.no_quorum(now));
-  memory_pressure_.update(now, {node_.state_bytes(), memory_.limit().bytes},
+  memory_pressure_.update(now, {data_bytes(node_.slot().current()), memory_.limit().bytes},
                           node_.options().when_full != WhenFull::kRefuse,
                           own_.refused_for_memory());
   const consensus::Server* self = node_.replica().latest().find(node_.id());
