@@ -158,7 +158,9 @@ TEST_F(Levels, WhoIsTooOldIsToldSoAndHarmsNobody) {
   village_->set_level(2, kOld);
   village_->start(2);
   const auto told = [&] {
-    return status(2).waiting_for == "the cluster needs ram 0.4 on all nodes; n2 holds level 0";
+    return status(2).waiting_for ==
+           "the cluster needs ram 0.4 on all nodes; n2 holds level 0; start it without "
+           "--hold-level";
   };
   ASSERT_TRUE(village_->until(told));
   village_->run(2s);

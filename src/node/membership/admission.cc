@@ -112,9 +112,11 @@ JoinAnswer Admission::on_request(Instant now, NodeId joiner, const JoinRequest& 
   // What it asked for before it wanted to go came late.
   if (leaving(joiner)) return {JoinAnswer::Kind::kWait, "", ""};
   if (level_of(request.description) < level_) {
+    const auto described = decode_description(request.description);
     return {JoinAnswer::Kind::kRefused, "",
             "the cluster needs " + first_version_of(level_) + " on all nodes; " +
-                what_runs(request.description)};
+                what_runs(request.description) +
+                (described && described->holds ? "; start it without --hold-level" : "")};
   }
   if (const size_t allowed = memory_of(request.description); allowed < memory_bytes_) {
     return {JoinAnswer::Kind::kRefused, "",

@@ -64,7 +64,7 @@ std::string own_memory_limit(const Front& front) {
 
 constexpr std::string_view kNoDisk = "nothing is written to disk; `ram dump` makes a backup";
 constexpr std::string_view kScriptsEnd =
-    "a script is stopped after script-timeout; set that instead";
+    "a script is stopped after script-timeout; set that on each node, with a unit, as in 9s";
 
 // What Redis has, and programs ask for or set when they connect.
 struct Parameter {
