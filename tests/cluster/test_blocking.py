@@ -23,6 +23,12 @@ def await_first_pops(node):
     node.ask("XREAD", "BLOCK", 1, "STREAMS", "nobody waits for this", "$")
 
 
+def counted_script(command):
+    """An EVAL that runs `command`, and returns how many such scripts have run."""
+    source = "redis.call(unpack(ARGV)) redis.call('SELECT', 1) return redis.call('INCR', 'runs')"
+    return ["EVAL", source, 0, *command.split()]
+
+
 class BlockingCase(unittest.TestCase):
     def block(self, node, *words, before=()):
         """A client that has sent `words`, and that `node` shows as blocked."""
@@ -108,6 +114,39 @@ class SharedCluster(BlockingCase):
                     producer.call_all([write.split() for write in writes.split(",")] * 3)
                     for client in clients:
                         self.assertTrue(client.reply())
+
+    def test_clients_are_served_between_pipelined_scripts(self):
+        add = "XADD q * f v"
+        for wait, writes in (
+                ("BZPOPMIN q 0", "ZADD q 0 0"),
+                ("BLPOP q 0", "LPUSH q a, DEL q"),
+                ("BLPOP q 0", "LPUSH q a, LTRIM q 0 0"),
+                ("BLPOP p q 0", "RPUSH q a, LPOP q"),
+                ("BRPOP q 0", "RPUSH q a, FLUSHDB"),
+                ("XREAD BLOCK 0 STREAMS q $", f"{add}, DEL q"),
+                ("XREADGROUP GROUP g c BLOCK 0 STREAMS q >", "XADD q MAXLEN 1 * f v")):
+            for node in (self.node, self.leader):
+                with self.subTest(writes), node.connect() as producer:
+                    producer.call("FLUSHALL")
+                    if "GROUP" in wait:
+                        producer.call("XGROUP", "CREATE", "q", "g", "$", "MKSTREAM")
+                    clients = [self.block(node, *wait.split()) for _ in range(3)]
+                    await_first_pops(node)
+                    scripts = [counted_script(write) for write in writes.split(",")] * 5
+                    self.assertEqual(producer.call_all(scripts), list(range(1, len(scripts) + 1)))
+                    for client in clients:
+                        self.assertTrue(client.reply())
+
+    def test_clients_are_served_between_the_scripts_of_several_connections(self):
+        clients = [self.block(self.node, "BZPOPMIN", "q", 0) for _ in range(8)]
+        await_first_pops(self.node)
+        with contextlib.ExitStack() as stack:
+            producers = [stack.enter_context(self.node.connect()) for _ in clients]
+            for producer in producers:
+                producer.send(*counted_script("ZADD q 0 0"))
+            self.assertCountEqual([producer.reply() for producer in producers], range(1, 9))
+        for client in clients:
+            self.assertEqual(client.reply(), [b"q", b"0", b"0"])
 
     def test_a_key_of_another_kind_fails_only_a_new_client(self):
         client = self.block(self.node, "BLPOP", "q", "r", 0)

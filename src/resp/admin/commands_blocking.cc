@@ -229,9 +229,10 @@ void pop_or_wait(ControlCall& call, Reply& error) {
                .group = std::string(kind_name(request.pop.kind)),
                .timeout = parse_timeout(request.timeout, args)};
   if (!args.ok()) return;
+  const Kind kind = request.pop.kind;
   auto command = std::make_shared<WaitingPop>(call.table, std::move(request));
   wait.keys = command->keys();
-  block_on_keys(call, std::move(command), std::move(wait));
+  block_on_keys(call, std::move(command), kind, std::move(wait));
 }
 
 template <Parse kParse>

@@ -286,12 +286,14 @@ void read_or_wait(ControlCall& call, Reply& error) {
     wait.timeout = std::chrono::milliseconds(ms);
   }
   if (!kHasGroup) {
-    return block_on_keys(call, std::make_shared<WaitingRead>(call.table, *read), std::move(wait));
+    return block_on_keys(call, std::make_shared<WaitingRead>(call.table, *read), Kind::kStream,
+                         std::move(wait));
   }
   wait.count = delivery_share(read->count, read->keys.size()).entries;
   // The prefix keeps it apart from the queues of the blocking pops.
   wait.group = "stream " + std::string(read->group);
-  block_on_keys(call, std::make_shared<WaitingGroupRead>(call.table, *read), std::move(wait));
+  block_on_keys(call, std::make_shared<WaitingGroupRead>(call.table, *read), Kind::kStream,
+                std::move(wait));
 }
 
 constexpr string_view kCost = "O(log n) for each key and each entry, n: the stream's size";

@@ -68,6 +68,8 @@ void ScriptCommands::begin(Attempt& attempt, ScriptTries& tries) {
   has_flushed_ = false;
   current_ = nullptr;
   host_.forget_bytes();
+  host_.wake_check().begin(tries.may_yield ? &attempt : nullptr);
+  is_first_job_ = true;
 }
 
 ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
@@ -78,7 +80,10 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
   slice_end_ = began_ + std::min(tries_->slice, job.context.script_timeout);
   has_begun_ = false;
   late_ = nullptr;
-  const End end = run_commands(job);
+  portions_ = 0;
+  End end = run_commands(job);
+  if (end_portion() && end == End::kDone) end = End::kYields;
+  is_first_job_ = false;
   ended_ = take_time();
   return end;
 }
@@ -90,8 +95,14 @@ Instant ScriptCommands::take_time() {
 
 void ScriptCommands::begin_portion(const ScriptJob& job) {
   attempt_->begin_portion();
+  ++portions_;
   if (const std::shared_ptr<const Owner> writer = job.context.owner.lock())
     attempt_->written_by(*writer);
+}
+
+inline bool ScriptCommands::end_portion() {
+  if (!host_.wake_check().end_portion()) return false;
+  return !is_first_job_ || portions_ > 1 || !tries_->has_awaited_pops;
 }
 
 ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
@@ -141,13 +152,19 @@ ScriptCommands::End ScriptCommands::run_commands(ScriptJob& job) {
 ScriptCommands::End ScriptCommands::admit(ScriptJob& job, const Deferred& next) {
   if (job.writes && tries_->pool == ScriptPool::kReading) return End::kWrites;
   if (has_slice(job) && command_began_ > slice_end_) return End::kLate;
-  if (job.is_row) begin_portion(job);
+  if (job.is_row) {
+    if (end_portion()) return End::kYields;
+    begin_portion(job);
+  }
   const Command& command = next.command();
   if (!command.is_data_command()) return End::kDone;
   const bool reads_whole_table = command.has(kReadonly) && !command.keys.any();
   if (has_slice(job) && reads_whole_table) return End::kSlow;
   has_begun_ = true;
   job.writes |= !command.has(kReadonly);
+  if (!command.has(kReadonly)) {
+    host_.wake_check().before_write(job, command, next.table(), next.words());
+  }
   if (needs_memory(next)) job.allows_oom = false;
   return End::kDone;
 }

@@ -46,6 +46,11 @@ struct ScriptTries {
   std::string why_not_reserved = {};
   // For this many more runs, progress restarts the timeouts of the jobs.
   uint32_t patient_runs = 8;
+  // Whether scripts yield to blocked clients (wake_check.h). The first one of a group does so only
+  // once: it sets `awaits_pops`, and its attempt is void.
+  bool may_yield = false;
+  bool awaits_pops = false;
+  bool has_awaited_pops = false;
 };
 
 // The error line for a job that had no time left when its turn came.
@@ -65,11 +70,14 @@ class ScriptCommands {
     kSlow,     // it is expected to be slow, or must run alone for another reason
     kWrites,   // it writes, which this pool does not allow
     kRefused,  // the job has the error
+    kYields,   // blocked clients must be served before its last portion
   };
   // Leaves the replies in `job`.
   End run(ScriptJob& job);
   // When the last run() ended.
   Instant ended() const { return ended_; }
+  // How many portions the last job has begun: one for each command of a row.
+  size_t portions() const { return portions_; }
   // Whether the last job has, or might have, changed the attempt.
   bool has_begun() const { return has_begun_; }
   // Whether the last script has exceeded a limit of the transaction.
@@ -92,6 +100,8 @@ class ScriptCommands {
   // just_now_ if it is set, which it then no longer is; otherwise the clock.
   Instant take_time();
   void begin_portion(const ScriptJob& job);
+  // Returns whether the portion has to yield.
+  bool end_portion();
   End run_commands(ScriptJob& job);
   // Whether the next command may run here.
   End admit(ScriptJob& job, const Deferred& next);
@@ -130,6 +140,7 @@ class ScriptCommands {
   Attempt* attempt_ = nullptr;
   ScriptTries* tries_ = nullptr;
   bool has_flushed_ = false;  // SCRIPT FLUSH
+  bool is_first_job_ = true;
   // The script that ran last on this attempt. The next is often the same, and needs no lookup then.
   ScriptSources::Known current_;
   // For the current job. Its slice ends no later than its run.
@@ -139,6 +150,7 @@ class ScriptCommands {
   Instant command_began_{};
   std::optional<Instant> just_now_;  // a reading of the clock that need not be repeated
   bool has_begun_ = false;
+  size_t portions_ = 0;
   ScriptSources::Known late_;  // the script that took most of the slice, if one did
   // The clients whose scripts overran a slice, and until when they count as slow. This catches a
   // client that sends a different source each time.

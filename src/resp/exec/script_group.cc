@@ -55,6 +55,7 @@ size_t prefetch_declared_keys(std::span<const ScriptJob> jobs, const Moment& mom
 void ScriptGroup::run(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Jobs& later) {
   for (bool is_first = true; !run_once(jobs, attempt, tries, later, is_first); is_first = false) {
     attempt.undo();
+    if (tries.awaits_pops) return;
   }
 }
 
@@ -65,6 +66,7 @@ bool ScriptGroup::run_once(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Job
   const Instant began = clock_.now();
   commands_.begin(attempt, tries);
   is_clean_ = true;
+  yields_ = false;
   Jobs next_time;
   auto job = jobs.begin();
   auto staying_end = jobs.begin();
@@ -75,11 +77,22 @@ bool ScriptGroup::run_once(Jobs& jobs, Attempt& attempt, ScriptTries& tries, Job
         (commands_.ended() - began > kTogether || commands_.bytes() > kTogetherBytes)) {
       break;
     }
-    if (!is_clean_ && !is_first) break;
+    if (!is_clean_ && (!is_first || yields_)) break;
     if (job == prefetched_end) {
       std::advance(prefetched_end, prefetch_declared_keys({job, jobs.end()}, attempt));
     }
     if (!stays(*job, attempt, is_first, has_others, next_time)) continue;
+    if (yields_) {
+      is_clean_ = false;
+      if (commands_.portions() > 1) {
+        split_row(*job, commands_.portions() - 1, clock_, pass_on_);
+      } else if (has_others) {
+        break;
+      } else {
+        tries.awaits_pops = true;
+        return false;
+      }
+    }
     if (staying_end != job) *staying_end = std::move(*job);
     ++staying_end;
   }
@@ -109,6 +122,10 @@ bool ScriptGroup::stays(ScriptJob& job, Attempt& attempt, bool is_first, bool ha
     // did itself: whoever is late again when all run anew is slow.
     is_clean_ = false;
     end = commands_.run(job);
+  }
+  if (end == End::kYields) {
+    yields_ = is_clean_;  // otherwise the next run decides
+    return true;
   }
   const bool is_row = has_several(job);
   if (end == End::kDone) {

@@ -43,6 +43,7 @@ class ScriptGroup {
   ScriptCommands commands_;
   const PassOn pass_on_;
   bool is_clean_ = true;  // no removed job has touched the attempt
+  bool yields_ = false;   // the last job must wait for blocked clients
 };
 
 // Whether the job is several pipelined commands, which may still succeed one by one.

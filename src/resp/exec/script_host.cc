@@ -119,6 +119,7 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   if (is_too_much_) {
     return to.error("ERR the script exceeds the size limit of a transaction");
   }
+  if (writes) wake_check_.before_write(*job_, *command, table_, words);
   UpdateCall call = outer_->nested(words);
   call.table = table_;
   reply_on_attempt(*command, call, to);

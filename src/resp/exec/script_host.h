@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "ram/attempt.h"
 #include "resp/exec/script_job.h"
+#include "resp/exec/wake_check.h"
 #include "resp/registry/access_request.h"
 #include "script/interpreter.h"
 
@@ -40,6 +41,7 @@ class ScriptHost final : public script::Host {
   bool is_too_much() const { return is_too_much_; }
   // Whether the job tried something that begin() ruled out, and so must run alone.
   bool wants_to_be_alone() const { return wants_to_be_alone_; }
+  WakeCheck& wake_check() { return wake_check_; }
 
   void call(Words words, int version, std::string& reply) override;
   std::optional<bool> may_call(Words words) override;
@@ -54,6 +56,7 @@ class ScriptHost final : public script::Host {
   const Clock& clock_;
   Log& log_;
   AccessRequest request_;
+  WakeCheck wake_check_;
   const UpdateCall* outer_ = nullptr;
   ScriptJob* job_ = nullptr;
   std::string table_;

@@ -1,7 +1,9 @@
 #include "resp/exec/script_job.h"
 
 #include <algorithm>
+#include <iterator>
 
+#include "base/check.h"
 #include "resp/exec/loop_link.h"
 
 namespace ram::resp {
@@ -19,6 +21,55 @@ void answer_all(std::span<ScriptJob> jobs) {
     if (loop != nullptr && std::ranges::find(loops, loop) == loops.end()) loops.push_back(loop);
   }
   for (LoopLink* const loop : loops) loop->wake();
+}
+
+void append_replies(ScriptJob::Replies& to, ScriptJob::Replies part, size_t count,
+                    Version version) {
+  for (size_t i = 0; i < count; ++i) {
+    std::string& reply = to.each.emplace_back();
+    if (part.is_refused) {
+      Reply(reply, version).error(part.refusal);
+    } else {
+      reply = std::move(part.each.at(i));
+    }
+  }
+  to.lookups += part.lookups;
+  std::ranges::copy(part.revisions, std::back_inserter(to.revisions));
+  std::ranges::move(part.looked, std::back_inserter(to.looked));
+  if (to.denied.empty()) {
+    to.denied = part.denied;
+    to.denied_object = std::move(part.denied_object);
+  }
+}
+
+void split_row(ScriptJob& row, size_t count, const Clock& clock, const PassOn& pass_on) {
+  row.replies = {};
+  const auto whole = std::make_shared<ScriptJob>(row);
+  const auto part = [whole](size_t begin, size_t end) {
+    auto said = std::make_shared<Transaction>();
+    for (size_t i = begin; i < end; ++i) {
+      const Deferred& one = whole->said->commands[i];
+      said->table = one.table();
+      RAM_CHECK(said->add(one.command(), one.words()));
+    }
+    return said;
+  };
+  row.said = part(0, count);
+  row.done = [whole, part, count, &clock, pass_on](ScriptJob::Replies first) {
+    ScriptJob rest = *whole;
+    const size_t total = whole->said->commands.size();
+    append_replies(whole->replies, std::move(first), count, whole->context.version);
+    rest.said = part(count, total);
+    rest.restart_timeout(clock.now());
+    // The earlier replies are held until the last one is there.
+    auto& room = rest.context.reply_bytes_max;
+    for (const std::string& reply : whole->replies.each) room -= std::min(room, reply.size());
+    rest.done = [whole, left = total - count](ScriptJob::Replies second) {
+      append_replies(whole->replies, std::move(second), left, whole->context.version);
+      whole->done(std::move(whole->replies));
+    };
+    pass_on(std::move(rest), PoolReason::kWrites);
+  };
 }
 
 }  // namespace ram::resp

@@ -25,6 +25,7 @@
 
 namespace ram::resp {
 
+class BlockedKeys;
 class LoopLink;
 
 // Whether the command runs a script, or manages the known scripts.
@@ -90,6 +91,9 @@ struct ScriptJob {
   bool strays = false;                // it read a key that it had not declared
   bool is_outrun = false;             // it has conflicted at least once
   uint64_t revision = 0;              // of its commit
+  // The clients that were blocked when it arrived. Later ones are concurrent with it.
+  const BlockedKeys* blocked_keys = nullptr;
+  uint64_t last_waiter = 0;  // 0: none
 };
 
 // Answers each job, and then wakes each of their loops once. A loop that is woken for the first
@@ -98,5 +102,10 @@ void answer_all(std::span<ScriptJob> jobs);
 
 // Gives up a job that cannot finish in its pool.
 using PassOn = std::function<void(ScriptJob job, PoolReason why)>;
+
+// Adds the replies of the next `count` pipelined commands, which ran as a job of their own.
+void append_replies(ScriptJob::Replies& to, ScriptJob::Replies part, size_t count, Version version);
+// Cuts a row down to its first `count` commands. Once those are answered, the rest is passed on.
+void split_row(ScriptJob& row, size_t count, const Clock& clock, const PassOn& pass_on);
 
 }  // namespace ram::resp

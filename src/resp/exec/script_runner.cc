@@ -100,6 +100,8 @@ ScriptRunner::~ScriptRunner() {
 }
 
 void ScriptRunner::run(ScriptJob job) {
+  job.blocked_keys = blocked_keys_.get();
+  job.last_waiter = blocked_keys_->last_waiter();
   JobTraits traits{.has_scripts = has_scripts(*job.said)};
   traits.only_reads = std::ranges::all_of(
       job.said->commands, [this](const Deferred& said) { return only_reads(said); });
@@ -255,19 +257,7 @@ void ScriptRunner::run_one_by_one(const std::shared_ptr<ScriptJob>& row) {
        .deadline = now + (row->deadline - row->asked),
        .done =
            [this, row](ScriptJob::Replies its) {
-             std::string& reply = row->replies.each.emplace_back();
-             if (its.is_refused) {
-               Reply(reply, row->context.version).error(its.refusal);
-             } else {
-               reply = std::move(its.each.at(0));
-             }
-             row->replies.lookups += its.lookups;
-             std::ranges::copy(its.revisions, std::back_inserter(row->replies.revisions));
-             std::ranges::move(its.looked, std::back_inserter(row->replies.looked));
-             if (row->replies.denied.empty()) {
-               row->replies.denied = its.denied;
-               row->replies.denied_object = std::move(its.denied_object);
-             }
+             append_replies(row->replies, std::move(its), 1, row->context.version);
              run_one_by_one(row);
            },
        .replies = {}});

@@ -31,6 +31,7 @@
 #include "base/log.h"
 #include "base/sized_thread.h"
 #include "ram/node.h"
+#include "resp/exec/blocked_keys.h"
 #include "resp/exec/script_job.h"
 #include "resp/exec/script_queue.h"
 #include "resp/exec/script_sources.h"
@@ -59,6 +60,8 @@ class ScriptRunner {
   // any.
   bool kill();
   RunningFunctions& running_functions() { return sources_.running_functions(); }
+  // Shared, because the node may end a blocked call after the server has gone.
+  const std::shared_ptr<BlockedKeys>& blocked_keys() const { return blocked_keys_; }
 
  private:
   struct Pool {
@@ -96,6 +99,7 @@ class ScriptRunner {
   Log& log_;
   const size_t waiting_bytes_max_;
   ScriptSources sources_;
+  const std::shared_ptr<BlockedKeys> blocked_keys_ = std::make_shared<BlockedKeys>();
 
   std::atomic<bool> is_given_ = false;  // a job was queued since go()
   std::mutex mutex_;

@@ -137,7 +137,11 @@ ScriptWorker::Jobs ScriptWorker::work(Jobs jobs, Duration slice, ScriptPool pool
     }
     std::optional<Batch> batch;
     const Step step = run(jobs, batch, tries, later);
-    if (step == Step::kPrepare) {
+    if (std::exchange(tries.awaits_pops, false)) {
+      // The node sends its pops ahead of this write. If it fails, so will what follows.
+      if (committed(node_, Batch(), patience_of(jobs)).ok()) on_progress(jobs, tries);
+      tries.has_awaited_pops = true;
+    } else if (step == Step::kPrepare) {
       commit_preparation(jobs, *std::move(batch), tries, later);
     } else if (step == Step::kCommit) {
       const Instant now = clock_.now();
@@ -170,7 +174,11 @@ RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, Scr
   const Instant began = clock_.now();
   Attempt attempt = node_.attempt();
   if (tries.pool != ScriptPool::kReading) Detail::expect_edits(attempt, count_commands(jobs));
+  // A reservation pauses the pops.
+  tries.may_yield = tries.pool != ScriptPool::kReading && !reservations_.is_held();
   group_.run(jobs, attempt, tries, later);
+  tries.may_yield = false;
+  if (tries.awaits_pops) return Step::kRun;
   batch = prepare(attempt, jobs, tries);
   const bool needs_preparation = batch.has_value();
   if (attempt.changes() && !needs_preparation) {

@@ -5,11 +5,13 @@
 #include <utility>
 
 #include "base/wait_errors.h"
+#include "resp/exec/script_runner.h"
 #include "resp/exec/transaction.h"
 #include "resp/push/tracking.h"
 #include "resp/session/blocked_command.h"
 #include "resp/session/connection.h"
 #include "resp/session/front.h"
+#include "resp/session/server_state.h"
 
 namespace ram::resp {
 namespace {
@@ -101,16 +103,20 @@ void BlockingCommand::on_blocked() {
   waiting.stop();
 }
 
-void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, KeyWait options) {
+void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, Kind kind,
+                   KeyWait options) {
   Connection& connection = call.connection();
   options.reads = call.read_options().reads;
   const auto state = std::make_shared<KeyWaitState>(call, command);
   state->request().table = call.table;
   // A request that is too large for this is too large for the pop, too.
   (void)state->request().add(*connection.client().last_command, call.words);
+  const std::shared_ptr<BlockedKeys>& blocked = call.server().scripts().blocked_keys();
+  BlockedKeys::Waiter added = blocked->add(call.table, options.keys, kind);
   state->set_waiting(wait_for_keys(
       call.node().table(call.table), std::move(command), std::move(options),
-      [state, finish = call.later()](Result<bool> served) {
+      [state, blocked, waiter = std::move(added), finish = call.later()](Result<bool> served) {
+        blocked->remove(waiter);
         finish([state, result = std::move(served)](Reply& to) { state->write_reply(result, to); });
       }));
   connection.pipeline().block(std::make_unique<BlockedCommand>(BlockedCommand::Handlers{

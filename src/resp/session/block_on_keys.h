@@ -39,7 +39,9 @@ class BlockingCommand : public Consumer {
 };
 
 // Blocks the connection of `call`, and defers its reply. A timeout replies with a null array.
+// It waits for collections of `kind`.
 // Requires: call.may_wait().
-void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, KeyWait options);
+void block_on_keys(ControlCall& call, std::shared_ptr<BlockingCommand> command, Kind kind,
+                   KeyWait options);
 
 }  // namespace ram::resp
