@@ -74,7 +74,7 @@ bool ScriptReservations::reserve(std::span<const ScriptJob> jobs, ScriptTries& t
   tries.why_not_reserved.clear();
   if (asks_in_advance()) --groups_in_advance_;
   if (reserved.ok()) {
-    held_.emplace(*std::move(reserved));
+    held_.emplace(std::move(*reserved));
     if (is_contended && has_conflicted(jobs)) groups_in_advance_ = kGroupsInAdvance;
   } else if (is_unavailable) {
     unavailable_until_ = clock_.now() + kUnavailableFor;
