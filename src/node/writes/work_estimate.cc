@@ -26,6 +26,7 @@ namespace ram::node {
 namespace {
 namespace work_estimate {
 
+using ram::Kind;
 using value::OperationKind;
 
 // ---- the work of one ... ----
