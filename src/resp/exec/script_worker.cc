@@ -178,7 +178,10 @@ RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, Scr
   tries.may_yield = tries.pool != ScriptPool::kReading && !reservations_.is_held();
   group_.run(jobs, attempt, tries, later);
   tries.may_yield = false;
-  if (tries.awaits_pops) return Step::kRun;
+  if (tries.awaits_pops) {
+    if (tries.pool == ScriptPool::kSlow) on_progress(jobs, tries);
+    return Step::kRun;
+  }
   batch = prepare(attempt, jobs, tries);
   const bool needs_preparation = batch.has_value();
   if (attempt.changes() && !needs_preparation) {
