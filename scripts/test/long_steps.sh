@@ -7,7 +7,8 @@ long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long split
 mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
 long_steps=(plain analyzer seeds-3 seeds-5 seeds-short seeds-collections rare-bugs asan-seeds
   deb-source image generated newer-peers round-trip queues beam-projects beam-newest
-  io-threads subproject every-write large-results "${platforms[@]}" "${long_cluster_tests[@]}")
+  asan-slow io-threads subproject every-write large-results "${platforms[@]}"
+  "${long_cluster_tests[@]}")
 
 long_usage() {
   cat <<USAGE
@@ -17,6 +18,7 @@ long_usage() {
                up to 20,000 seeds with 3 nodes, with 5 nodes, of short runs, and with collections
   rare-bugs    the injected bugs that take thousands of seeds
   asan-seeds   up to 2,500 seeds under the address sanitizer
+  asan-slow    the slowest unit tests under the address sanitizer
   io-threads   all protocol tests with three I/O threads, on the release build
   subproject   the server library as part of another project, shared and static
   deb-source   the Debian packages, built from source and checked by lintian
@@ -75,6 +77,7 @@ long_step() {
     seeds-collections) many_seeds --from 20001 --seconds 10 --collections ;;
     rare-bugs) build_preset release ram-sim && catch_rare_bugs ;;
     asan-seeds) build_preset asan ram-sim && sanitized_seeds ;;
+    asan-slow) build_preset asan unit_tests && run_ctest build/asan -R "$slow_under_asan" ;;
     io-threads) build_preset release ram && run_ctest build/release -L io-threads -j "$jobs" ;;
     subproject) run_command env RAM_LONG=1 tests/package/subproject build/release ;;
     deb-source) run_command tests/package/deb_source build/release ;;

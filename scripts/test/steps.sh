@@ -105,10 +105,14 @@ catch_injected_bugs() {
   done
 }
 
+# These take minutes each under the address sanitizer. CI runs them on the release build, and the
+# step asan-slow runs them sanitized.
+slow_under_asan='^(store.StoreSteps|consensus.ReplicaSim|node.NodeCoreStates|sim.(Run|Teeth))$'
+
 step_asan() {
   local nodes
   if build_preset asan unit_tests ram-sim; then
-    run_ctest build/asan -LE 'long|process' -j "$jobs"
+    run_ctest build/asan -LE 'long|process' -E "$slow_under_asan" -j "$jobs"
     for nodes in 3 5; do
       run_seeds build/asan --from 1 --count 25 --nodes "$nodes" --seconds 10
     done
