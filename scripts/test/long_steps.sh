@@ -12,7 +12,7 @@ long_steps=(plain analyzer seeds-3 seeds-5 seeds-short seeds-collections rare-bu
 
 long_usage() {
   cat <<USAGE
-  plain        every source and header compiled alone, without a unity build
+  plain        every source and header compiled alone; names in the unity builds of tests
   analyzer     clang-tidy with its static analyzer, over each new file alone
   seeds-3, seeds-5, seeds-short, seeds-collections
                up to 20,000 seeds with 3 nodes, with 5 nodes, of short runs, and with collections
@@ -69,7 +69,7 @@ job_queues() {
 
 long_step() {
   case $1 in
-    plain) build_preset plain && tests_passed=1 ;;
+    plain) build_preset plain && run_command scripts/check_unity.py ;;
     analyzer) build_preset plain help && run_command scripts/lint.py --analyzer ;;
     seeds-3) many_seeds --from 1 --nodes 3 --seconds 30 ;;
     seeds-5) many_seeds --from 1 --nodes 5 --seconds 30 ;;

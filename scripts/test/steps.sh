@@ -157,12 +157,13 @@ step_package() {
 }
 
 step_lint() {
-  # This also writes the compile commands that the scripts read.
-  if build_preset plain header_checks; then
+  # This also writes the compile commands that the scripts read. The long step plain compiles the
+  # internal headers alone, too, and checks the names in the test programs.
+  if build_preset plain ram_public_headers; then
     run_command scripts/lint.py --self-test
     run_command scripts/lint.py
     run_command scripts/check_unity.py --self-test
-    run_command scripts/check_unity.py
+    run_command scripts/check_unity.py --no-tests
   fi
   end checks
 }
