@@ -62,6 +62,12 @@ Instant Replica::next_deadline() const {
   return in.start + std::chrono::milliseconds(in.engine.deadline() - 1);
 }
 
+void Replica::presume_leader_dead(Instant now) {
+  Inside& in = *inside_;
+  in.tick(now);
+  in.leader_heard = std::min(in.leader_heard, now - in.options.election_timeout);
+}
+
 void Replica::lost(Instant now, NodeId member) {
   Inside& in = *inside_;
   in.tick(now);

@@ -71,6 +71,9 @@ class Replica {
   // Call when next_deadline() is reached; harmless when early.
   void on_time(Instant now);
   Instant next_deadline() const;
+  // The leader of this term is known to be dead: its silence counts as long enough for an election.
+  // A further message from it undoes that.
+  void presume_leader_dead(Instant now);
   // What is on its way to `member` is lost: the stream that carried it broke.
   void lost(Instant now, NodeId member);
   // Once at the end of each pass of the loop, after its submits and receives: what was appended

@@ -47,6 +47,7 @@ void Machine::apply_checked(LogIndex index, std::string_view record, ReplySink* 
       break;
     case RecordKind::kRaise:
       if (parameters_.order == 0) parameters_.order = header.order;
+      if (header.keeps_long_pace) parameters_.keeps_long_pace = true;
       publish(index);
       break;
     case RecordKind::kTransactions:
