@@ -12,7 +12,7 @@
 namespace ram {
 
 // The times that decide how long a failover takes. A cluster uses one of the two sets in Timeouts.
-struct Pace {
+struct FailoverPace {
   Duration heartbeat;  // h: between a leader's heartbeats and lease renewals
   Duration lease;      // D: the longest read lease
   // A voter grants pre-votes after this much silence of its leader.
@@ -32,15 +32,15 @@ struct Timeouts {
   // ---- Failure detection ----
 
   // From level 3 on.
-  Pace short_pace{.heartbeat = failover_after / 20,
-                  .lease = failover_after * 2 / 5,
-                  .pre_vote_silence = failover_after * 7 / 20,
-                  .first_turn = failover_after * 9 / 20};
+  FailoverPace short_pace{.heartbeat = failover_after / 20,
+                          .lease = failover_after * 2 / 5,
+                          .pre_vote_silence = failover_after * 7 / 20,
+                          .first_turn = failover_after * 9 / 20};
   // Below level 3, and in a cluster whose links were too slow for the short lease at the raise.
-  Pace long_pace{.heartbeat = failover_after / 10,
-                 .lease = failover_after * 3 / 5,
-                 .pre_vote_silence = failover_after,
-                 .first_turn = failover_after * 6 / 5};
+  FailoverPace long_pace{.heartbeat = failover_after / 10,
+                         .lease = failover_after * 3 / 5,
+                         .pre_vote_silence = failover_after,
+                         .first_turn = failover_after * 6 / 5};
   // A node does its periodic work this often. No leader's heartbeats are further apart.
   Duration heartbeat = failover_after / 10;
   // The least time between two periodic messages or samples, so that jitter skips none.

@@ -59,7 +59,7 @@ class LocalNode {
   // The cluster's timeouts, or those of this node's option before it has a cluster.
   const Timeouts& timeouts() const { return timeouts_; }
   // Which of their two sets applies now. It changes when the raise to level 3 is applied.
-  const Pace& pace() const {
+  const FailoverPace& pace() const {
     const bool is_short = machine_ && machine_->parameters().has_short_pace();
     return is_short ? timeouts_.short_pace : timeouts_.long_pace;
   }
