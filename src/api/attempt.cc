@@ -140,7 +140,10 @@ std::optional<Batch> Attempt::prepare(CallTime& call) {
     // Keys that expire during the call may stay, or an attempt that reads many would never finish.
     // But a key with no time left reads as having 1 ms, and that must not be written back.
     const ElapsedMs overdue_before{fixes_deadlines ? now.count() + 1 : call.began->count()};
+    const store::Reading reading(Moment::Inside::of(*this).slot);
     attempt.for_each_overdue(overdue_before, [&](std::string_view table, std::string_view key) {
+      const store::Table* const stored = reading.table(table);
+      if (stored != nullptr && stored->is_expiry_paused()) return;
       BatchAccess::edit(removals,
                         {.kind = value::OperationKind::kExpire, .table = table, .key = key});
     });

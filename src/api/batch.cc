@@ -7,6 +7,7 @@
 #include "api/batch_access.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/read_only_error.h"
 #include "base/table_name.h"
 #include "owners/owners.h"
 #include "ram/detail.h"
@@ -403,6 +404,7 @@ Outcome public_outcome(value::Outcome outcome) {
     case value::Outcome::kTooManyTables:
     case value::Outcome::kTooLarge:
     case value::Outcome::kOverloaded:
+    case value::Outcome::kReadOnly:
       break;  // these fail the whole batch (failure_of), and never one step
   }
   return Outcome::kConditionFailed;  // whatever it is, it had no effect
@@ -424,6 +426,8 @@ Status failure_of(value::Outcome outcome) {
       return Status::overloaded(
           "other transactions used up the shared budget for replies and rewritten values; try "
           "again after a pause");
+    case value::Outcome::kReadOnly:
+      return Status::invalid(std::string(kReadOnlyMessage));
     case value::Outcome::kApplied:
     case value::Outcome::kConditionFailed:
     case value::Outcome::kNotANumber:

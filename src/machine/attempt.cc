@@ -431,6 +431,7 @@ void Attempt::undo() {
   portion_at_ = 0;
   is_broken_ = false;
   work_.reset(value::Now(work_.now()));
+  work_.set_import(false);
   all_cleared_at_ = 0;
   for (auto& [name, table] : tables_) {
     table.cleared_at = 0;

@@ -15,6 +15,7 @@ namespace ram::machine {
 
 Machine::Machine(store::Store& store, const Parameters& parameters, Faults faults)
     : tables_(store), parts_(tables_), portions_(tables_), staging_(tables_), faults_(faults) {
+  staging_.inject(faults.imports);
   set_parameters(parameters);
 }
 

@@ -44,6 +44,7 @@ struct Faults {
   bool expire_by_highest =
       false;               // its end is compared with the highest stamp, not the record's own
   bool own_order = false;  // each node has its keys in another order
+  ImportFaults imports = {};
 };
 
 // Hears what became of the records of one origin. Must not call the machine's methods, unless

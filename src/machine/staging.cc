@@ -122,7 +122,7 @@ void Staging::load(Item& item, const store::Entry* entry) {
 Tables::Table* Staging::table_if_single(const value::Operation* only) const {
   if (only == nullptr || notes_deeds_ || only->step == value::Step::kAlone ||
       only->kind == value::OperationKind::kOwn || value::row_of(only->kind).run == nullptr ||
-      is_system_table(only->table)) {
+      is_system_table(only->table) || tables_.has_imports()) {
     return nullptr;
   }
   return tables_.find(only->table);
@@ -190,6 +190,9 @@ value::Outcome Staging::operate(value::Operation& operation, value::AnswerWriter
   if (operation.step == value::Step::kPortion) {
     portion_at_ = operation_;
     if (operation_ > 1) ++portion_;
+  }
+  if (tables_.has_imports()) [[unlikely]] {
+    if (const auto outcome = guard_imports(operation, answers)) return *outcome;
   }
   operation.revision = meant_by(operation.revision);
   const value::OperationRow& row = value::row_of(operation.kind);
@@ -290,6 +293,8 @@ void Staging::begin_step(uint32_t alone) {
 
 // What is left in the end, and whether there is room for its tables.
 value::Outcome Staging::survey() {
+  // The other portions are those of other clients, which then run again without it.
+  if (has_portions() && work_.now().is_import) return value::Outcome::kReadOnly;
   size_t new_tables = 0;
   bool has_owner = false;
   for (const Item& item : items_) {

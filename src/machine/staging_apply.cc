@@ -7,6 +7,7 @@
 #include "base/table_name.h"
 #include "machine/staging.h"
 #include "tree/draft.h"
+#include "value/tables/import_mode.h"
 #include "value/tables/owned_rows.h"
 
 namespace ram::machine {
@@ -110,6 +111,9 @@ void Staging::write(Tables::Table& table, std::string_view name, const Item& ite
   }
   tables_.commit_orders(revision);
   if (removes_keys && !tables_.empty_stay()) drop_emptied();
+  if (work_.now().is_import && tables_.changed(value::kImportsTable) == revision) {
+    tables_.pause_expiry_of_imports();
+  }
 }
 
 [[gnu::noinline]] void Staging::note_owner(std::string_view table, const Item& item,

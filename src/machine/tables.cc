@@ -9,6 +9,7 @@
 #include "base/table_name.h"
 #include "machine/digest.h"
 #include "tree/draft.h"
+#include "value/tables/import_mode.h"
 #include "value/tables/ordered_tables.h"
 
 namespace ram::machine {
@@ -90,6 +91,8 @@ Tables::Tables(store::Store& store)
   names_sum_ += name_hash;
   table.is_ordered = key_order(name) != nullptr;
   if (name == value::kKeyOrdersTable) orders_ = &table;
+  if (name == value::kImportsTable) imports_ = &table;
+  store_.pause_expiry(*stored, is_importing(name));
   return table;
 }
 
@@ -218,6 +221,7 @@ void Tables::drop(Table& table) {
   by_name_.erase(table.name);
   last_ = nullptr;
   if (&table == orders_) orders_ = nullptr;
+  if (&table == imports_) imports_ = nullptr;
   store_.drop_table(*table.stored);
   const size_t place = table.place;
   std::swap(tables_[place], tables_.back());

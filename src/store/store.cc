@@ -345,7 +345,8 @@ void Store::check_invariants() const {
     ends.check_invariants();
     ending += ends.size();
     ending_tables += ends.size() > 0 ? 1 : 0;
-    RAM_CHECK(ends.size() == 0 || ends_.at(table.end_place()).at == ends.at(0).at);
+    RAM_CHECK(ends.size() == 0 || table.is_expiry_paused() ||
+              ends_.at(table.end_place()).at == ends.at(0).at);
     size_t bytes = 0;
     for (uint32_t place = 0; place < ends.size(); ++place) {
       const Entry* entry = ends.at(place).what;

@@ -140,6 +140,9 @@ class Store {
   // The same, in order of creation.
   void for_each_table(FunctionRef<void(const Table&)> each) const;
 
+  // Hides the table's deadlines from due() and next_deadline(), or shows them again. O(log tables).
+  void pause_expiry(Table& table, bool is_paused);
+
   enum class Whose : uint8_t { kAll, kClients };  // the second: of no system table
 
   // Hands out the keys that end at or before `until`, nearest first, at most `count`; returns how

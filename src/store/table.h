@@ -44,6 +44,9 @@ class Table {
   // Where its nearest end stands among those of all tables (expiry_heap.h).
   uint32_t end_place() const { return end_place_; }
   void set_end_place(uint32_t place) { end_place_ = place; }
+  // Whether no node should propose to remove its due keys. Any thread. relaxed: it is set before
+  // the revision is published that changes it.
+  bool is_expiry_paused() const { return is_expiry_paused_.load(std::memory_order_relaxed); }
 
  private:
   friend class FrozenView;
@@ -90,6 +93,7 @@ class Table {
   std::atomic<uint64_t> changed_{0};  // by the write that left it
   std::atomic<size_t> size_{0};       // with so many keys
   uint32_t end_place_ = 0;
+  std::atomic<bool> is_expiry_paused_{false};
 
   // Dropped tables, the loop's alone (store_tables.cc).
   uint64_t drop_ = 0;   // the number of the drop, from 1; 0: it is there

@@ -9,7 +9,7 @@ ram_layer(NAME value
           streams/stream_view.cc streams/stream_walk.cc
           strings/bits.cc strings/hyperloglog.cc strings/paged_string.cc strings/patch.cc
           strings/string.cc strings/value_condition.cc
-          tables/ordered_tables.cc tables/owned_rows.cc
+          tables/import_mode.cc tables/ordered_tables.cc tables/owned_rows.cc
   DEPENDS tree base
   PRIVATE_THIRD_PARTY xxhash)
 

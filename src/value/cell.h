@@ -234,6 +234,7 @@ class Work {
   ~Work();
 
   const Now& now() const { return now_; }
+  void set_import(bool is_import) { now_.is_import = is_import; }
   // Bytes of values that were copied or lengthened.
   size_t bytes() const { return bytes_; }
   void spend(size_t bytes) { bytes_ += bytes; }

@@ -41,6 +41,7 @@ static RowsByNumber all_family_rows() {
   RAM_OPERATIONS(stream_operations);
   RAM_OPERATIONS(stream_group_operations);
   RAM_OPERATIONS(table_operations);
+  RAM_OPERATIONS(import_operations);
   return rows;
 }
 

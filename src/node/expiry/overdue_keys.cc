@@ -10,7 +10,7 @@ namespace ram::node {
 
 void OverdueKeys::check(std::string_view table, std::string_view key) {
   const store::Table* const found = reading_.table(table);
-  if (found == nullptr) return;
+  if (found == nullptr || found->is_expiry_paused()) return;
   const store::Entry* const entry = reading_.find(*found, reading_.store().key(key));
   if (entry == nullptr || !entry->ends() || entry->end()->at >= now_) return;
   if (std::exchange(last_, entry) == entry) return;

@@ -91,6 +91,7 @@ std::vector<Family> all_families() {
   RAM_FAMILY(kRam, ordered_table_commands);
   RAM_FAMILY(kRam, dump_commands);
   RAM_FAMILY(kRam, once_commands);
+  RAM_FAMILY(kRam, import_commands);
   RAM_FAMILY(kRam, watch_commands);
   RAM_FAMILY(kCluster, cluster_commands);
   return families;
