@@ -96,7 +96,8 @@ class Bench(unittest.TestCase):
         self.assertEqual((found["answers"], found["errors"]), (400, 0))
         changed = found["latencies"]["read-modify-write"]["count"]
         # One for each write at most, and one for four at least.
-        self.assertTrue(changed / 4 <= self.calls(b"wait") - before <= changed, (changed, self.calls(b"wait") - before))
+        waits = self.calls(b"wait") - before
+        self.assertTrue(changed / 4 <= waits <= changed, (changed, waits))
 
     def test_any_command_can_be_asked(self):
         found = self.bench("--command", "INCR 'a {key}'", "--records", "5", "--requests", "100",
