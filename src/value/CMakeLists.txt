@@ -6,7 +6,7 @@ ram_layer(NAME value
           collections/sorted_set.cc collections/views.cc
           keys/generic.cc keys/key.cc keys/key_events.cc
           streams/stream.cc streams/stream_editor.cc streams/stream_groups.cc streams/stream_rows.cc
-          streams/stream_view.cc streams/stream_walk.cc
+          streams/stream_deletion.cc streams/stream_view.cc streams/stream_walk.cc
           strings/bits.cc strings/byte_kernels.cc strings/hyperloglog.cc
           strings/hyperloglog_cache.cc strings/paged_string.cc strings/patch.cc
           strings/string.cc strings/value_condition.cc

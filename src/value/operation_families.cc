@@ -40,6 +40,7 @@ static RowsByNumber all_family_rows() {
   RAM_OPERATIONS(list_operations);
   RAM_OPERATIONS(stream_operations);
   RAM_OPERATIONS(stream_group_operations);
+  RAM_OPERATIONS(stream_deletion_operations);
   RAM_OPERATIONS(table_operations);
   RAM_OPERATIONS(import_operations);
   return rows;

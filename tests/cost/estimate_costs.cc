@@ -165,6 +165,24 @@ class Scene {
     measure(words({id(0)}).in({.kind = kStreamTrim, .delta = shape_.elements - count_}));
   }
 
+  void stream_deletions() {
+    apply(one(words({"g", id(0)}).in({.kind = kStreamCreateGroup, .flags = kStreamCreatesKey})));
+    fill(Kind::kStream);
+    const ArgumentWriter reader = words({"g", "c", id(0)});
+    apply(one(reader.in({.kind = kStreamDeliver, .delta = 2 * count_, .second = INT32_MAX})));
+    measure(with_ids(words({"g"})).in({.kind = kStreamRelease}));
+    measure(
+        with_ids(words({"g"}))
+            .in({.kind = kStreamDelete, .flags = kStreamAcknowledges | kStreamOnlyAcknowledged}));
+    const ArgumentWriter any_id = words({id(0)});
+    Operation trim =
+        any_id.in({.kind = kStreamTrimByGroups, .flags = kStreamOnlyAcknowledged, .second = 1});
+    measure(trim, "futile ");
+    trim.flags = kStreamDropsPending;
+    trim.second = count_;
+    measure(trim);
+  }
+
  private:
   static constexpr NodeId kOrigin{7};
 
@@ -269,8 +287,9 @@ class Scene {
 
 int measure_every_operation() {
   for (const Shape& shape : kShapes) {
-    for (const auto family : {&Scene::strings, &Scene::hyperloglogs, &Scene::hashes, &Scene::sets,
-                              &Scene::sorted_sets, &Scene::lists, &Scene::streams}) {
+    for (const auto family :
+         {&Scene::strings, &Scene::hyperloglogs, &Scene::hashes, &Scene::sets, &Scene::sorted_sets,
+          &Scene::lists, &Scene::streams, &Scene::stream_deletions}) {
       Scene scene(shape);
       (scene.*family)();
     }

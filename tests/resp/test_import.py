@@ -123,7 +123,7 @@ class Import(unittest.TestCase):
                 ("valkey9/newer.rdb", [field_ttls]), ("valkey9/newer", [field_ttls]),
                 ("redis8/newer.rdb", [field_ttls, producer, "1 of type array",
                                       "1 of type vectorset (ram has no modules)"]),
-                ("redis8/newer", [field_ttls, producer, "1 ARSET", "1 VADD", "1 XNACK"])):
+                ("redis8/newer", [field_ttls, producer, "1 ARSET", "1 VADD"])):
             with self.subTest(source):
                 self.clear()
                 said = self.load(SAVED / source, code=1)

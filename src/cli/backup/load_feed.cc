@@ -114,11 +114,6 @@ Status Feed::translate(const FileCommand& command, bool in_dump) {
   if (!translation) return send(command, in_dump, command.number + 1);
 
   std::vector<std::vector<std::string>>& commands = translation->commands;
-  if (translation->if_pending_in && command.number >= options_.from) {
-    Status asked = keep_pending_ids(command.table, *translation->if_pending_in, commands.front());
-    if (!asked.ok()) return asked;
-    if (commands.front().size() == 2) commands.erase(commands.begin());
-  }
   if (!translation->left_out.empty() && command.number >= options_.from) {
     sink_.leave_out(std::string(translation->left_out), translation->left_out_count,
                     std::to_string(command.number + (commands.empty() ? 1 : 0)), "");
@@ -130,31 +125,6 @@ Status Feed::translate(const FileCommand& command, bool in_dump) {
     const uint64_t next = command.number + (&each == &commands.back() ? 1 : 0);
     if (Status sent = send(translated, in_dump, next); !sent.ok()) return sent;
   }
-  return {};
-}
-
-Status Feed::keep_pending_ids(std::string_view table, std::string_view group,
-                              std::vector<std::string>& deletion) {
-  constexpr size_t kReadsAtOnce = 1'000;
-  const std::string& key = deletion[1];
-  // The cluster would refuse the reads. It refuses the XDEL too, and that is reported.
-  if (!resp::is_clients_table(table) || key.size() > kKeyBytesMax) return {};
-  if (Status flushed = sink_.flush(); !flushed.ok()) return flushed;
-  std::vector<std::string> kept = {deletion[0], key};
-  for (size_t first = 2; first < deletion.size(); first += kReadsAtOnce) {
-    LoadSink::Reads reads;
-    for (size_t i = first; i < std::min(first + kReadsAtOnce, deletion.size()); ++i) {
-      std::string& id = deletion[i];
-      if (id.find('-') == std::string::npos) id += "-0";  // a range would take any sequence number
-      reads.push_back({"XPENDING", key, group, id, id, "1"});
-    }
-    const Result<std::vector<bool>> pending = sink_.find(table, reads);
-    if (!pending.ok()) return pending.status();
-    for (size_t i = 0; i < reads.size(); ++i) {
-      if ((*pending)[i]) kept.push_back(deletion[first + i]);
-    }
-  }
-  deletion = std::move(kept);
   return {};
 }
 

@@ -46,9 +46,6 @@ class Feed {
  private:
   // `command` has its table in the cluster by now.
   Status translate(const FileCommand& command, bool in_dump);
-  // Removes from an XDEL the ids that are not pending in `group`.
-  Status keep_pending_ids(std::string_view table, std::string_view group,
-                          std::vector<std::string>& deletion);
   // `next`: the number of the command with which a load resumes after this one.
   Status send(const FileCommand& command, bool in_dump, uint64_t next);
   Status flush_temporary_tables(uint64_t number);

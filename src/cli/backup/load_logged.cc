@@ -17,9 +17,6 @@ namespace logged {
 using resp::Words;
 using Command = std::vector<std::string>;
 
-constexpr std::string_view kAcked = "deletion of stream entries with ACKED (the entries stay)";
-constexpr std::string_view kDelRef =
-    "deletion of stream entries with DELREF (they stay pending in their groups)";
 constexpr std::string_view kDuplicate =
     "XADD IDMP with the id * (that is how a server logs a duplicate, so no entry is added)";
 
@@ -78,33 +75,12 @@ std::optional<Translation> expire_fields(Words words, int64_t final_ms) {
   return Translation{.commands = {}, .left_out = kFieldTtl, .left_out_count = listed.items.size()};
 }
 
-// XDELEX key [policy] IDS n id ...; XACKDEL key group [policy] IDS n id ...
-std::optional<Translation> delete_entries(Words words, bool acknowledges) {
-  const Listed listed(words, acknowledges ? 3 : 2, "IDS");
-  if (listed.items.empty()) return std::nullopt;
-  Translation translation;
-  if (listed.has("ACKED")) {
-    translation.left_out = kAcked;
-  } else {
-    translation.commands.push_back(join({"XDEL", words[1]}, listed.items));
-    if (listed.has("DELREF")) translation.left_out = kDelRef;
-    // A single id was pending, or the server would not have logged the command.
-    if (acknowledges && listed.items.size() > 1) translation.if_pending_in = words[2];
-  }
-  if (acknowledges) {
-    translation.commands.push_back(join({"XACK", words[1], words[2]}, listed.items));
-  }
-  return translation;
-}
-
 // XADD and XTRIM, whose options follow the key in any order.
 std::optional<Translation> add_or_trim(Words words) {
   Command command = {std::string(words[0]), std::string(words[1])};
   Command trimming;
   Words limit;
-  std::string_view left_out;
   bool has_producer = false;
-  bool differs = false;
   size_t at = 2;
   for (size_t size = 1; at < words.size(); at += size) {
     const std::string_view option = words[at];
@@ -116,13 +92,9 @@ std::optional<Translation> add_or_trim(Words words) {
     } else if (is_any(option, {"MAXLEN", "MINID"}) && rest >= 2) {
       size = rest >= 3 && is_any(words[at + 1], {"=", "~"}) ? 3 : 2;
       for (const std::string_view word : words.subspan(at, size)) trimming.emplace_back(word);
-    } else if (is_word(option, "NOMKSTREAM")) {
+    } else if (is_any(option, {"NOMKSTREAM", "KEEPREF", "DELREF", "ACKED"})) {
       command.emplace_back(option);
-    } else if (is_any(option, {"KEEPREF", "DELREF", "ACKED"})) {
-      differs = true;
-      if (!is_word(option, "KEEPREF")) left_out = is_word(option, "ACKED") ? kAcked : kDelRef;
     } else if (is_any(option, {"IDMP", "IDMPAUTO"}) && rest > 3) {
-      differs = true;
       size = is_word(option, "IDMP") ? 3 : 2;
       has_producer = true;
     } else {
@@ -134,15 +106,12 @@ std::optional<Translation> add_or_trim(Words words) {
   }
   // A server logs approximate trimming as exact, with a LIMIT that only its own replay accepts.
   const bool drops_limit = !limit.empty() && trimming.size() == 3 && trimming[1] == "=";
-  if (!differs && !drops_limit) return std::nullopt;
+  if (!has_producer && !drops_limit) return std::nullopt;
   if (!drops_limit) trimming.insert(trimming.end(), limit.begin(), limit.end());
-  if (trimming.empty()) left_out = {};
-  if (left_out.empty() && has_producer) left_out = resp::rdb::kProducerId;
-  if (left_out != kAcked) command.insert(command.end(), trimming.begin(), trimming.end());
+  command.insert(command.end(), trimming.begin(), trimming.end());
   for (const std::string_view word : words.subspan(at)) command.emplace_back(word);
-  Translation translation{.commands = {}, .left_out = left_out};
-  if (command.size() > 2) translation.commands.push_back(std::move(command));
-  return translation;
+  return Translation{.commands = {std::move(command)},
+                     .left_out = has_producer ? resp::rdb::kProducerId : ""};
 }
 
 // Redis accepts more elements in one command than fit into a transaction. Only commands that may
@@ -203,7 +172,6 @@ std::optional<Translation> translate_logged(resp::Words words, int64_t final_ms)
   if (is("HSETEX")) return logged::set_fields(words);
   if (is("HPEXPIREAT")) return logged::expire_fields(words, final_ms);
   if (is("XADD") || is("XTRIM")) return logged::add_or_trim(words);
-  if (is("XDELEX") || is("XACKDEL")) return logged::delete_entries(words, is("XACKDEL"));
   if (is("XSETID")) return logged::if_changed(words, logged::set_last_id(words, final_ms != 0));
   if (is("XGROUP") || is("XCLAIM")) {
     const std::string_view option = is("XGROUP") ? "ENTRIESREAD" : "RETRYCOUNT";

@@ -24,9 +24,6 @@ struct Translation {
   // The part of the effect that they lack, and how often.
   std::string_view left_out = {};
   uint64_t left_out_count = 1;
-  // If set, the first command is an XDEL that applies only to the ids that are pending in this
-  // group. They stay pending until the last command.
-  std::optional<std::string> if_pending_in = {};
 };
 
 // Empty if `words` need no translation, or have none. Fields whose deadline is before `final_ms`

@@ -278,9 +278,12 @@ Status RedisValues::copy_group(std::string_view key, const RespValue& group, Pro
     for (size_t i = 0; i < entries->size(); ++i) {
       const std::vector<RespValue>& pending = page->items[i].items;  // id, consumer, idle, count
       const int64_t idle = pending[2].integer;                       // -1 after XNACK
-      const std::string_view consumer =
-          idle < 0 ? resp::rdb::kConsumerOfReleased : std::string_view(pending[1].text);
-      if (owner != consumer) commands_.stream_consumer(owner.emplace(consumer));
+      if (idle < 0) {
+        commands_.stream_released();
+        owner.reset();
+      } else if (owner != pending[1].text) {
+        commands_.stream_consumer(owner.emplace(pending[1].text));
+      }
       commands_.stream_pending({.id = redis_values::id_in(pending[0].text),
                                 .delivered_ms = idle < 0 ? 0 : now - idle,
                                 .deliveries = count_in(pending[3]).value_or(0),

@@ -176,10 +176,29 @@ class KeyWork {
     if (kind == value::kStreamEraseConsumer) {
       return std::min(elements(), tree::Draft::kEagerCutMax) * kErasedMember;
     }
+    if (kind == value::kStreamDelete || kind == value::kStreamTrimByGroups) return of_groups();
     if (kind != value::kStreamAutoClaim) return 0;
     const uint64_t pending = std::min(elements(), kMost);
     const uint64_t claimed = at_most(operation_.second, pending);
     return of_delivery(claimed) + std::min(10 * claimed, pending) * kExaminedEntry;
+  }
+
+  // What a deletion does in the stream's groups.
+  uint64_t of_groups() {
+    const bool drops = (operation_.flags & value::kStreamDropsPending) != 0;
+    if (!drops && (operation_.flags & value::kStreamOnlyAcknowledged) == 0) return 0;
+    if (view().kind() != Kind::kStream) return unapplied_.elements * kPart;
+    const value::StreamView stream(view());
+    const uint64_t groups = stream.groups().count;
+    if (operation_.kind == value::kStreamDelete) return groups * operation_.count * kExaminedEntry;
+    const value::RowRange all = stream.entries();
+    const uint64_t pending = all.first / 2;  // each has two rows, which precede the entries
+    const uint64_t excess =
+        stream.excess_entries(all, static_cast<uint64_t>(operation_.delta),
+                              value::id_in(value::ArgumentReader(operation_).next()));
+    const uint64_t met = std::min(pending, groups * at_most(operation_.second, excess));
+    const uint64_t skipped = drops ? 0 : std::min(pending, value::kStreamTrimSkippedMax);
+    return (groups + met) * kPendingEntry + skipped * kPart;
   }
 
   // Consumers often ask for all new entries of a long stream, and get a few.

@@ -27,9 +27,6 @@ struct PendingEntry {
   bool is_deleted = false;  // the stream no longer has the entry
 };
 
-// ram has no pending entries without a consumer, as XNACK makes them, so this one gets them.
-inline constexpr std::string_view kConsumerOfReleased = "released";
-
 // A collection uses only the functions of its kind.
 class ElementSink {
  public:
@@ -45,6 +42,8 @@ class ElementSink {
   virtual void stream_group(std::string_view name, StreamId last_delivered,
                             std::optional<uint64_t> entries_read) = 0;
   virtual void stream_consumer(std::string_view name) = 0;
+  // In place of a consumer, for the pending entries that XNACK has released.
+  virtual void stream_released() = 0;
   virtual void stream_pending(const PendingEntry& pending) = 0;
 
  protected:

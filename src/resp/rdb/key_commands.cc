@@ -98,9 +98,13 @@ void KeyCommands::stream_pending(const PendingEntry& pending) {
   const std::string id = pending.id.text();
   const std::string time = std::to_string(pending.delivered_ms);
   const std::string count = counter_text(pending.deliveries);
-  std::vector<std::string_view> words = {"XCLAIM",     key_,  group_,  consumer_,
-                                         "0",          id,    "TIME",  time,
-                                         "RETRYCOUNT", count, "FORCE", "JUSTID"};
+  std::vector<std::string_view> words;
+  if (consumer_) {
+    words = {"XCLAIM", key_, group_,       *consumer_, "0",     id,
+             "TIME",   time, "RETRYCOUNT", count,      "FORCE", "JUSTID"};
+  } else {
+    words = {"XNACK", key_, group_, "FAIL", "IDS", "1", id, "RETRYCOUNT", count, "FORCE"};
+  }
   if (pending.is_deleted) words.emplace_back("DELETED");
   sink_.command(words);
 }

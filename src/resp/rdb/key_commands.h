@@ -64,6 +64,7 @@ class KeyCommands final : public ElementSink {
   void stream_group(std::string_view name, StreamId last_delivered,
                     std::optional<uint64_t> entries_read) override;
   void stream_consumer(std::string_view name) override;
+  void stream_released() override { consumer_.reset(); }
   void stream_pending(const PendingEntry& pending) override;
 
  private:
@@ -81,7 +82,7 @@ class KeyCommands final : public ElementSink {
   // The open stream.
   bool has_entries_ = false;
   std::string group_;
-  std::string consumer_;
+  std::optional<std::string> consumer_;
 };
 
 }  // namespace ram::resp::rdb

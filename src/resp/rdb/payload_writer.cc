@@ -17,10 +17,11 @@ constexpr size_t kNodeEntriesMax = 100;
 constexpr size_t kNodeBytesMax = 4096;
 
 // Ends the listpack element that began at `begin` with its size, in groups of seven bits.
-void end_element(std::string& out, size_t begin) {
+void end_element(std::string& out, size_t begin, bool is_padded = false) {
   const size_t size = out.size() - begin;
   size_t groups = 1;
   while (size >> (7 * groups) != 0) ++groups;
+  if (is_padded) ++groups;
   for (size_t group = groups; group-- > 0;) {
     out.push_back(static_cast<char>((size >> (7 * group) & 127U) | (group + 1 < groups ? 128 : 0)));
   }
@@ -41,7 +42,7 @@ void append_packed_count(std::string& out, size_t count) {
   append_packed_integer(out, static_cast<int64_t>(count));
 }
 
-void append_packed_string(std::string& out, std::string_view text) {
+void append_packed_string(std::string& out, std::string_view text, bool for_redis_7) {
   const size_t begin = out.size();
   if (text.size() < 64) {
     out.push_back(static_cast<char>(0x80U | text.size()));
@@ -52,7 +53,7 @@ void append_packed_string(std::string& out, std::string_view text) {
     append_little_endian(out, text.size(), 4);
   }
   out.append(text);
-  end_element(out, begin);
+  end_element(out, begin, for_redis_7 && PayloadWriter::is_disputed_size(text.size()));
 }
 
 std::string raw_id(StreamId id) {
@@ -141,7 +142,9 @@ void PayloadWriter::stream_entry(StreamId id, std::span<const std::string_view> 
   append_packed_integer(out, static_cast<int64_t>(id.sequence - node_.master.sequence));
   if (!shares_fields) append_packed_count(out, count);
   for (size_t i = 0; i < 2 * count; ++i) {
-    if (!shares_fields || i % 2 == 1) append_packed_string(out, fields_and_values[i]);
+    if (!shares_fields || i % 2 == 1) {
+      append_packed_string(out, fields_and_values[i], is_for_redis_7_);
+    }
   }
   const size_t elements = 3 + (shares_fields ? count : 1 + 2 * count);
   append_packed_count(out, elements);
@@ -157,7 +160,7 @@ void PayloadWriter::close_node() {
   append_packed_count(master, node.entry_count);
   append_packed_count(master, 0);  // deleted entries
   append_packed_count(master, node.fields.size());
-  for (const std::string& field : node.fields) append_packed_string(master, field);
+  for (const std::string& field : node.fields) append_packed_string(master, field, is_for_redis_7_);
   append_packed_count(master, 0);
 
   std::string listpack;
@@ -192,6 +195,15 @@ void PayloadWriter::stream_group(std::string_view name, StreamId last_delivered,
 void PayloadWriter::stream_consumer(std::string_view name) {
   groups_.back().consumers.push_back({.name = std::string(name), .ids = {}});
   group_bytes_ += name.size() + 8;
+}
+
+void PayloadWriter::stream_released() {
+  std::string name = "released";
+  // The consumers are ordered by name, so one pass finds a free one.
+  for (const Consumer& consumer : groups_.back().consumers) {
+    if (consumer.name == name) name += '_';
+  }
+  stream_consumer(name);
 }
 
 void PayloadWriter::stream_pending(const PendingEntry& pending) {

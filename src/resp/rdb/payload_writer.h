@@ -19,6 +19,10 @@ namespace ram::resp::rdb {
 
 class PayloadWriter final : public ElementSink {
  public:
+  // Redis 7 encodes a stream's field or value of these sizes differently from later servers.
+  static bool is_disputed_size(size_t bytes) { return bytes == 16'378 || bytes == 2'097'146; }
+  void write_streams_for_redis_7() { is_for_redis_7_ = true; }
+
   // About the size of the payload so far.
   size_t bytes() const;
   // Call it after the last element, until it returns true. Each call computes the checksum of about
@@ -36,6 +40,8 @@ class PayloadWriter final : public ElementSink {
   void stream_group(std::string_view name, StreamId last_delivered,
                     std::optional<uint64_t> entries_read) override;
   void stream_consumer(std::string_view name) override;
+  // The RDB type has no place for them, so they get a new consumer.
+  void stream_released() override;
   void stream_pending(const PendingEntry& pending) override;
 
  private:
@@ -72,6 +78,7 @@ class PayloadWriter final : public ElementSink {
   size_t summed_pieces_ = 0;
   uint64_t checksum_ = 0;
   Node node_;
+  bool is_for_redis_7_ = false;
   uint64_t entry_count_ = 0;
   StreamId first_;
   std::vector<Group> groups_;

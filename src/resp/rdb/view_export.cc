@@ -26,6 +26,10 @@ class StreamToSink final : public value::StreamVisitor {
   void consumer(const value::StreamGroup&, const value::StreamConsumer& consumer) override {
     sink_.stream_consumer(consumer.name);
   }
+  bool begin_released() override {
+    sink_.stream_released();
+    return true;
+  }
   void consumer_pending(const value::StreamPending& pending) override {
     sink_.stream_pending({.id = pending.id,
                           .delivered_ms = static_cast<int64_t>(pending.delivered.wall),

@@ -84,6 +84,7 @@ enum class Group : uint8_t {
   kSortedSet,
   kStream,
   kHyperLogLog,
+  kGeo,
   kGeneric,
   kTransactions,
   kPubsub,
