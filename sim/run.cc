@@ -93,6 +93,7 @@ class Run {
     finale_.last_detour();
     finale_.last_upgrades();
     finale_.last_takeover();
+    finale_.last_demotions();
     finale_.last_acts();
     finale_.last_owner();
     finale_.last_ends();

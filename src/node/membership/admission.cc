@@ -361,15 +361,28 @@ std::optional<Configuration> Admission::promote(Instant now, const Replica& repl
 
 // An unreachable voter loses its vote before a standby gets it. In this order no step needs an
 // answer from more of the reachable nodes than before: three voters and then two both need two,
-// whereas four would need three. Without a standby, only an even number of voters gains by it.
+// whereas four would need three. Without a standby, an odd number of voters gains only if two of
+// them lose their votes: five with two dead tolerate no failure, and three tolerate one.
 std::optional<Configuration> Admission::demote(Instant now, const Replica& replica) const {
   if (level_ < kLevelTwo) return {};
   const Configuration& members = replica.latest();
+  // A voter that is leaving may have to wait for this, and has little time.
+  const bool is_urgent = std::ranges::any_of(leaving_, [&](const auto& leaver) {
+    const Server* server = members.find(leaver.first);
+    return leaver.second.when == Leaving::kNow && server != nullptr && server->role == Role::kVoter;
+  });
+  const auto is_dead_voter = [&](const Server& server) {
+    return server.role == Role::kVoter && server.id != replica.id() &&
+           (now - last_heard(server.id) >= rules_.demote_after ||
+            (is_urgent && silent(now, server.id)));
+  };
+  const bool gains = members.voters() % 2 == 0 ||
+                     std::ranges::count_if(members.servers, is_dead_voter) >= 2 ||
+                     !current_standbys(now, replica).empty();
   for (const Server& server : members.servers) {
     if (server.role != Role::kVoter || server.id == replica.id()) continue;
     if (may_vote(server.description) || rules_.promotes_non_voting) {
-      if (now - last_heard(server.id) < rules_.demote_after || members.voters() < 3) continue;
-      if (members.voters() % 2 == 1 && current_standbys(now, replica).empty()) continue;
+      if (!is_dead_voter(server) || members.voters() < 3 || !gains) continue;
     }
     Configuration next = with_role(members, server.id, Role::kStandby);
     if (has_live_majority(now, next, replica.id())) return next;
