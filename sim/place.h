@@ -6,6 +6,7 @@
 // lacks some addresses at first.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -48,6 +49,10 @@ class Place {
   // A process, as it is started by its flags.
   void start();
   void crash();
+  // Its watchdog, if it has one, reports a crash, but the process keeps running.
+  void revoke();
+  // Requires: lives().
+  std::string token() const;
   void pause(Duration span);
   // So does its machine, whose elapsed time stands still.
   void suspend(Duration span);
@@ -100,6 +105,7 @@ class Place {
     Process(NodeId own, uint64_t hash_seed);
     NodeId id;
     store::StoreSlot slot;
+    std::atomic<bool> revoked = false;
     node::ReadGate gate;
     std::shared_ptr<channels::Subscriptions> audience = std::make_shared<channels::Subscriptions>();
     // So small that some who were away come too late.

@@ -214,6 +214,11 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
       swarm.levels.push_back(levels.one_in(3) ? kLevelOfThis : old);
     }
   }
+  Random watchdogs = world.stream("watchdogs");
+  const bool has_watchdogs = watchdogs.one_in(2);
+  for (size_t i = 0; has_watchdogs && i < swarm.places(); ++i) {
+    if (!watchdogs.one_in(4)) swarm.watchdogs.insert(i);
+  }
   Random votes = world.stream("votes");
   for (size_t i = swarm.founders; i < swarm.places(); ++i) {
     if (votes.one_in(3) && swarm.founders >= 3 && swarm.levels.empty()) swarm.non_voting.insert(i);
@@ -254,8 +259,8 @@ std::string describe(const Swarm& swarm) {
        << (swarm.wall_jumps ? " wall-jumps" : "") << (swarm.ambushes ? " ambushes" : "")
        << (swarm.operations ? " operations" : "") << (swarm.reservations ? " reservations" : "")
        << (swarm.losses ? " losses" : "") << (swarm.orphans ? " orphans" : "")
-       << (swarm.levels.empty() ? "" : " upgrades") << "; failover "
-       << ms(swarm.parameters.failover_after) << ", leases "
+       << (swarm.watchdogs.empty() ? "" : " watchdogs") << (swarm.levels.empty() ? "" : " upgrades")
+       << "; failover " << ms(swarm.parameters.failover_after) << ", leases "
        << (swarm.parameters.leases ? ms(swarm.times().lease) : "off") << " at drift "
        << swarm.parameters.clock_drift_permille << ", voters " << swarm.parameters.voters_max
        << ", passes of " << ms(swarm.pass_max) << ", clients " << swarm.clients << " thinking "

@@ -59,6 +59,14 @@ struct Faults {
   bool splitread = false;     // each key is read from a state of its own (R8.4)
   bool noclear = false;       // an entry of unknown keys is pending for none
   bool notable = false;       // a write is pending for its key, and not for ranges of its table
+  // Of crash notices.
+  bool resetdead = false;    // a broken connection counts as a notice
+  bool noteearly = false;    // the token leaves before the flag is set (R8.6)
+  bool noteready = false;    // a revoked leader is ready (R8.6)
+  bool noterecover = false;  // a revoked node reports complete_until (R8.6)
+  bool noteall = false;      // a notice ends the wait for all members (R5.8)
+  bool notename = false;     // a notice matches a newer description with the same name (R5.8)
+  bool noteowner = false;    // a notice ends the node's ephemeral keys
 };
 
 }  // namespace ram::lease

@@ -69,6 +69,8 @@ struct InboundEvents {
   std::function<void(const PeerInfo&, SharedBytes body)> on_frame;
   // Optional; after on_up, once, whatever the reason. Not for links closed by the destructor.
   std::function<void(const PeerInfo&, std::string_view reason)> on_down;
+  // Optional. Anybody may send one, without authentication: the token is its own proof.
+  std::function<void(std::string_view token)> on_crash_notice = {};
 };
 
 class Inbound {
@@ -104,6 +106,7 @@ class Inbound {
   using Handle = std::shared_ptr<Connection>;
 
   size_t read(Connection& connection, std::string_view unread);
+  size_t read_crash_notice(Connection& connection, std::string_view unread);
   bool take(Connection& connection, Frame frame);
   void greet(Connection& connection, const Hello& hello);
   Status check_proof(const Connection& connection) const;

@@ -24,6 +24,7 @@
 #include "node/local_node.h"
 #include "node/membership/administration.h"
 #include "node/membership/cluster_level.h"
+#include "node/membership/crash_notices.h"
 #include "node/membership/membership.h"
 #include "node/membership/quorum_recovery.h"
 #include "node/membership/silence_marks.h"
@@ -59,6 +60,7 @@ class NodeCore::Inside final : public consensus::Transport,
   const Reporter& reporter() const { return reporter_; }
   const MemoryBudget& memory() const { return memory_; }
   Membership& membership() { return membership_; }
+  CrashNotices& crashes() { return crashes_; }
   Waiters& waiters() { return waiters_; }
   QuorumRecovery& recovery() { return recovery_; }
 
@@ -232,6 +234,7 @@ class NodeCore::Inside final : public consensus::Transport,
 
   SnapshotTransfer snapshots_;
   Membership membership_;
+  CrashNotices crashes_{node_, membership_, grants_};
   ClusterLevel level_;
   Administration admin_;
   QuorumRecovery recovery_;

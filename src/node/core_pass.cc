@@ -240,6 +240,7 @@ void NodeCore::Inside::submit_record(Instant now, SharedBytes& record) {
 
 void NodeCore::Inside::turn_leases(Instant now) {
   node_.leases().follow(now, node_.replica());
+  crashes_.turn(now);
   node_.set_stable(node_.leases().turn(now, node_.replica(), node_.stable()));
 }
 

@@ -46,6 +46,8 @@ void NodeCore::Inside::route(Instant now, const Peer& from, const Heading& headi
     membership_.on_message(now, from, heading, message);
   } else if constexpr (Handles<SnapshotTransfer, Message>) {
     snapshots_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<CrashNotices, Message>) {
+    crashes_.on_message(now, from, heading, message);
   } else if constexpr (Handles<ClusterLevel, Message>) {
     level_.on_message(now, from, heading, message);
   } else if constexpr (Handles<Administration, Message>) {
@@ -63,7 +65,7 @@ void NodeCore::Inside::receive(Instant now, const Peer& from, SharedBytes bytes)
   if (membership_.spent()) return;
   std::optional<Frame> frame = decode_frame(bytes);
   bytes = {};  // what the message has of them it has alone then
-  if (!frame || frame->heading.source != from.id) return;
+  if (!frame || frame->heading.source != from.id || crashes_.has_crashed(from.id)) return;
   recovery_.meet(now, from, *frame);  // also what is for somebody who lived here before
   if (frame->heading.destination && frame->heading.destination != node_.id()) return;
   node_.peers().on_message(now, from, frame->message);
@@ -97,6 +99,7 @@ void NodeCore::Inside::link_up(Instant now, const std::string& address) {
     for (const consensus::Server& server : members.servers) resend_if_affected(server.id);
   }
   recovery_.on_link_up(now, address);
+  crashes_.on_reconnect(address);
   if (node_.has_replica() && !node_.leads() && node_.leader()) resend_if_affected(node_.leader());
 }
 
@@ -122,7 +125,7 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   }
   if (!node_.accepts(heading)) return;
   const std::optional<Peer> source = node_.peers().on_carried(now, from, *frame, std::move(relay));
-  if (!source) return;
+  if (!source || crashes_.has_crashed(source->id)) return;
   take(now, *source, std::move(*frame));
 }
 

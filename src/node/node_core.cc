@@ -259,6 +259,9 @@ void NodeCore::receive(Instant now, const Peer& from, SharedBytes frame) {
 void NodeCore::link_up(Instant now, const std::string& address) {
   inside_->link_up(now, address);
 }
+void NodeCore::on_crash_notice(Instant now, std::string_view token) {
+  inside_->crashes().on_notice(now, token);
+}
 void NodeCore::resolved(Instant now, const std::string& name, std::vector<std::string> addresses) {
   inside_->membership().resolved(now, name, std::move(addresses));
 }

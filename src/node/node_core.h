@@ -19,6 +19,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -157,6 +158,10 @@ struct CoreOptions {
   bool legacy_recovery = false;
   // For tests, the same on all nodes: leases as no parameter of a cluster makes them.
   std::optional<lease::Times> lease_times;
+  // The hash of the token of this process's watchdog; empty: it has none.
+  std::string token_hash = {};
+  // Computes such hashes. Null: crash notices are ignored.
+  std::string (*hash_token)(std::string_view token) = nullptr;
 };
 
 // Who sent a frame: authenticated by the link it came on.
@@ -195,6 +200,8 @@ class NodeCore {
   void receive(Instant now, const Peer& from, SharedBytes frame);
   // The stream to `address` was made anew: what was sent before may be lost.
   void link_up(Instant now, const std::string& address);
+  // A crash notice has arrived, from anybody (membership/crash_notices.h).
+  void on_crash_notice(Instant now, std::string_view token);
 
   // `name`, one of CoreOptions::names, stands for these addresses; to be said again while this node
   // is no member (Founding::on_resolved).

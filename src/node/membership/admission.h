@@ -56,7 +56,12 @@ class Admission {
   // Since this node leads.
   bool was_heard(NodeId member) const { return heard_.contains(member); }
   bool silent(Instant now, NodeId member) const {
-    return now - last_heard(member) >= rules_.timeouts.silence;
+    return now - last_heard(member) >= rules_.timeouts.silence || crashed_.contains(member);
+  }
+  // One of `members` has crashed, and counts as silent in every term. last_heard() stays as it is.
+  void on_crash(NodeId member, const consensus::Configuration& members) {
+    std::erase_if(crashed_, [&](NodeId earlier) { return members.find(earlier) == nullptr; });
+    crashed_.insert(member);
   }
 
   // `node` wants to go, and says so again until it has gone; or it wants in no more. It is not let
@@ -131,6 +136,7 @@ class Admission {
   std::map<NodeId, Instant> heard_;
   std::map<NodeId, Joiner> joiners_;
   std::map<NodeId, Leaver> leaving_;
+  std::set<NodeId> crashed_;
   std::set<NodeId> newcomers_;  // members that joined under this leader, and were never current
   std::map<NodeId, Instant> evicted_;  // by operators; when that was last asked for
   // Our last index at the previous two heartbeats: a standby that has reached the older one follows

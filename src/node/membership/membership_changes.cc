@@ -33,6 +33,12 @@ std::string Membership::evict(Instant now, NodeId member) {
   return refused;
 }
 
+void Membership::on_message(Instant, const Peer& from, const Heading& heading,
+                            const DescriptionRequest& request) {
+  if (node_.accepts_from_member(from, heading))
+    descriptions_.on_request(from.id, request.description);
+}
+
 // What it takes to be let in.
 void Membership::set_entry_terms() {
   admission_.expect(node_.level_in_log(), std::min(node_.state_bytes(), memory_.limit().bytes));
@@ -47,6 +53,7 @@ void Membership::manage(Instant now) {
   }
   set_entry_terms();
   auto next = admission_.next_change(now, node_.replica());
+  if (!next) next = descriptions_.take_change();
   NodeId removed;
   NodeId demoted;
   for (const consensus::Server& server : node_.replica().latest().servers) {
@@ -82,6 +89,9 @@ std::string Membership::what_changes(Instant now, const consensus::Configuration
       if (then->role == Role::kVoter) return who(server) + " gets a vote";
       return who(server) + " becomes a standby, because it is " +
              (may_vote(server.description) ? "unreachable" : "non-voting");
+    }
+    if (then != nullptr && then->description != server.description) {
+      return who(server) + " registers its watchdog";
     }
     if (then != nullptr) continue;
     if (admission_.leaving(server.id)) return who(server) + " leaves";

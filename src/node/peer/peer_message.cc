@@ -1,6 +1,7 @@
 #include "node/peer/peer_message.h"
 
 #include "base/codec.h"
+#include "base/crash_notice.h"
 #include "base/limits.h"
 #include "consensus/message_codec.h"
 #include "node/peer/membership_codec.h"
@@ -205,6 +206,8 @@ void write_body(PieceWriter& frame, const PeerMessage& message) {
                    out.varint(m.id.value);
                    out.varint(m.last.value);
                  },
+                 [&](const DescriptionRequest& m) { out.bytes(m.description); },
+                 [&](const CrashNotice& m) { out.bytes(m.token); },
                  [&](const auto& membership) { write(out, membership); },
              },
              message);
@@ -323,6 +326,10 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
       return ReservationRelease{Nonce(in.varint()), Sequence(in.varint())};
     case 40:
       return ReservationRenewal{Nonce(in.varint())};
+    case 41:
+      return DescriptionRequest{wire::description(in)};
+    case 42:
+      return CrashNotice{text(in, kCrashTokenBytes)};
     default:
       return read_membership(kind, in);
   }

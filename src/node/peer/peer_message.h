@@ -393,13 +393,26 @@ struct ReservationRenewal {
   Nonce id;
 };
 
-using PeerMessage = std::variant<
-    RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing, FoundingNote,
-    JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal, CopiesRequest, CopiesAnswer,
-    MembershipQuery, Removed, AdminRequest, AdminRefusal, Relay, RecoveryQuestion, RecoveryAnswer,
-    Refounded, TransferReport, Pace, StateComing, ClusterTime, OwnOrder, StableOnceTold,
-    Subscribers, SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
-    StatusReport, ReservationRequest, ReservationGrant, ReservationRelease, ReservationRenewal>;
+// 41 Asks the leader to change the sender's description. Repeated until the log has the change.
+//    From level 3 on. body := description:text
+struct DescriptionRequest {
+  std::string description;
+};
+
+// 42 Forwards the token of a member that has crashed. From level 3 on. body := token:text
+struct CrashNotice {
+  std::string token;
+};
+
+using PeerMessage =
+    std::variant<RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing,
+                 FoundingNote, JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal,
+                 CopiesRequest, CopiesAnswer, MembershipQuery, Removed, AdminRequest, AdminRefusal,
+                 Relay, RecoveryQuestion, RecoveryAnswer, Refounded, TransferReport, Pace,
+                 StateComing, ClusterTime, OwnOrder, StableOnceTold, Subscribers,
+                 SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
+                 StatusReport, ReservationRequest, ReservationGrant, ReservationRelease,
+                 ReservationRenewal, DescriptionRequest, CrashNotice>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

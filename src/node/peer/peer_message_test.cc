@@ -129,7 +129,9 @@ std::vector<PeerMessage> all_kinds() {
           ReservationRequest{Nonce(7), 250ms},
           ReservationGrant{Nonce(7), LogIndex(9)},
           ReservationRelease{Nonce(7), Sequence(300)},
-          ReservationRenewal{Nonce(7)}};
+          ReservationRenewal{Nonce(7)},
+          DescriptionRequest{encode_description({"a", "h:1", "", "1"})},
+          CrashNotice{"token"}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {
@@ -196,8 +198,8 @@ TEST(PeerMessage, GoldenBytes) {
 }
 
 // The kinds since 0.3.0, with their bodies. ReadsBackWhatItWrote decodes the same bytes.
-TEST(PeerMessage, GoldenBytesOfKinds33To40) {
-  static_assert(std::variant_size_v<PeerMessage> == 40, "a new kind needs golden bytes");
+TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
+  static_assert(std::variant_size_v<PeerMessage> == 42, "a new kind needs golden bytes");
   std::vector<std::string> written;
   for (const PeerMessage& message : all_kinds()) {
     if (message.index() + 1 < 33) continue;
@@ -212,7 +214,9 @@ TEST(PeerMessage, GoldenBytesOfKinds33To40) {
       "25 07 80e59a77",
       "26 07 09",
       "27 07 ac02",
-      "28 07"};
+      "28 07",
+      "29 08 611f683a311f1f31",
+      "2a 05 746f6b656e"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
 }
@@ -294,6 +298,17 @@ TEST(MemberDescription, ANonVotingNodeSaysSoBeforeItsLevel) {
             "0.3.0+non-voting+level.2.memory.5");
   EXPECT_EQ(decode_description(bytes), described);
   EXPECT_FALSE(may_vote(bytes));
+}
+
+TEST(MemberDescription, TheTokenHashIsAFifthField) {
+  MemberDescription described{"a", "h:1", "", "0.4.0", kLevelThree};
+  const std::string without = encode_description(described);
+  described.token_hash = std::string(64, 'f');
+  const std::string bytes = encode_description(described);
+  EXPECT_EQ(bytes, without + '\x1f' + described.token_hash);
+  EXPECT_EQ(decode_description(bytes), described);
+  EXPECT_FALSE(decode_description(bytes + 'f'));
+  EXPECT_FALSE(decode_description(bytes + '\x1f'));
 }
 
 TEST(MemberDescription, WhatIsNoLevelIsText) {

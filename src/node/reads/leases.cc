@@ -181,6 +181,7 @@ void Leases::publish(Instant now) {
 
 Instant Leases::complete_until(Instant now) const {
   if (installing_ && !faults_.recsnap) return lease::kNoLease;
+  if (gate_.is_revoked() && !faults_.noterecover) return lease::kNoLease;
   return std::max(complete_, std::min(published_, now));
 }
 

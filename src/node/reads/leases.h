@@ -58,7 +58,9 @@ class Leases {
   MemberNews member_news(Instant now, const consensus::Replica& replica);
   Duration quiet(Instant now) const { return trusted_ ? quiet_.since(now) : Duration::zero(); }
   // The leader may take a fallback's question now.
-  bool ready(Instant now) const { return led_ && leader_.ready(now); }
+  bool ready(Instant now) const {
+    return led_ && leader_.ready(now) && (!gate_.is_revoked() || faults_.noteready);
+  }
   // True once nothing is promised to `member`, which is to be removed; no more is (R7).
   bool may_remove(Instant now, NodeId member);
   Instant next_deadline() const { return led_ ? leader_.next_change() : kNever; }
@@ -67,7 +69,7 @@ class Leases {
 
   const lease::Times& times() const { return times_; }
   const lease::LeaderLease& leader() const { return leader_; }
-  Instant lease_end() const { return published_; }
+  Instant lease_end() const { return gate_.lease_end(); }
   // Until when this node has every acknowledged write in memory (R11); kNoLease: not known.
   Instant complete_until(Instant now) const;
 
