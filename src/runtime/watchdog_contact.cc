@@ -1,15 +1,29 @@
 #include "runtime/watchdog_contact.h"
 
+#include <unistd.h>
+
 #include <cstring>
+#include <string>
 #include <vector>
 
 #include "base/level.h"
 #include "base/watchdog.h"
 #include "consensus/replica.h"
 #include "net/address.h"
+#include "node/peer/member_description.h"
 #include "runtime/peer_links.h"
 
 namespace ram::node {
+namespace {
+
+bool has_own_token_hash(const consensus::Replica& replica) {
+  const consensus::Server* const self = replica.committed().find(replica.id());
+  if (self == nullptr) return false;
+  const auto described = decode_description(self->description);
+  return described && !described->token_hash.empty();
+}
+
+}  // namespace
 
 void WatchdogContact::turn(Instant now, const NodeCore& core, const PeerLinks& links, Log& log) {
   if (watchdog::revoked() == nullptr) return;
@@ -25,6 +39,7 @@ void WatchdogContact::turn(Instant now, const NodeCore& core, const PeerLinks& l
   configuration_ = configuration;
 
   if (watchdog::take_death()) {
+    is_announced_ = true;
     log.warning(
         "the watchdog process has died: if this node crashes, writes pause until its lease ends. "
         "Restart the node to get a new watchdog");
@@ -37,6 +52,10 @@ void WatchdogContact::turn(Instant now, const NodeCore& core, const PeerLinks& l
     }
   }
   watchdog::set_targets(targets);
+  if (!is_announced_ && !targets.empty() && has_own_token_hash(*replica)) {
+    is_announced_ = true;
+    log.info("the watchdog will report a crash of process " + std::to_string(::getpid()));
+  }
 }
 
 }  // namespace ram::node

@@ -20,7 +20,8 @@ class WatchdogContact {
 
  private:
   Instant next_update_{};
-  LogIndex configuration_;  // as of the last update
+  LogIndex configuration_;     // as of the last update
+  bool is_announced_ = false;  // the log has said whether a crash will be reported
 };
 
 }  // namespace ram::node
