@@ -41,6 +41,7 @@ foreach(part IN ITEMS
     blocking ordered streams tls systemd votes contention large_strings)
   ram_cluster_test(${part})
 endforeach()
+ram_cluster_test(watchdog)
 ram_cluster_test(faults_3_threads FILE faults
   ENVIRONMENT RAM_IO_THREADS=3 RAM_FAULT_ROUNDS=1 RAM_STOPS=3)
 foreach(part IN ITEMS blocking crowd owned tls)

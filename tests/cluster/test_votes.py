@@ -37,6 +37,15 @@ class Votes(unittest.TestCase):
             nodes.leader_of([third, newcomer])
             self.assertEqual(newcomer.ask("INCR", "count"), 1)
 
+    def test_a_voter_can_leave_right_after_two_of_five_have_died(self):
+        with nodes.Nodes() as all_nodes:
+            stays, _, leaves, *dead = all_nodes.cluster(5, (*FLAGS, "--leave-timeout", "60s"))
+            for node in dead:
+                node.kill()
+            self.assertEqual(leaves.kill(signal.SIGTERM), 0)
+            leaves.start().wait_ok()
+            nodes.wait_until(lambda: voters_at(stays) == {"n1", "n2", "n3"}, "the living vote")
+
     def test_non_voting_nodes_cost_neither_the_quorum_nor_memory(self):
         with nodes.Nodes() as all_nodes:
             cluster = all_nodes.cluster(3, (*FLAGS, "--max-memory", "8GiB"))

@@ -11,6 +11,7 @@ import contention
 import nodes
 import released
 import resp
+import watchdogs
 from rolling import FAILOVER_SECONDS, FLAGS, LEVEL, Waiting, refusal, replace
 
 SCRIPT = "return redis.call('INCRBY', KEYS[1], ARGV[1])"
@@ -203,3 +204,11 @@ class RollingUpgrade(clients.Checks):
         print(f"{load.summary()}; of {waiting.written} writes of one client the longest took "
               f"{waiting.longest * 1000:.0f} ms", file=sys.stderr)
         self.assertLess(waiting.longest, 2 * FAILOVER_SECONDS, "longer than a failover")
+        self.check_crash_is_reported(order[1], cluster)
+
+    def check_crash_is_reported(self, victim, cluster):
+        """`victim` joined below level 3, so its description had no hash then."""
+        watchdogs.wait_active(cluster)
+        victim.kill()
+        nodes.wait_until(lambda: all(watchdogs.reports(node, victim) == 1 for node in cluster
+                                     if node is not victim), "the crash is reported")
