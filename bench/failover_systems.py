@@ -27,7 +27,7 @@ class Cluster:
     WRITE_INTERVAL = 0.001
 
     title: str
-    processes: list["subprocess.Popen[bytes]"]  # the leader is the last
+    processes: list["subprocess.Popen[Any]"]  # the leader is the last
     ports: list[int]  # in the same order
 
     def __init__(self, stack: contextlib.ExitStack) -> None:

@@ -39,11 +39,12 @@ def measure(options):
         common = (*(f"127.0.0.1:{node.client_port}" for node in cluster), "--no-fill", "--json",
                   "--duration", f"{options.seconds}s")
         write_rate = ("--rate", str(options.write_rate)) if options.write_rate else ()
-        # Reads at a fixed rate, each checked alone, so that a time without leases counts in full.
+        # Reads come at a fixed rate, so that a time without leases counts in full.
         loads = [start(stack, nodes.BINARY, "bench", "set", *common, "-P", "16", *write_rate),
                  start(stack, nodes.BINARY, "bench", "get", *common, "-c", "150", "--rate", "300")]
         writes, reads = (json.loads(load.communicate()[0]) for load in loads)
         found = {name: count - before[name] for name, count in counters(cluster).items()}
+    # Compared with the clients' reads, because reads_local also counts a node's internal ones.
     not_local = found["reads_asked"] + found["reads_refused"]
     return {**found, "local_percent": round(100 - 100 * not_local / reads["answers"], 3),
             "writes": writes["answers"], "errors": writes["errors"] + reads["errors"]}
