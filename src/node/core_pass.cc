@@ -188,7 +188,7 @@ void NodeCore::Inside::send_own_records(Instant now) {
         memory_.gate(node_.replica().latest(), node_.slot().current(), node_.log());
     const bool has_waiters = !waiters_.empty() && !node_.options().mistakes.overtakes_waiters;
     own_.pack(now, window, carry, &gate, has_waiters ? &waiters_ : nullptr);
-    node_.wake_if(gate.has_deferred());
+    node_.wake_if(own_.has_deferred_dry_run());
   }
   if (has_room && !is_paused) remove_due(now, carry);
 }

@@ -121,9 +121,9 @@ class Store {
   size_t size(const Table& table) const { return table.root().index.size(); }
   // How many of them have an end.
   size_t ending(const Table& table) const { return table.root().ends.size(); }
-  // The memory that its keys and its index take.
+  // The memory that its keys, its index and its headers take.
   size_t bytes(const Table& table) const {
-    return table.root().index.bytes() + table.root().ends.bytes();
+    return kTableBytes + kRootBytes + table.root().index.bytes() + table.root().ends.bytes();
   }
   size_t entries() const { return entries_; }
   // Those of them that are collections.

@@ -8,6 +8,7 @@
 #include "node/memory/growth.h"
 #include "value/tables/memory_tables.h"
 #include "value/tables/once_table.h"
+#include "value/tables/staged_table.h"
 #include "value/transaction_codec.h"
 
 namespace ram::node {
@@ -70,15 +71,6 @@ void add_expiring_keys(const store::Store& store, Eviction& eviction) {
     };
     if (store.due(kWheneverItEnds, asked, add, store::Store::Whose::kClients) < asked) break;
   }
-}
-
-// The bytes that eviction keeps within the limit. A cache can be full to the byte, so not even the
-// headers of the staged table and its trees may count, which table_bytes() leaves out.
-size_t bytes_to_fit(const store::Store& store) {
-  constexpr size_t kStagedHeadersBytes = size_t{64} << 10;
-  const size_t bytes = data_bytes(store);
-  const bool has_staged = bytes < store.memory_bytes() - store.limbo_bytes();
-  return has_staged ? bytes - std::min(bytes, kStagedHeadersBytes) : bytes;
 }
 
 uint64_t scripts_in(const store::Store& store, std::string_view name) {
@@ -169,8 +161,7 @@ std::string MemoryBudget::next_eviction(const store::Store& store, const Writes&
   const bool is_writing = writes.waiting_bytes > 0 || writes.are_in_flight;
   may_have_to_evict_ |= is_writing;
   if (!may_have_to_evict_ || evicting_bytes_ > 0) return {};
-  const size_t bytes =
-      bytes_to_fit(store) + (faults_.evicts_for_requests ? writes.waiting_bytes : 0);
+  const size_t bytes = data_bytes(store) + (faults_.evicts_for_requests ? writes.waiting_bytes : 0);
   const size_t excess = bytes - std::min(bytes, limit_.bytes);
   const bool samples = when_full_ == WhenFull::kEvictOldest && excess > 0;
   const size_t share = samples ? (excess + members_ - 1) / members_ : excess;
@@ -182,7 +173,9 @@ std::string MemoryBudget::next_eviction(const store::Store& store, const Writes&
     if (eviction.count() == 0) found_nothing_at_ = store.revision();
   }
   evicting_bytes_ = eviction.bytes();
-  if (eviction.count() == 0) may_have_to_evict_ = is_writing || bytes < data_bytes(store);
+  if (eviction.count() == 0) {
+    may_have_to_evict_ = is_writing || table_bytes(store, value::kStagedTable) > 0;
+  }
   return eviction.transaction();
 }
 

@@ -97,11 +97,18 @@ MemoryGate::Verdict MemoryGate::judge(std::string_view transaction, int64_t boun
     }
     return {Action::kSend, {.bound = bound, .grows = bound}};
   }
-  return judge_by_growth(transaction, bound, allow_oom, in_flight);
+  return judge_by_growth(transaction, bound, allow_oom, in_flight, /*may_dry_run=*/false);
+}
+
+MemoryGate::Verdict MemoryGate::judge_by_dry_run(std::string_view transaction,
+                                                 Footprint in_flight) const {
+  return judge_by_growth(transaction, growth_bound_of(store_, transaction), /*allow_oom=*/false,
+                         in_flight, /*may_dry_run=*/true);
 }
 
 MemoryGate::Verdict MemoryGate::judge_by_growth(std::string_view transaction, int64_t bound,
-                                                bool allow_oom, const Footprint& in_flight) const {
+                                                bool allow_oom, const Footprint& in_flight,
+                                                bool may_dry_run) const {
   Growth growth = growth_of(store_, transaction);
   if (growth.replies > 0 && growth.replies > replies_room_) return {Action::kRepliesAreFull};
   if (allow_oom || !growth.stores) return {Action::kSend, footprint_of(growth, bound)};
@@ -116,7 +123,7 @@ MemoryGate::Verdict MemoryGate::judge_by_growth(std::string_view transaction, in
   if (net_of(growth) > room) {
     if (in_flight.grows > 0) return {Action::kWait};
     if (!growth.removes_elements) return {Action::kDataIsFull};
-    if (++dry_runs_wanted_ > 1) return {Action::kWait};
+    if (!may_dry_run) return {Action::kNeedsDryRun};
     growth.data = measure_growth(store_, transaction).value_or(growth.data);
     if (net_of(growth) > room) return {Action::kDataIsFull};
   }

@@ -95,6 +95,7 @@ bool OwnRecords::has_room(size_t records_max) const {
 void OwnRecords::pack(Instant now, size_t records_max, const Send& send, const MemoryGate* gate,
                       Waiters* waiters) {
   merge_ahead();
+  dry_runs_wanted_ = 0;
   while (!waiting_.empty() && has_room(records_max)) {
     Footprint first;
     if (!admit_next(gate, waiters, first)) return;
@@ -134,10 +135,14 @@ bool OwnRecords::admit_next(const MemoryGate* gate, Waiters* waiters, Footprint&
     if (gate == nullptr) return true;
     const bool allow_oom = run.group->allow_oom;
     const int64_t overhead = run.survey.growth_overhead;
-    const MemoryGate::Verdict verdict =
+    MemoryGate::Verdict verdict =
         overhead == 0 ? gate->judge(next.transaction, allow_oom, footprint_)
                       : gate->judge(next.transaction, std::ssize(next.transaction) + overhead,
                                     allow_oom, footprint_);
+    if (verdict.action == MemoryGate::Action::kNeedsDryRun) [[unlikely]] {
+      if (++dry_runs_wanted_ > 1) break;
+      verdict = gate->judge_by_dry_run(next.transaction, footprint_);
+    }
     if (verdict.action == MemoryGate::Action::kSend) {
       footprint = verdict.footprint;
       return true;

@@ -78,6 +78,9 @@ class OwnRecords {
   // behind it, or refuse it; null: there is no memory limit. `waiters` may hold a write back, too.
   void pack(Instant now, size_t records_max, const Send& send, const MemoryGate* gate = nullptr,
             Waiters* waiters = nullptr);
+  // pack() makes only one dry run, because that can take long. True: another write waits for the
+  // next pack().
+  bool has_deferred_dry_run() const { return dry_runs_wanted_ > 1; }
   // Sends `transaction` at once, before all that waits.
   void send_first(Instant now, HeadroomBuffer transaction, Done done, const Send& send);
   // What is in flight may be lost.
@@ -199,8 +202,9 @@ class OwnRecords {
   std::vector<Piece> pieces_;
   std::deque<Record> records_;
   size_t record_bytes_ = 0;
-  size_t work_ = 0;      // of records_, as estimated
-  Footprint footprint_;  // of records_
+  size_t work_ = 0;               // of records_, as estimated
+  Footprint footprint_;           // of records_
+  uint32_t dry_runs_wanted_ = 0;  // in the last pack()
   bool doubted_ = false;
   bool is_paused_ = false;
   bool awaits_log_ = false;  // the first waiting write, before it is refused
