@@ -115,6 +115,7 @@ struct Mistakes {
   // Of groups of writes:
   bool withdraws_whole_groups = false;  // at the deadline, the part that was sent, too
   bool swaps_group_replies = false;     // of the writes after its first
+  bool ignores_progress = false;        // their timeouts never restart
   // Of blocking calls:
   bool overtakes_waiters = false;  // no write waits for their pops
   MemoryFaults memory;

@@ -161,7 +161,8 @@ std::string MemoryBudget::next_eviction(const store::Store& store, const Writes&
   const bool is_writing = writes.waiting_bytes > 0 || writes.are_in_flight;
   may_have_to_evict_ |= is_writing;
   if (!may_have_to_evict_ || evicting_bytes_ > 0) return {};
-  const size_t bytes = data_bytes(store) + (faults_.evicts_for_requests ? writes.waiting_bytes : 0);
+  size_t bytes = data_bytes(store) + (faults_.evicts_for_requests ? writes.waiting_bytes : 0);
+  if (faults_.evicts_for_staged_values) bytes = store.memory_bytes() - store.limbo_bytes();
   const size_t excess = bytes - std::min(bytes, limit_.bytes);
   const bool samples = when_full_ == WhenFull::kEvictOldest && excess > 0;
   const size_t share = samples ? (excess + members_ - 1) / members_ : excess;

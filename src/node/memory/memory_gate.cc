@@ -123,6 +123,7 @@ MemoryGate::Verdict MemoryGate::judge_by_growth(std::string_view transaction, in
   if (net_of(growth) > room) {
     if (in_flight.grows > 0) return {Action::kWait};
     if (!growth.removes_elements) return {Action::kDataIsFull};
+    if (rules_.faults.skips_dry_runs) return {Action::kSend, footprint_of(growth, bound)};
     if (!may_dry_run) return {Action::kNeedsDryRun};
     growth.data = measure_growth(store_, transaction).value_or(growth.data);
     if (net_of(growth) > room) return {Action::kDataIsFull};

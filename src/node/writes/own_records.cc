@@ -326,7 +326,7 @@ void OwnRecords::on_reply_lost() {
 
 Instant OwnRecords::deadline_of(const WriteGroup& group) const {
   const Duration patience = group.queueing.patience;
-  if (patience <= Duration::zero()) return group.deadline;
+  if (patience <= Duration::zero() || mistakes_.ignores_progress) return group.deadline;
   return std::max(group.deadline, std::min(progress_at_, kNever - patience) + patience);
 }
 
