@@ -220,6 +220,19 @@ class Short(EveryWrite):
             requests = [encode("MULTI"), *adds, encode("EXEC"), encode("EVAL", script, 0)]
             self.assertEqual(errors_of(raw, requests), {})
 
+    def test_a_pipeline_searches_a_long_list_that_it_has_just_filled(self):
+        node = self.all[0]
+        push = ("RPUSH", "k", *["a"] * 270_000, "last")
+        with node.connect() as client:
+            payload = client.call_all([("DEL", "k"), push, ("DUMP", "k")])[-1]
+            for fill, search, reply in (
+                    (push, "LINSERT k BEFORE last x", 270_002),
+                    (("RAM.IN", 0, *push), "RAM.IN 0 LREM k 0 last", 1),
+                    (("RESTORE", "k", 0, payload), "LREM k 1 last", 1)):
+                client.call("DEL", "k")
+                replies = client.call_all([fill, search.split(), ("RPUSH", "k", "last")])
+                self.assertEqual(replies[1], reply)
+
     def test_short_commands_that_cost_much_do_not_share_one_log_entry(self):
         node = self.all[0]
         for kind, case, shape in (("list", "RPOPLPUSH k k", Shape(1, 1 << 20, 100, 0, 0)),

@@ -192,6 +192,10 @@ struct WriteCall {
   bool may_own = false;    // the client has sent this command itself, and it has kOwns
   bool is_nested = false;  // the outer command names the keyspace event
 
+  // In a pipeline, how many elements its earlier writes may yet add to lists. A handler that adds
+  // some calls note_list_growth().
+  uint64_t* list_growth = nullptr;
+
   // Set by the handler.
   // The handler has called batch.step(). `answer` gets the result of what came before that.
   bool has_steps = false;
@@ -201,9 +205,17 @@ struct WriteCall {
   AnswerWriter answer = nullptr;
 
   bool names_events() const { return context.events.any() && !is_nested; }  // see data/edits.h
+  void note_list_growth(uint64_t elements) const {
+    if (list_growth != nullptr) *list_growth += elements;
+  }
   // For a command that is a part of this one, and adds to `into`. It never needs an attempt.
   WriteCall nested(Words part, Batch& into) const {
-    return {.context = context, .table = table, .words = part, .batch = into, .is_nested = true};
+    return {.context = context,
+            .table = table,
+            .words = part,
+            .batch = into,
+            .is_nested = true,
+            .list_growth = list_growth};
   }
 };
 // Either fills `call.batch` and sets `call.answer`, or writes an error and does neither.

@@ -202,13 +202,15 @@ void run_read(const Command& command, ReadCall& call, Reply& reply);
 void run_write(const Command& command, WriteCall& call, Reply& error);
 // Runs a Write whose `batch` goes to the log. The result has what the handler has set.
 inline WriteCall run_write(const Command& command, const RequestContext& context,
-                           std::string_view table, Words words, Batch& batch, Reply& error) {
+                           std::string_view table, Words words, Batch& batch, Reply& error,
+                           uint64_t* list_growth = nullptr) {
   WriteCall call{.context = context,
                  .table = table,
                  .words = words,
                  .batch = batch,
                  .node = context.node,
-                 .may_own = command.has(kOwns)};
+                 .may_own = command.has(kOwns),
+                 .list_growth = list_growth};
   run_write(command, call, error);
   return call;
 }
