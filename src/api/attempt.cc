@@ -178,6 +178,13 @@ Batch Attempt::batch() const {
   }
   // The snapshot may be stale, so the log decides: either a guard fails, or this does.
   if (const auto& wrong = edits_->attempt.wrong_kind) batch.get(wrong->table, wrong->key);
+  // One guard for each table may fit where those of its keys do not. Any other write to the table
+  // is then a conflict. At level 0 each node has change stamps of its own.
+  if (!BatchAccess::is_valid(batch) && Moment::Inside::of(*this).reading &&
+      edits_->attempt.now().level != kLevelZero &&
+      edits_->attempt.guard_unchanged_tables(Revision(UINT64_MAX))) [[unlikely]] {
+    batch = this->batch();
+  }
   return batch;
 }
 

@@ -156,6 +156,19 @@ class LongScripts(unittest.TestCase):
                 self.assertEqual(holder.ask("EVAL", BUSY, 1, "hits", rounds), 1)
             self.assertEqual(int(holder.ask("GET", "hits")), sum(plain + scripted))
 
+    def test_keys_that_it_reads_or_finds_absent_need_not_fit_into_a_transaction(self):
+        source = """local long = string.rep('k', 60000)
+        for i = 1, 600 do redis.call(ARGV[1], long .. i) end
+        return redis.call('INCR', 'hits')"""
+        with nodes.Nodes() as started:
+            (node,) = started.cluster(1, ("--failover-after", "10s", "--request-timeout", "60s"))
+            self.assertEqual(node.ask("EVAL", source, 0, "GET"), 1)
+            with writing([node], "INCR", "hits") as counts:
+                node.ask("EVAL", source, 0, "DEL")
+            with self.assertRaisesRegex(resp.CommandError, "exceeds the size limit"):
+                node.ask("EVAL", source, 0, "INCR")
+            self.assertEqual(int(node.ask("GET", "hits")), 2 + counts[0])
+
     def test_below_level_3_it_is_told_why_it_cannot(self):
         with nodes.Nodes() as started:
             cluster = started.cluster(1, ("--failover-after", "100ms", "--request-timeout", "1s",

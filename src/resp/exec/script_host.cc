@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "resp/data/staged_parts.h"
 #include "resp/exec/loop_link.h"
 #include "resp/exec/on_attempt.h"
 #include "resp/registry/command_table.h"
@@ -19,6 +20,8 @@ namespace {
 
 // What an attempt remembers of a command, beside its words.
 constexpr size_t kCommandBytes = 64;
+// The edits of a script near the limit are counted once for this many bytes of commands.
+constexpr size_t kRecountBytes = size_t{1} << 20;
 constexpr std::string_view kNotAllowed = "ERR This Redis command is not allowed from script";
 
 class ScriptCall final : public ControlCall {
@@ -114,6 +117,12 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   for (const std::string_view word : words) bytes += word.size();
   bytes_ += bytes;
   (writes ? written_bytes_ : read_bytes_) += bytes;
+  // A write that changes nothing, such as a DEL of absent keys, counts as a read.
+  if (written_bytes_ > kTransactionBytesMax && !is_too_much_ &&
+      StagedParts::has_room(outer_->attempt, 0, bytes + kRecountBytes)) [[unlikely]] {
+    written_bytes_ -= bytes + kRecountBytes;
+    read_bytes_ += bytes + kRecountBytes;
+  }
   // Of what is read only the names are kept, and once.
   is_too_much_ |= written_bytes_ > kTransactionBytesMax || read_bytes_ > 4 * kTransactionBytesMax;
   if (is_too_much_) {
