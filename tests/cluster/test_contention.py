@@ -9,6 +9,7 @@ import unittest
 import contention
 import nodes
 import resp
+from rolling import refusal
 
 WALK = """local keys = redis.call('KEYS', ARGV[1])
 for i = 1, #keys do redis.call('DEL', keys[i]) end
@@ -168,6 +169,42 @@ class LongScripts(unittest.TestCase):
             with self.assertRaisesRegex(resp.CommandError, "exceeds the size limit"):
                 node.ask("EVAL", source, 0, "INCR")
             self.assertEqual(int(node.ask("GET", "hits")), 2 + counts[0])
+
+    def test_scripts_that_only_read_do_not_wait_for_its_reservation(self):
+        endless_if_reserved = """redis.call('SET', 'seen', redis.call('GET', 'hot') or '')
+        local began = os.clock()
+        while os.clock() - began < 0.02 or not redis.call('INFO'):find('ram_reservations:0') do
+        end"""
+        script = ("EVAL", "return redis.call(ARGV[1], KEYS[1])", 1)
+        # Even a short reservation then lasts 10 s.
+        (node,) = self.enterContext(nodes.Nodes()).cluster(
+            1, ("--failover-after", "60s", "--request-timeout", "60s"))
+        node.ask(*script, "one", "INCR")
+        writer, overdue = (self.enterContext(node.connect()) for _ in range(2))
+
+        def reserve():
+            with self.assertRaisesRegex(resp.CommandError, "killed"):
+                while True:
+                    node.ask("EVAL", endless_if_reserved, 0)
+
+        with (concurrent.futures.ThreadPoolExecutor() as pool,
+              writing([node], "SET", "hot", 1, "PX", 300)):
+            holder = pool.submit(reserve)
+            nodes.wait_until(lambda: node.status()["reservations"], "the reservation")
+            writer.send(*script, "other", "INCR")
+            self.assertEqual(node.ask(*script, "one", "GET"), b"1")
+            expired_at = time.monotonic() + 0.3
+            while time.monotonic() < expired_at:
+                self.assertEqual(node.ask("EVAL", f"return 1 -- {time.monotonic()}", 0), 1)
+            overdue.send("EVAL_RO", "return redis.call('EXISTS', 'hot')", 0)
+            for _ in range(3):
+                self.assertEqual(node.ask(*script, "one", "GET"), b"1")
+            expired = node.status()["reservations_expired"]
+            nodes.wait_until(lambda: not refusal(node, "SCRIPT", "KILL"), "the script is killed")
+            holder.result()
+        self.assertEqual(expired, 0)
+        self.assertEqual(writer.reply(), 1)
+        self.assertIn(overdue.reply(), (0, 1))
 
     def test_below_level_3_it_is_told_why_it_cannot(self):
         with nodes.Nodes() as started:

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <iterator>
+#include <utility>
 
 #include "base/check.h"
 #include "resp/exec/loop_link.h"
@@ -21,6 +22,14 @@ void answer_all(std::span<ScriptJob> jobs) {
     if (loop != nullptr && std::ranges::find(loops, loop) == loops.end()) loops.push_back(loop);
   }
   for (LoopLink* const loop : loops) loop->wake();
+}
+
+std::vector<ScriptJob> take_possible_readers(std::vector<ScriptJob>& jobs) {
+  std::vector<ScriptJob> readers;
+  for (ScriptJob& job : std::exchange(jobs, {})) {
+    (job.writes || job.awaits_expiry ? jobs : readers).push_back(std::move(job));
+  }
+  return readers;
 }
 
 void append_replies(ScriptJob::Replies& to, ScriptJob::Replies part, size_t count,

@@ -90,6 +90,7 @@ struct ScriptJob {
   bool allows_oom = false;            // all its writes come from scripts with that flag
   bool strays = false;                // it read a key that it had not declared
   bool is_outrun = false;             // it has conflicted at least once
+  bool awaits_expiry = false;         // it has left the reading pool to remove an expired key
   uint64_t revision = 0;              // of its commit
   // The clients that were blocked when it arrived. Later ones are concurrent with it.
   const BlockedKeys* blocked_keys = nullptr;
@@ -99,6 +100,9 @@ struct ScriptJob {
 // Answers each job, and then wakes each of their loops once. A loop that is woken for the first
 // reply often preempts this thread, and would send the replies in as many turns.
 void answer_all(std::span<ScriptJob> jobs);
+
+// Removes and returns the jobs that may need no commit. Both parts keep their order.
+std::vector<ScriptJob> take_possible_readers(std::vector<ScriptJob>& jobs);
 
 // Gives up a job that cannot finish in its pool.
 using PassOn = std::function<void(ScriptJob job, PoolReason why)>;
