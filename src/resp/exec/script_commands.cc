@@ -68,7 +68,7 @@ void ScriptCommands::begin(Attempt& attempt, ScriptTries& tries) {
   has_flushed_ = false;
   current_ = nullptr;
   host_.forget_bytes();
-  host_.wake_check().begin(tries.may_yield ? &attempt : nullptr);
+  host_.wake_check().begin(tries.pool != ScriptPool::kReading ? &attempt : nullptr);
   is_first_job_ = true;
 }
 

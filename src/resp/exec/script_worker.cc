@@ -179,10 +179,9 @@ RetryPolicy::Step ScriptWorker::run(Jobs& jobs, std::optional<Batch>& batch, Scr
   const Instant began = clock_.now();
   Attempt attempt = node_.attempt();
   if (tries.pool != ScriptPool::kReading) Detail::expect_edits(attempt, count_commands(jobs));
-  // A reservation pauses the pops.
-  tries.may_yield = tries.pool != ScriptPool::kReading && !reservations_.is_held();
+  // A reservation starts after the pops in flight, and pauses further ones.
+  tries.has_awaited_pops |= reservations_.is_held();
   group_.run(jobs, attempt, tries, later);
-  tries.may_yield = false;
   if (tries.awaits_pops) {
     if (tries.pool == ScriptPool::kSlow) on_progress(jobs, tries);
     return Step::kRun;
@@ -258,9 +257,11 @@ void ScriptWorker::sort_out(Jobs& jobs, ScriptTries& tries, Jobs& later) {
     Jobs alone;
     alone.push_back(std::move(job));
     Attempt attempt = node_.attempt();
+    tries.has_awaited_pops = false;
     group_.run(alone, attempt, tries, later);
     if (alone.empty()) continue;
-    if (prepare(attempt, alone, tries) || StagedUpload::is_needed(attempt)) {
+    if (std::exchange(tries.awaits_pops, false) || prepare(attempt, alone, tries) ||
+        StagedUpload::is_needed(attempt)) {
       give_up(alone[0]);
       continue;
     }
