@@ -19,6 +19,7 @@ ram_test(NAME sim
           checkers/linearizable_test.cc checkers/revision_order_test.cc
           checkers/serializable_test.cc
           plays/crash_notices_test.cc
+          plays/large_writes_test.cc
           plays/elections_test.cc plays/leases_test.cc plays/members_test.cc plays/memory_test.cc
           plays/reads_test.cc plays/recovery_test.cc plays/votes_test.cc
           workloads/history_test.cc
