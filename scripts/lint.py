@@ -26,11 +26,12 @@ import tempfile
 from typing import Callable, Iterable
 
 import clang_tidy
+import user_cache
 from compile_commands import PLAIN, PROCESSORS, ROOT, read_targets
 
 BASE = "aa66af550c549ed25bf06963dd2636de678a2883"
 
-CLEAN = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "ram-lint")
+CLEAN = str(user_cache.FOLDER / "ram-lint")
 
 CXX = (".h", ".cc")
 FLAKE8 = ["flake8", "--max-line-length=100"]
