@@ -8,8 +8,8 @@ import threading
 import unittest
 
 import resp
+from contention import writing
 from nodes import Nodes, leader_of, wait_until
-from test_contention import writing
 
 
 def blocked_clients(node):

@@ -1,14 +1,13 @@
 """Optimistic transactions commit whoever else writes, with 10 ms between the nodes."""
 
 import concurrent.futures
-import contextlib
-import threading
 import time
 import unittest
 
 import contention
 import nodes
 import resp
+from contention import writing
 from rolling import refusal
 
 WALK = """local keys = redis.call('KEYS', ARGV[1])
@@ -18,29 +17,6 @@ TAKE = "local hits = redis.call('GET', KEYS[1]) redis.call('DEL', KEYS[1]) retur
 BUSY = """local hits = redis.call('GET', KEYS[1])
 for i = 1, tonumber(ARGV[1]) do end
 redis.call('SET', 'seen', hits) return 1"""
-
-
-@contextlib.contextmanager
-def writing(cluster, *words):
-    """Repeats a write on every node. Yields the number of writes of each, as they are counted."""
-    stop = threading.Event()
-    counts = [0] * len(cluster)
-
-    def write(i):
-        with cluster[i].connect() as client:
-            while not stop.is_set():
-                client.call(*words)
-                counts[i] += 1
-
-    with concurrent.futures.ThreadPoolExecutor(len(cluster)) as pool:
-        writers = [pool.submit(write, i) for i in range(len(cluster))]
-        try:
-            nodes.wait_until(lambda: all(counts), "all nodes write")
-            yield counts
-        finally:
-            stop.set()
-        for writer in writers:
-            writer.result()
 
 
 class Contention(unittest.TestCase):
