@@ -272,8 +272,10 @@ class Long(EveryWrite):
             self.assertLess(cpu, STEP_MS_MAX)
 
     def test_deep_pipelines(self):
-        self.run_all(Shape(elements=100_000, width=16, depth=20_000, scans=2_000, copies=10))
+        # First: the replies that RAM.ONCE keeps outlast FLUSHALL, and would fill the memory.
         self.push_and_pop_at_the_memory_limit(pairs=10_000)
+        self.all[0].ask("CONFIG", "SET", "maxmemory", 0)
+        self.run_all(Shape(elements=100_000, width=16, depth=20_000, scans=2_000, copies=10))
 
     def test_a_million_elements(self):
         self.run_all(Shape(elements=1_000_000, width=16, depth=2_000, scans=100, copies=2))
