@@ -55,6 +55,9 @@ class RAM_EXPORT Moment {
   // When `key` ends; nothing: it has no end, or does not exist. `left` is by this node's
   // estimate of cluster time, which stands still during an Attempt. Cost: a lookup.
   std::optional<Ending> ending(std::string_view table, std::string_view key) const;
+  // The same for a field of the hash in `key`.
+  std::optional<Ending> field_ending(std::string_view table, std::string_view key,
+                                     std::string_view field) const;
 
   // The revision that last changed `key`, or anything in `table`, for Batch::if_unchanged(). While
   // it is the same nothing has happened to them. When it is another, that may be another absent

@@ -134,6 +134,13 @@ bool BatchAccess::count_arguments(Batch& batch, const Operation& part) {
   return value::has_valid_arguments(part);
 }
 
+value::Until BatchAccess::logged(const Until& end) {
+  return until(end);
+}
+value::EndRule BatchAccess::logged(EndRule rule) {
+  return rule_of(rule);
+}
+
 Batch& Detail::add(Batch& batch, const Operation& operation) {
   return BatchAccess::edit(batch, operation);
 }

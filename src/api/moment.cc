@@ -15,6 +15,7 @@
 #include "store/reading.h"
 #include "store/store_slot.h"
 #include "value/cell.h"
+#include "value/collections/hash_fields.h"
 #include "value/collections/views.h"
 
 namespace ram {
@@ -127,6 +128,20 @@ std::optional<Ending> Moment::ending(std::string_view table, std::string_view ke
   if (asked == machine::Asked::kAtWall) return ending_of(wall - began, wall, kEndsAtWall);
   const int64_t most = std::numeric_limits<int64_t>::max() - began;
   return ending_of(left, began + std::min(left, most), kEndsAfterLeft);
+}
+
+std::optional<Ending> Moment::field_ending(std::string_view table, std::string_view key,
+                                           std::string_view field) const {
+  const View hash = find(table, key);
+  if (hash.kind() != Kind::kHash) return std::nullopt;
+  const std::optional<value::HashField> found = value::find_field(hash, field);
+  if (!found || !found->end) return std::nullopt;
+  if (machine::Attempt* const attempt = Inside::of(*this).attempt) {
+    attempt->note_field_ttl_read(*found->end);
+  }
+  const auto at = static_cast<int64_t>(found->end->at);
+  return ending_of(at - Detail::cluster_time_ms(*this), static_cast<int64_t>(found->end->wall),
+                   std::chrono::milliseconds(at));
 }
 
 uint64_t Moment::scan(std::string_view table, uint64_t cursor, size_t count,

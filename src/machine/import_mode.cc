@@ -8,6 +8,7 @@
 
 #include "machine/staging.h"
 #include "machine/tables.h"
+#include "value/collections/field_ttl.h"
 #include "value/operation_table.h"
 
 namespace ram::machine {
@@ -15,7 +16,8 @@ namespace {
 
 // Nodes propose these themselves, for the keys of many tables at once.
 bool is_removal_by_node(value::OperationKind kind) {
-  return kind == value::OperationKind::kExpire || kind == value::OperationKind::kRemove;
+  return kind == value::OperationKind::kExpire || kind == value::OperationKind::kRemove ||
+         kind == value::kExpireFields;
 }
 
 }  // namespace

@@ -106,6 +106,7 @@ class Machine {
   Level level() const { return parameters_.level; }
   // Keys that were removed here because they were due. Not part of the state.
   uint64_t expired_keys() const { return staging_.expired(); }
+  uint64_t field_ttls_set() const { return staging_.work().field_ttls_set; }
   const Parameters& parameters() const { return parameters_; }
   const Sessions& sessions() const { return sessions_; }
   const Tables& tables() const { return tables_; }

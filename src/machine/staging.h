@@ -209,6 +209,7 @@ class Staging {
   void clear(Tables::Table& table, Revision revision, ChangeSink* sink);
   void put(Tables::Table& table, const Item& item, Revision revision);
   void note_owner(std::string_view table, const Item& item, Revision revision);
+  void keep_owner(std::string_view table, const Item& item, Revision revision);
   void drop_emptied();
 
   uint32_t use_of(std::string_view table);

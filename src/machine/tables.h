@@ -120,6 +120,8 @@ class Tables {
 
   // In the order in which they were made, until one is dropped.
   const std::vector<std::unique_ptr<Table>>& all() const { return tables_; }
+  // Those that list the ephemeral keys of a node (value/tables/owned_rows.h).
+  const std::vector<Table*>& owned() const { return owned_; }
   size_t count() const { return tables_.size(); }
   // Entries in all tables.
   uint64_t entries() const { return entries_; }
@@ -163,8 +165,9 @@ class Tables {
   store::Store& store_;
   std::vector<std::unique_ptr<Table>> tables_;
   boost::unordered_flat_map<std::string_view, Table*, NameHash> by_name_;
-  Table* last_ = nullptr;     // found: most calls ask for the same again
-  Table* orders_ = nullptr;   // value::kKeyOrdersTable; null: no table is ordered
+  Table* last_ = nullptr;    // found: most calls ask for the same again
+  Table* orders_ = nullptr;  // value::kKeyOrdersTable; null: no table is ordered
+  std::vector<Table*> owned_;
   Table* imports_ = nullptr;  // value::kImportsTable
   tree::Drafts drafts_;
   std::vector<Table*> reordered_;  // those that have a draft

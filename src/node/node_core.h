@@ -84,6 +84,8 @@ struct Mistakes {
   bool reads_ask_the_time = false;  // who reads takes what is due for gone
   bool counts_from_uptime = false;  // a leader counts as its machine does
   bool writes_see_overdue = false;  // a write does not have its overdue keys removed first
+  // Of hash fields:
+  bool deletes_overdue_fields = false;  // even if they were written again
   // Of messages:
   bool tells_early = false;        // before what was written with them is visible
   bool tells_no_gaps = false;      // a state takes the place of entries, and subscribers never know

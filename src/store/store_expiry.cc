@@ -31,6 +31,9 @@ void Store::order(Table& table, Entry* entry, const Entry* old) {
   ending_ += ends.size();
   ending_ -= before;
   order(table, before > 0);
+  if (entry != nullptr && !entry->has_field_ttls()) entry = nullptr;
+  if (old != nullptr && !old->has_field_ttls()) old = nullptr;
+  if (entry != nullptr || old != nullptr) order_fields(table, entry, old);
 }
 
 void Store::order(Table& table, bool is_placed) {
@@ -50,6 +53,12 @@ void Store::order(Table& table, bool is_placed) {
 void Store::pause_expiry(Table& table, bool is_paused) {
   table.is_expiry_paused_.store(is_paused, std::memory_order_relaxed);
   order(table, /*is_placed=*/ending(table) > 0);
+  order_fields(table, /*is_placed=*/table.root().field_ends.size() > 0);
+}
+
+ElapsedMs Store::next_deadline() const {
+  const ElapsedMs of_keys = ends_.size() > 0 ? ends_.at(0).at : ElapsedMs{INT64_MAX};
+  return field_ends_.size() > 0 ? std::min(of_keys, field_ends_.at(0).at) : of_keys;
 }
 
 size_t Store::due(ElapsedMs until, size_t count, FunctionRef<void(const Table&, const Entry&)> each,

@@ -2,6 +2,7 @@ ram_layer(NAME value
   SOURCES answer.cc cell.cc now.cc operation_families.cc transaction_codec.cc transaction_reader.cc
           work.cc
           collections/collection_prefetch.cc collections/editor.cc collections/hash.cc
+          collections/field_ttl.cc collections/hash_fields.cc
           collections/inline_collection.cc collections/list.cc collections/set.cc
           collections/sorted_set.cc collections/views.cc
           keys/generic.cc keys/key.cc keys/key_events.cc

@@ -35,6 +35,7 @@ static RowsByNumber all_family_rows() {
   RAM_OPERATIONS(patch_operations);
   RAM_OPERATIONS(value_condition_operations);
   RAM_OPERATIONS(hash_operations);
+  RAM_OPERATIONS(field_ttl_operations);
   RAM_OPERATIONS(set_operations);
   RAM_OPERATIONS(sorted_set_operations);
   RAM_OPERATIONS(list_operations);

@@ -69,12 +69,12 @@ bool OwnRecords::has_waiting(uint64_t arrival) const {
 }
 
 void OwnRecords::add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom,
-                     bool is_reserved, Queueing queueing) {
+                     bool is_reserved, Queueing queueing, const WriteSurvey& survey) {
   const std::shared_ptr<WriteGroup> write =
       std::make_shared<SingleWrite>(std::move(transaction), deadline, std::move(done));
   write->allow_oom = allow_oom;
   write->queueing = queueing;
-  add(write, 0, Reader(write->transactions.view()).bytes(), is_reserved, {});
+  add(write, 0, Reader(write->transactions.view()).bytes(), is_reserved, survey);
 }
 
 bool OwnRecords::note_log(LogIndex applied, LogIndex last) {

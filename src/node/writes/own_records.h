@@ -55,9 +55,9 @@ class OwnRecords {
   // Requires: the writes of a group are added in order, and with the same `is_reserved`.
   void add(const std::shared_ptr<WriteGroup>& group, uint32_t index, std::string_view transaction,
            bool is_reserved, const WriteSurvey& survey);
-  // The same for a single write that costs little work.
+  // The same for a single write.
   void add(HeadroomBuffer transaction, Instant deadline, Done done, bool allow_oom = false,
-           bool is_reserved = false, Queueing queueing = {});
+           bool is_reserved = false, Queueing queueing = {}, const WriteSurvey& survey = {});
   // Ordinary writes are numbered as they arrive; neighbours in a group may share a number.
   uint64_t last_arrival() const { return last_arrival_; }
   // Whether one of those up to `arrival` has not been packed.

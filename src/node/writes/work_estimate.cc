@@ -7,6 +7,7 @@
 #include "node/memory/growth.h"
 #include "tree/draft.h"
 #include "value/arguments.h"
+#include "value/collections/field_ttl.h"
 #include "value/collections/hash.h"
 #include "value/collections/list.h"
 #include "value/collections/set.h"
@@ -135,7 +136,9 @@ class KeyWork {
 
   uint64_t of_removal_or_search() {
     const OperationKind kind = operation_.kind;
-    if (kind == value::kHashTake) return of_answer(operation_.count);
+    if (kind == value::kHashTake || kind == value::kSetFieldTtls)
+      return of_answer(operation_.count);
+    if (kind == value::kExpireFields) return at_most(operation_.delta, elements()) * kErasedMember;
     if (kind == value::kListPop || kind == value::kSetPop || kind == value::kSortedSetPop) {
       const uint64_t count = at_most(operation_.delta, elements());
       if (kind == value::kListPop) return of_answer(count) + (count > 1 ? kListCut : 0);
