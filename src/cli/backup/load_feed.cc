@@ -12,7 +12,6 @@
 #include "base/saved_text.h"
 #include "cli/backup/load_logged.h"
 #include "cli/backup/load_tables.h"
-#include "cli/common/wall_clock.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/missing_commands.h"
@@ -85,7 +84,6 @@ Feed::Feed(LoadSink& sink, Options options)
     : sink_(sink),
       options_(options),
       is_snapshot_(options.survey != nullptr && !options.survey->source.has_log),
-      began_ms_(wall_ms()),
       deadlines_(sink) {}
 
 Status Feed::take(FileCommand command, bool in_dump) {
@@ -108,14 +106,13 @@ Status Feed::take(FileCommand command, bool in_dump) {
 Status Feed::translate(const FileCommand& command, bool in_dump) {
   // Typed text is no log: its conditions may fail.
   const bool is_logged = command.line == 0 && command.fault == SourceCommand::Fault::kNone;
-  const int64_t final_ms = is_snapshot_ || in_dump ? began_ms_ : 0;
   std::optional<Translation> translation =
-      is_logged ? translate_logged(command.words, final_ms) : std::nullopt;
+      is_logged ? translate_logged(command.words, is_snapshot_ || in_dump) : std::nullopt;
   if (!translation) return send(command, in_dump, command.number + 1);
 
   std::vector<std::vector<std::string>>& commands = translation->commands;
   if (!translation->left_out.empty() && command.number >= options_.from) {
-    sink_.leave_out(std::string(translation->left_out), translation->left_out_count,
+    sink_.leave_out(std::string(translation->left_out), 1,
                     std::to_string(command.number + (commands.empty() ? 1 : 0)), "");
   }
   for (const std::vector<std::string>& each : commands) {

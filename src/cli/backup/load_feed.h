@@ -53,7 +53,6 @@ class Feed {
   LoadSink& sink_;
   const Options options_;
   const bool is_snapshot_;  // no command changes a key that an earlier one has finished
-  const int64_t began_ms_;
   PostponedDeadlines deadlines_;
   uint64_t skipped_users_ = 0;
 };

@@ -2,13 +2,16 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <cstdint>
 #include <initializer_list>
+#include <utility>
 
 #include "base/ascii.h"
-#include "resp/data/expiry_args.h"
 #include "resp/data/streams.h"
 #include "resp/protocol/numbers.h"
 #include "resp/rdb/key_commands.h"
+#include "resp/rdb/payload.h"
+#include "resp/rdb/rdb_format.h"
 
 namespace ram::cli {
 namespace {
@@ -30,7 +33,7 @@ Command join(std::initializer_list<std::string_view> head, Words rest) {
   return command;
 }
 
-// The words from `from` on: a list "FIELDS n ..." or "IDS n ...", with options on either side. Of
+// The words from `from` on: a list "FIELDS n ...", with options on either side. Of
 // several lists, the last one counts. `items` is empty if there is no valid list.
 struct Listed {
   std::vector<std::string_view> options;
@@ -49,30 +52,45 @@ struct Listed {
       at += items.size();
     }
   }
-  bool has(std::string_view option) const {
-    return std::ranges::any_of(options,
-                               [option](std::string_view word) { return is_word(word, option); });
-  }
 };
 
-// HSETEX key [options] FIELDS n field value ... [options]
-std::optional<Translation> set_fields(Words words) {
-  const Listed listed(words, 2, "FIELDS", 2);
-  if (listed.items.empty()) return std::nullopt;
-  const auto is_unit = [](std::string_view word) { return resp::unit_of(word).has_value(); };
-  return Translation{.commands = {join({"HSET", words[1]}, listed.items)},
-                     .left_out = std::ranges::any_of(listed.options, is_unit) ? kFieldTtl : "",
-                     .left_out_count = listed.items.size() / 2};
+constexpr size_t kPartWords = 8'000;  // even, so that pairs stay together
+
+// HSETEX, HPEXPIREAT or HPERSIST, with `width` words for each field. A long list is split.
+std::optional<Translation> edit_fields(Words words, size_t width) {
+  Listed listed(words, 2, "FIELDS", width);
+  const size_t conditions = std::erase_if(listed.options, [&](std::string_view option) {
+    return is_word(words[0], "HSETEX") && is_any(option, {"NX", "XX", "FNX", "FXX"});
+  });
+  if (listed.items.size() <= (conditions > 0 ? 0 : kPartWords)) return std::nullopt;
+  Translation translation;
+  for (size_t at = 0; at < listed.items.size(); at += kPartWords) {
+    const Words fields = listed.items.subspan(at, std::min(kPartWords, listed.items.size() - at));
+    Command& part = translation.commands.emplace_back(join({words[0], words[1]}, listed.options));
+    part.insert(part.end(), {"FIELDS", std::to_string(fields.size() / width)});
+    part.insert(part.end(), fields.begin(), fields.end());
+  }
+  return translation;
 }
 
-// HPEXPIREAT key time [condition] FIELDS n field ...
-std::optional<Translation> expire_fields(Words words, int64_t final_ms) {
-  const Listed listed(words, 3, "FIELDS");
-  if (listed.items.empty()) return std::nullopt;
-  if (resp::parse_u64(words[2]).value_or(UINT64_MAX) < static_cast<uint64_t>(final_ms)) {
-    return Translation{.commands = {join({"HDEL", words[1]}, listed.items)}};
+// RESTORE of a hash with field TTLs becomes commands, whose deadlines can be postponed.
+std::optional<Translation> restore_fields(Words words) {
+  struct Collector final : resp::rdb::CommandSink {
+    void command(Words each) override { translation.commands.push_back(join({}, each)); }
+    void left_out(std::string_view) override { translation.left_out = resp::rdb::kTooLarge; }
+    Translation translation;
+  } restored;
+  const auto type = static_cast<uint8_t>(words.size() < 4 || words[3].empty() ? 0 : words[3][0]);
+  if (type < resp::rdb::kValkeyHashWithTtls || type > resp::rdb::kHashListpackWithTtls ||
+      !resp::rdb::read_payload(words[3], words[1], restored).ok()) {
+    return std::nullopt;
   }
-  return Translation{.commands = {}, .left_out = kFieldTtl, .left_out_count = listed.items.size()};
+  if (words[2] != "0") {
+    const bool is_wall = resp::has_word(words.subspan(4), "ABSTTL");
+    restored.translation.commands.push_back(
+        join({is_wall ? "PEXPIREAT" : "PEXPIRE"}, words.subspan(1, 2)));
+  }
+  return std::move(restored.translation);
 }
 
 // XADD and XTRIM, whose options follow the key in any order.
@@ -117,7 +135,6 @@ std::optional<Translation> add_or_trim(Words words) {
 // Redis accepts more elements in one command than fit into a transaction. Only commands that may
 // run twice are split, because a resumed load repeats the parts.
 std::optional<Translation> split_elements(Words words) {
-  constexpr size_t kPartWords = 8'000;  // even, so that pairs stay together
   if (words.size() <= 2 * kPartWords) return std::nullopt;
   const bool has_pairs = is_any(words[0], {"HSET", "HMSET", "ZADD"});
   if (!has_pairs && !is_any(words[0], {"SADD", "SREM", "HDEL", "ZREM"})) return std::nullopt;
@@ -166,16 +183,19 @@ std::optional<Translation> if_changed(Words words, Command command) {
 }  // namespace logged
 }  // namespace
 
-std::optional<Translation> translate_logged(resp::Words words, int64_t final_ms) {
+std::optional<Translation> translate_logged(resp::Words words, bool is_snapshot) {
   if (words.size() < 2) return std::nullopt;
   const auto is = [&words](std::string_view name) { return is_word(words[0], name); };
-  if (is("HSETEX")) return logged::set_fields(words);
-  if (is("HPEXPIREAT")) return logged::expire_fields(words, final_ms);
+  if (is("HSETEX")) return logged::edit_fields(words, 2);
+  if (is("HPEXPIREAT") || is("HPERSIST")) return logged::edit_fields(words, 1);
   if (is("XADD") || is("XTRIM")) return logged::add_or_trim(words);
-  if (is("XSETID")) return logged::if_changed(words, logged::set_last_id(words, final_ms != 0));
+  if (is("XSETID")) return logged::if_changed(words, logged::set_last_id(words, is_snapshot));
   if (is("XGROUP") || is("XCLAIM")) {
     const std::string_view option = is("XGROUP") ? "ENTRIESREAD" : "RETRYCOUNT";
     return logged::if_changed(words, logged::with_capped_counter(words, 5, option));
+  }
+  if (is("RESTORE") || is("RESTORE-ASKING")) {
+    if (auto translation = logged::restore_fields(words)) return translation;
   }
   if (is("RESTORE-ASKING")) {
     return Translation{.commands = {logged::join({"RESTORE"}, words.subspan(1))}};
@@ -185,9 +205,9 @@ std::optional<Translation> translate_logged(resp::Words words, int64_t final_ms)
     return Translation{.commands = {logged::join({"FUNCTION", "LOAD", "REPLACE"}, words.last(1))}};
   }
   if (is("XIDMPRECORD")) return Translation{.commands = {}, .left_out = resp::rdb::kProducerId};
-  // These change no data that is loaded: TTLs of fields, the cached count of a HyperLogLog, the
+  // These change no data that is loaded: the cached count of a HyperLogLog, the
   // limits of XADD IDMP, and the script cache of Redis 6.2.
-  if (is("HPERSIST") || is("PFCOUNT") || is("XCFGSET") || is("SCRIPT")) return Translation();
+  if (is("PFCOUNT") || is("XCFGSET") || is("SCRIPT")) return Translation();
   return logged::split_elements(words);
 }
 

@@ -5,7 +5,6 @@
 #include <optional>
 #include <utility>
 
-#include "cli/backup/load_logged.h"
 #include "cli/common/wall_clock.h"
 #include "resp/protocol/dump_format.h"
 #include "resp/protocol/numbers.h"
@@ -126,12 +125,12 @@ Status RedisValues::fetch(std::span<Page> pages) {
       return redis_values::unexpected_reply();
     }
     page.wanted = redis_values::next_page_size(page.wanted, page.elements);
-    page.field_ttls = 0;
+    page.field_deadlines.clear();
   }
-  return has_field_ttls_ ? count_field_ttls(pages) : Status();
+  return has_field_ttls_ ? fetch_field_deadlines(pages) : Status();
 }
 
-Status RedisValues::count_field_ttls(std::span<Page> pages) {
+Status RedisValues::fetch_field_deadlines(std::span<Page> pages) {
   std::string requests;
   std::vector<Page*> asked;
   for (Page& page : pages) {
@@ -149,7 +148,7 @@ Status RedisValues::count_field_ttls(std::span<Page> pages) {
     const RespValue& reply = (*replies)[i];
     if (reply.text.starts_with("ERR")) has_field_ttls_ = false;
     if (reply.text.starts_with("NOPERM")) commands_.left_out(unreadable_because(reply));
-    for (const RespValue& time : reply.items) asked[i]->field_ttls += time.integer >= 0 ? 1 : 0;
+    asked[i]->field_deadlines = reply.items;
   }
   return {};
 }
@@ -178,7 +177,11 @@ void RedisValues::add_elements(const Page& page) {
   const size_t step = type == "hash" || type == "zset" ? 2 : 1;
   for (size_t i = 0; i + step <= items.size(); i += step) {
     if (type == "hash") {
-      commands_.hash_field(items[i].text, items[i + 1].text);
+      const int64_t time =
+          i / 2 < page.field_deadlines.size() ? page.field_deadlines[i / 2].integer : -1;
+      if (time == -2) continue;  // it has expired since the scan
+      commands_.hash_field_with_ttl(items[i].text, items[i + 1].text,
+                                    time < 0 ? std::nullopt : std::optional(time));
     } else if (type == "zset") {
       commands_.scored_member(items[i].text, std::strtod(items[i + 1].text.c_str(), nullptr));
     } else if (type == "set") {
@@ -187,7 +190,6 @@ void RedisValues::add_elements(const Page& page) {
       commands_.list_element(items[i].text);
     }
   }
-  for (size_t i = 0; i < page.field_ttls; ++i) commands_.left_out(kFieldTtl);
 }
 
 // ---- streams ----

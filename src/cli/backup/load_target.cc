@@ -276,14 +276,6 @@ Result<std::vector<int64_t>> LoadTarget::deadlines(std::string_view table,
   return times;
 }
 
-Result<std::vector<bool>> LoadTarget::find(std::string_view table, const Reads& reads) {
-  const Result<Replies> replies = read_all(table, reads);
-  if (!replies.ok()) return replies.status();
-  std::vector<bool> found;
-  for (const RespValue& reply : *replies) found.push_back(!reply.items.empty());
-  return found;
-}
-
 Result<LoadTarget::Replies> LoadTarget::read_all(std::string_view table, const Reads& reads) {
   std::string requests;
   resp::append_command(requests, {"SELECT", table});
@@ -293,7 +285,7 @@ Result<LoadTarget::Replies> LoadTarget::read_all(std::string_view table, const R
     const Verdict sent = send(requests, reads.size() + 1, replies);
     if (sent != Verdict::kDone) return sent;
     const auto error = std::ranges::find_if(replies, [](const RespValue& reply) {
-      return reply.kind == Kind::kError && !begins_with_word(reply.text, {"NOGROUP", "WRONGTYPE"});
+      return reply.kind == Kind::kError && !begins_with_word(reply.text, {"WRONGTYPE"});
     });
     if (error == replies.end()) return Verdict::kDone;
     return judge(*error) == Verdict::kAgain ? Verdict::kAgain : Verdict::kOver;

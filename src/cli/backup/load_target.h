@@ -64,7 +64,7 @@ class LoadTarget final : public LoadSink {
   bool may_change_deadline(std::string_view table, std::string_view key) override;
   Result<std::vector<int64_t>> deadlines(std::string_view table,
                                          const std::vector<std::string_view>& keys) override;
-  Result<std::vector<bool>> find(std::string_view table, const Reads& reads) override;
+  Result<std::vector<RespValue>> read_all(std::string_view table, const Reads& reads) override;
 
   // Everything before this place is in the cluster, or counted in not_taken().
   std::string place() const { return mark_.substr(0, mark_.find(' ')); }
@@ -97,8 +97,6 @@ class LoadTarget final : public LoadSink {
   // Runs one command that is safe to retry. If the node refuses it permanently, the result is OK
   // and `reply` has the error.
   Status run(std::string_view table, resp::Words words, RespValue& reply);
-  // Returns a reply for each read. Of errors, only NOGROUP and WRONGTYPE are among them.
-  Result<Replies> read_all(std::string_view table, const Reads& reads);
 
   // Removes FORCE from an XSETID if the node runs version 0.3, which lacks it.
   Status drop_unknown_force(std::string_view table, resp::Words& words);

@@ -222,15 +222,20 @@ Result<std::vector<int64_t>> BootstrapSink::deadlines(std::string_view table,
   return times;
 }
 
-Result<std::vector<bool>> BootstrapSink::find(std::string_view table, const Reads& reads) {
+Result<std::vector<RespValue>> BootstrapSink::read_all(std::string_view table, const Reads& reads) {
   Attempt attempt = node_.attempt();
-  std::vector<bool> found;
+  std::vector<RespValue> found;
   for (const resp::Words words : reads) {
     const resp::Command& command = *resp::find_command(words);
     const std::string reply = bootstrap_sink::run_update(command, node_, attempt, table, words);
-    const bool is_absent = reply.starts_with("-NOGROUP") || reply.starts_with("-WRONGTYPE");
+    const bool is_absent = reply.starts_with("-WRONGTYPE");
     if (Status ran = bootstrap_sink::status_of(command, reply); !ran.ok() && !is_absent) return ran;
-    found.push_back(!is_absent && !reply.starts_with("*0"));
+    ReplyReader reader(ReplyReader::Mode::kBuildValues);
+    std::string_view bytes = reply;
+    if (reader.next(bytes) != ReplyReader::Next::kReply) {
+      return Status::invalid("a reply is too large");
+    }
+    found.push_back(reader.take_value());
   }
   return found;
 }

@@ -90,7 +90,8 @@ void OverdueKeys::check_operation(const value::Operation& operation) {
   }
   check_fields(operation.table, *entry, fields);
   // If all fields are due, the write creates a new key, which must not inherit this TTL.
-  if (entry->ends()) check_existence(operation.table, operation.key);
+  const bool tests_key = (operation.flags & (value::kIfHashIsAbsent | value::kIfHashExists)) != 0;
+  if (entry->ends() || tests_key) check_existence(operation.table, operation.key);
 }
 
 void OverdueKeys::check_transaction(std::string_view transaction) {

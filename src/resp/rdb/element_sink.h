@@ -31,6 +31,10 @@ struct PendingEntry {
 class ElementSink {
  public:
   virtual void hash_field(std::string_view field, std::string_view value) = 0;
+  // In place of that, for all fields of a hash in which some have a TTL. `deadline` is in
+  // milliseconds since 1970.
+  virtual void hash_field_with_ttl(std::string_view field, std::string_view value,
+                                   std::optional<int64_t> deadline) = 0;
   virtual void set_member(std::string_view member) = 0;
   virtual void scored_member(std::string_view member, double score) = 0;
   virtual void list_element(std::string_view element) = 0;

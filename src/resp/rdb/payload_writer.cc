@@ -68,6 +68,13 @@ void append_id(std::string& out, StreamId id) {
   append_length(out, id.sequence);
 }
 
+uint64_t lowest_version_of(uint8_t type) {
+  constexpr uint64_t kVersionWithFieldTtls = 12;
+  if (type == kValkeyHashWithTtls) return kFirstValkeyVersion;
+  if (type == kHashWithTtls) return kVersionWithFieldTtls;
+  return type == kStreamWithCounters ? kVersionOfRedis7 : kVersionOfRedis6;
+}
+
 }  // namespace
 
 size_t PayloadWriter::bytes() const {
@@ -80,9 +87,11 @@ bool PayloadWriter::seal_some(size_t bytes) {
     if (is_stream) append_length(body_, groups_.size());
     for (const Group& group : std::exchange(groups_, {})) append_group(group);
     group_bytes_ = 0;
-    append_little_endian(body_, is_stream ? kVersionOfRedis7 : kVersionOfRedis6, 2);
+    append_little_endian(body_, lowest_version_of(type_), 2);
     close_piece();
     std::string head(1, static_cast<char>(type_));
+    // The deadlines count from 1 at this time.
+    if (type_ == kHashWithTtls) append_little_endian(head, 1, 8);
     append_length(head, count_);
     pieces_.front().insert(0, head);
   }
@@ -110,6 +119,18 @@ void PayloadWriter::add(uint8_t type, std::string_view element) {
 void PayloadWriter::hash_field(std::string_view field, std::string_view value) {
   add(kHash, field);
   append_string(body_, value);
+}
+
+void PayloadWriter::hash_field_with_ttl(std::string_view field, std::string_view value,
+                                        std::optional<int64_t> deadline) {
+  constexpr int64_t kRedisDeadlineMax = (int64_t{1} << 46) - 1;  // in the year 4199
+  if (!is_for_valkey_) {
+    const int64_t time = deadline ? std::clamp<int64_t>(*deadline, 1, kRedisDeadlineMax) : 0;
+    append_length(body_, static_cast<uint64_t>(time));
+  }
+  add(is_for_valkey_ ? kValkeyHashWithTtls : kHashWithTtls, field);
+  append_string(body_, value);
+  if (is_for_valkey_) append_little_endian(body_, static_cast<uint64_t>(deadline.value_or(-1)), 8);
 }
 
 void PayloadWriter::set_member(std::string_view member) {

@@ -2,6 +2,8 @@
 
 #include <vector>
 
+#include "value/collections/hash_fields.h"
+
 namespace ram::resp::rdb {
 namespace {
 
@@ -58,6 +60,16 @@ bool ViewExport::advance_stream(const value::StreamView& stream, ElementSink& si
 bool ViewExport::advance(const View& view, ElementSink& sink, FunctionRef<bool()> proceed) {
   const Kind kind = view.kind();
   if (kind == Kind::kStream) return advance_stream(value::StreamView(view), sink, proceed);
+  if (kind == Kind::kHash && value::earliest_field_deadline(view)) {
+    value::for_each_field(view, rank_, [&](const value::HashField& field) {
+      sink.hash_field_with_ttl(
+          field.name, field.value,
+          field.end ? std::optional(static_cast<int64_t>(field.end->wall)) : std::nullopt);
+      ++rank_;
+      return proceed();
+    });
+    return rank_ == view.size();
+  }
   view.for_each(rank_, Direction::kForward, [&](const Element& element) {
     if (kind == Kind::kHash) {
       sink.hash_field(element.key, element.value);

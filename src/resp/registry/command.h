@@ -115,6 +115,9 @@ enum class TtlForm : uint8_t {
   kSeconds,
   kMilliseconds,
   kOption,  // EX, PX, EXAT or PXAT, among other options
+  // The same, around a list "FIELDS n ..." of fields, or of fields and values.
+  kOptionOfFields,
+  kOptionOfPairs,
 };
 struct TtlSpec {
   TtlForm form = TtlForm::kNone;
@@ -141,6 +144,7 @@ struct Command {
   std::string_view extra_categories;
   Capture capture = Capture::kValue;
   TtlSpec ttl;
+  uint8_t first_field = 0;
   Inspector inspect = nullptr;
   ControlHandler shortcut = nullptr;
   bool (*blocks)(Words words) = nullptr;
@@ -155,6 +159,12 @@ struct Command {
   // Says where the TTL is, so that `ram load` can keep keys from expiring while it replays a log.
   constexpr Command with_ttl(TtlForm form, uint8_t skipped = 0) const {
     return with(&Command::ttl, TtlSpec{form, skipped});
+  }
+  // For a Read of a hash that waits for the expiry of only some fields: those from the word `first`
+  // on, or kNoFields.
+  static constexpr uint8_t kNoFields = UINT8_MAX;
+  constexpr Command reading_fields(uint8_t first) const {
+    return with(&Command::first_field, first);
   }
   constexpr Command inspected_by(Inspector how) const { return with(&Command::inspect, how); }
   // For a Read with kSolo that the node can answer faster, outside transactions and scripts.

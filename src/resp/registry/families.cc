@@ -54,6 +54,7 @@ std::vector<Family> all_families() {
   RAM_FAMILY(kBitmap, bit_commands);
   RAM_FAMILY(kBitmap, bitfield_commands);
   RAM_FAMILY(kHash, hash_commands);
+  RAM_FAMILY(kHash, field_ttl_commands);
   RAM_FAMILY(kSet, set_commands);
   RAM_FAMILY(kSet, set_combination_commands);
   RAM_FAMILY(kSortedSet, sorted_set_commands);

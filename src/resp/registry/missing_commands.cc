@@ -14,9 +14,6 @@ constexpr MissingCommands kMissing[] = {
     {.why = "(not supported by ram yet)", .names = "MONITOR"},
     {.why = "(not supported by ram: it shows internals of Redis; use RAM.STATUS and INFO)",
      .names = "DEBUG LOLWUT PFDEBUG PFSELFTEST"},
-    {.why = "(not supported by ram yet: hash fields have no TTLs)",
-     .names = "HEXPIRE HEXPIREAT HEXPIRETIME HGETEX HPERSIST HPEXPIRE HPEXPIREAT HPEXPIRETIME "
-              "HPTTL HSETEX HTTL"},
     {.why = "(not supported by ram: RAM.ONCE makes an XADD idempotent)",
      .names = "XCFGSET XIDMPRECORD"},
     {.why = "(not supported by ram: use SLOWLOG)", .names = "COMMANDLOG"},

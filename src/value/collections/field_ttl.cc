@@ -148,6 +148,7 @@ Outcome set_ttls(Editor& hash, const Operation& operation, AnswerWriter& answers
 }
 
 bool condition_holds(const View& hash, const Operation& operation) {
+  if (has(operation, hash.exists() ? kIfHashIsAbsent : kIfHashExists)) return false;
   if (!has(operation, kIfNoFieldExists | kIfAllFieldsExist)) return true;
   for (ArgumentReader in(operation); in.more(); in.next()) {
     if (has(operation, hash.find(in.next()) ? kIfNoFieldExists : kIfAllFieldsExist)) return false;
@@ -219,7 +220,9 @@ constexpr OperationRow kRows[] = {
     with_until(family_operation(
         kLevelThree, kHashSetUntil, "hash set until", Effect::kGrows, edit<Kind::kHash, set_until>,
         "h hset", "number: new fields; -1: not set",
-        {.words = 2, .parts = kPartsOfFieldTtl, .flags = kIfNoFieldExists | kIfAllFieldsExist})),
+        {.words = 2,
+         .parts = kPartsOfFieldTtl,
+         .flags = kIfNoFieldExists | kIfAllFieldsExist | kIfHashIsAbsent | kIfHashExists})),
     family_operation(kLevelThree, kFillHashWithTtls, "fill hash with ttls", Effect::kGrows, fill,
                      kNoEvent, "nothing",
                      {.words = 3, .parts = kPartsOfFieldTtl, .flags = kFillReplaces}),

@@ -40,6 +40,8 @@ inline constexpr uint32_t kAnswersFieldValues = kFirstOwnFlag << 2U;
 // The conditions of kHashSetUntil.
 inline constexpr uint32_t kIfNoFieldExists = kFirstOwnFlag << 3U;
 inline constexpr uint32_t kIfAllFieldsExist = kFirstOwnFlag << 4U;
+inline constexpr uint32_t kIfHashIsAbsent = kFirstOwnFlag << 5U;
+inline constexpr uint32_t kIfHashExists = kFirstOwnFlag << 6U;
 
 // As fill_operation(Kind::kHash), with the arguments that add_field() makes.
 inline constexpr OperationKind kFillHashWithTtls{39};
@@ -55,7 +57,7 @@ constexpr bool sets_field_deadlines(const Operation& operation) {
   return (operation.kind == kSetFieldTtls || operation.kind == kHashSetUntil) &&
          (operation.flags & (kRemovesFieldTtls | kKeepsFieldTtls)) == 0;
 }
-// Whether each argument begins with a field, and no other field matters to the operation.
+// Whether each argument begins with a field.
 constexpr bool names_fields(OperationKind kind) {
   return kind >= kHashSet && kind <= kHashSetUntil && kind != kExpireFields;
 }
