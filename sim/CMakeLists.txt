@@ -6,6 +6,7 @@ ram_layer(NAME sim
           checkers/collection_model.cc checkers/deliveries.cc checkers/held_records.cc
           checkers/linearizable.cc checkers/model.cc
           checkers/revision_order.cc checkers/serializable.cc checkers/votes.cc
+          workloads/field_ttls.cc
           workloads/attempts.cc workloads/calls.cc workloads/deadlines.cc workloads/expiry.cc
           workloads/history.cc workloads/invariants.cc workloads/messages.cc workloads/owners.cc
           workloads/collection_calls.cc workloads/collections.cc workloads/queues.cc

@@ -426,6 +426,8 @@ void Finale::last_ends() {
     if (const size_t left = place->slot().current().ending(); left != 0) {
       world_.fail(std::to_string(left) + " keys are still at " + place->name() +
                   ", though their time is over");
+    } else if (place->slot().current().has_deadlines()) {
+      world_.fail("hash fields are still at " + place->name() + ", though their time is over");
     }
   }
 }

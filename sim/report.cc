@@ -106,6 +106,7 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"owner-marked", &mistakes.ignores_silence_mark, true},
       {"owner-robbed", &mistakes.ignores_lost_keys, true},
       {"overdue-seen", &mistakes.writes_see_overdue, true},
+      {"field-deleted", &mistakes.deletes_overdue_fields, true},
       {"ttl-drift", &mistakes.attempt.ttl_drifts, true},
       {"ttl-old-time", &mistakes.attempt.trusts_old_time, true},
       {"attempt-unguarded", &mistakes.attempt.drops_a_guard, true},

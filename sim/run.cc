@@ -129,6 +129,7 @@ class Run {
     dedicated_.push_back(make_queues(scene_));
     dedicated_.push_back(make_patches(scene_));
     dedicated_.push_back(make_ranges(scene_));
+    dedicated_.push_back(make_field_ttls(scene_));
   }
 
   Duration draw(Duration low, Duration high) {

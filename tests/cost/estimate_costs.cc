@@ -10,6 +10,7 @@
 #include "machine/testing/testing.h"
 #include "node/writes/work_estimate.h"
 #include "tests/cost/counting.h"
+#include "value/collections/field_ttl.h"
 #include "value/collections/hash.h"
 #include "value/collections/list.h"
 #include "value/collections/set.h"
@@ -92,6 +93,16 @@ class Scene {
     measure(names(0, 0).in({.kind = kHashErase}));
     measure(names(count_, 0).in({.kind = kHashTake}));
     measure(words({"n"}).in({.kind = kHashAdd, .delta = 1}));
+    // These deadlines have passed when the removal is applied.
+    const value::Until first_ms{.ms = 1, .is_same = true};
+    measure(fresh_elements(Kind::kHash).in({.kind = kHashSetUntil, .until = first_ms}));
+    measure(names(next_ - count_, 0).in({.kind = kSetFieldTtls, .until = first_ms}));
+    ArgumentWriter copied;
+    for (int64_t i = 0; i < count_; ++i)
+      add_field(copied, HashField{name(i, 0), element(i), End{ElapsedMs{1}}});
+    measure(copied.in({.kind = kFillHashWithTtls}));
+    elapsed_ = 2;
+    measure({.kind = kExpireFields, .delta = count_});
   }
 
   void sets() {
@@ -249,7 +260,7 @@ class Scene {
   void apply(const Transaction& transaction, const std::string& path = {}) {
     ++sent_;
     const std::string record =
-        machine::testing::record_of(kOrigin, sent_, sent_ - 1, {transaction.bytes()}, 1, 1);
+        machine::testing::record_of(kOrigin, sent_, sent_ - 1, {transaction.bytes()}, 1, elapsed_);
     CALLGRIND_ZERO_STATS;
     RAM_CHECK(machine_.apply(machine_.applied().next(), record, nullptr, NodeId()));
     if (!path.empty()) CALLGRIND_DUMP_STATS_AT(path.c_str());
@@ -282,6 +293,7 @@ class Scene {
   store::Store store_{/*hash_seed=*/1};
   machine::Machine machine_{store_, parameters()};
   uint64_t sent_ = 0;
+  int64_t elapsed_ = 1;
   int64_t next_ = 0;  // the number of the next new element
 };
 

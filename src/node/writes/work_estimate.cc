@@ -42,6 +42,7 @@ constexpr uint64_t kAnsweredByte = 2;  // it is copied to the session, and to th
 constexpr uint64_t kVisitedElement = 128;
 constexpr uint64_t kSearchedElement = 192;  // and perhaps removed
 constexpr uint64_t kErasedMember = 2'400;
+constexpr uint64_t kExpiredField = 4'800;
 constexpr uint64_t kListCut = 24'000;  // a leaf is hashed again
 constexpr uint64_t kPendingEntry = 10'000;
 constexpr uint64_t kExaminedEntry = 6'000;
@@ -138,7 +139,7 @@ class KeyWork {
     const OperationKind kind = operation_.kind;
     if (kind == value::kHashTake || kind == value::kSetFieldTtls)
       return of_answer(operation_.count);
-    if (kind == value::kExpireFields) return at_most(operation_.delta, elements()) * kErasedMember;
+    if (kind == value::kExpireFields) return at_most(operation_.delta, elements()) * kExpiredField;
     if (kind == value::kListPop || kind == value::kSetPop || kind == value::kSortedSetPop) {
       const uint64_t count = at_most(operation_.delta, elements());
       if (kind == value::kListPop) return of_answer(count) + (count > 1 ? kListCut : 0);

@@ -62,9 +62,8 @@ bool ViewExport::advance(const View& view, ElementSink& sink, FunctionRef<bool()
   if (kind == Kind::kStream) return advance_stream(value::StreamView(view), sink, proceed);
   if (kind == Kind::kHash && value::earliest_field_deadline(view)) {
     value::for_each_field(view, rank_, [&](const value::HashField& field) {
-      sink.hash_field_with_ttl(
-          field.name, field.value,
-          field.end ? std::optional(static_cast<int64_t>(field.end->wall)) : std::nullopt);
+      sink.hash_field_with_ttl(field.name, field.value,
+                               field.end ? std::optional(wall_time_of(*field.end)) : std::nullopt);
       ++rank_;
       return proceed();
     });
