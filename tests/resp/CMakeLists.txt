@@ -57,6 +57,7 @@ ram_script_test(NAME resp_differential_newer
 ram_script_test(NAME resp_generated_newer
   COMMAND env RAM_SEEDS=2 RAM_IO_THREADS=3 ${RAM_PYTHON} -B
           ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py Redis8.test_all_families Redis8.test_streams
+          Redis8.test_field_ttls Valkey9.test_field_ttls
           Redis8.test_sorted_sets Valkey9.test_all_families Valkey9.test_streams
   LABELS process TIMEOUT 600)
 ram_script_test(NAME resp_generated_newer_long
@@ -64,6 +65,10 @@ ram_script_test(NAME resp_generated_newer_long
           Redis8 Valkey9
   LABELS process long TIMEOUT 3300)
 
+ram_resp_test(field_expiry FILE field_ttls CASES Expiry)
+ram_script_test(NAME resp_field_ttls
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_field_ttls.py Alone Redis8 Valkey9
+  LABELS process TIMEOUT 600)
 ram_script_test(NAME resp_round_trip
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_round_trip.py
   LABELS process TIMEOUT 300)

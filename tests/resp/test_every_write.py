@@ -39,6 +39,9 @@ CASES = {
     "hash": """
         HSET k x{i} {e} | HMSET k {i} x | HSETNX k x{i} {e} | HDEL k {i} | HGETDEL k FIELDS 1 {i}
         HINCRBY k n 1 | HINCRBYFLOAT k n 0.5 | !COPY k d REPLACE | !RESTORE d 0 {dump} REPLACE
+        HEXPIRE k 1000 FIELDS 1 {i}; HPERSIST k FIELDS 1 {i} | HPEXPIRE k 1 FIELDS 1 {i}
+        HEXPIREAT k 9999999999 FIELDS 1 {i}; HPEXPIREAT k 1 FIELDS 1 {i}
+        HSETEX k PX 1 FIELDS 1 x{i} {e}; HGETEX k EX 1000 FIELDS 1 {i}
         DEL k | UNLINK k | RENAMENX k d; RENAME d k | MOVE k 1
         EXPIRE k 1000 | PEXPIRE k 1 | EXPIREAT k 9999999999 | PEXPIREAT k 9999999999999
         RAM.IN 0 HDEL k {i} | RAM.ONCE {n}-{i} HDEL k {i}""",
