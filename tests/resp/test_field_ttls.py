@@ -62,7 +62,8 @@ class Expiry(unittest.TestCase):
             self.ask(line)
             self.assertEqual([listener.reply()[2] for _ in events.split()], events.split())
         self.assertEqual(self.call("DBSIZE"), 0)
-        self.assertEqual(len(set(nodes.wait_equal_digests(self.cluster))), 1)
+        digests = nodes.wait_equal_digests(self.cluster)
+        self.assertEqual(digests, digests[:1] * 3)
 
     def test_no_command_sees_a_field_of_a_backlog(self):
         names = range(12_000)
@@ -153,6 +154,7 @@ class Alone(OneNode):
         self.start()
         payload = run_lines(self.client, f"HSETEX h PXAT {FUTURE} FIELDS 1 f v; DUMP h")[1]
         log = self.file(b"".join(encode(*words) for words in (
+            ("SELECT", 0),
             ("HSETEX", "h", "PXAT", 5, *pairs(["dead", "kept", "renewed", "PX"], 1)),
             ("HINCRBY", "h", "dead", 1), ("HINCRBY", "h", "kept", 1),
             ("HPERSIST", "h", *fields("kept")), ("HPEXPIREAT", "h", FUTURE, *fields("renewed")),
