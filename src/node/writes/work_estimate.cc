@@ -39,6 +39,10 @@ constexpr uint64_t kStreamOperation = 16'000;
 constexpr uint64_t kPart = 1'200;      // as kTransactionParts counts them
 constexpr uint64_t kStoredByte = 2;    // it is copied and hashed
 constexpr uint64_t kAnsweredByte = 2;  // it is copied to the session, and to the caller
+// Beyond this size, each copy of an answer also faults in fresh pages, which no instruction count
+// shows.
+constexpr uint64_t kLongAnswerBytes = uint64_t{2} << 20;
+constexpr uint64_t kFaultedByte = 8;
 constexpr uint64_t kVisitedElement = 128;
 constexpr uint64_t kSearchedElement = 192;  // and perhaps removed
 constexpr uint64_t kErasedMember = 2'400;
@@ -59,6 +63,10 @@ constexpr bool is_on_stream(OperationKind kind) {
 
 uint64_t at_most(int64_t wanted, uint64_t most) {
   return std::min(static_cast<uint64_t>(wanted), most);
+}
+
+uint64_t answer_work(uint64_t bytes) {
+  return bytes * (kAnsweredByte + (bytes > kLongAnswerBytes ? kFaultedByte : 0));
 }
 
 // The work of an operation as far as its own bytes show it.
@@ -94,7 +102,7 @@ class KeyWork {
       case OperationKind::kGet:
       case OperationKind::kTake:
       case OperationKind::kExchange:
-        return string_bytes() * kAnsweredByte;
+        return answer_work(string_bytes());
       case OperationKind::kAppend:
         return of_string_edit(string_bytes() + operation_.value.size(), 1);
       case OperationKind::kSetEnd:  // a large value is shared once it has a TTL
@@ -119,7 +127,7 @@ class KeyWork {
       return (is_dense ? kDenseRegisters : kSparseRegisters) + operation_.value.size() * 16;
     }
     if (kind == value::kIfValue) return string_bytes() * kStoredByte;
-    if (kind == value::kCapture) return contiguous_bytes() * kAnsweredByte;
+    if (kind == value::kCapture) return answer_work(contiguous_bytes());
     if (kind == value::kLift) {
       hand_ = {elements(), std::max(string_bytes(), element_bytes())};
       return contiguous_bytes() * kStoredByte;
@@ -223,7 +231,7 @@ class KeyWork {
 
   uint64_t of_answer(uint64_t count) {
     const uint64_t bytes = std::min<uint64_t>(count * element_bytes(), kTransactionBytesMax);
-    return count * kVisitedElement + bytes * kAnsweredByte;
+    return count * kVisitedElement + answer_work(bytes);
   }
 
   // What is not in pages yet is copied, and so is a page for each edit.
