@@ -1,4 +1,4 @@
-foreach(folder IN ITEMS common client backup serve admin bench)
+foreach(folder IN ITEMS common client backup follow serve admin bench)
   add_subdirectory(${folder})
 endforeach()
 

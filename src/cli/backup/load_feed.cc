@@ -42,23 +42,6 @@ std::string shown_name(std::string_view word) {
   return to_upper(word.substr(0, size)) + (size < word.size() ? "..." : "");
 }
 
-// Why `words` cannot be run in `table`; empty: they can.
-std::string why_not(std::string_view table, resp::Words words, SourceCommand::Fault fault) {
-  if (fault == SourceCommand::Fault::kLeftOut) return std::string(words[1]);
-  const std::string name = shown_name(words[0]);
-  if (fault == SourceCommand::Fault::kTooLarge)
-    return name + " (too large, see docs/reference/limits.md)";
-  if (!resp::is_clients_table(table)) return name + " (invalid table name)";
-  const resp::Command* const command = resp::find_command(words);
-  if (command == nullptr) {
-    const std::string_view why = resp::why_missing(name);
-    return name + (why.empty() ? " (unknown)" : " " + std::string(why));
-  }
-  if (name == "RAM.DROP") return name + " (it would delete keys that the cluster had before)";
-  if (!command->has(resp::kWrite) && !is_user(words)) return name + " (not a write)";
-  return resp::arity_fits(*command, words) ? "" : name + " (wrong number of arguments)";
-}
-
 // The line and the key of a typed command. No other argument is shown: it may be a password.
 std::string origin_of(const FileCommand& command) {
   if (command.line == 0) return "";
@@ -75,6 +58,23 @@ std::string origin_of(const FileCommand& command) {
 }
 
 }  // namespace
+
+std::string why_not_loadable(std::string_view table, resp::Words words,
+                             SourceCommand::Fault fault) {
+  if (fault == SourceCommand::Fault::kLeftOut) return std::string(words[1]);
+  const std::string name = shown_name(words[0]);
+  if (fault == SourceCommand::Fault::kTooLarge)
+    return name + " (too large, see docs/reference/limits.md)";
+  if (!resp::is_clients_table(table)) return name + " (invalid table name)";
+  const resp::Command* const command = resp::find_command(words);
+  if (command == nullptr) {
+    const std::string_view why = resp::why_missing(name);
+    return name + (why.empty() ? " (unknown)" : " " + std::string(why));
+  }
+  if (name == "RAM.DROP") return name + " (it would delete keys that the cluster had before)";
+  if (!command->has(resp::kWrite) && !is_user(words)) return name + " (not a write)";
+  return resp::arity_fits(*command, words) ? "" : name + " (wrong number of arguments)";
+}
 
 bool changes_whole_tables(resp::Words words) {
   return is_word(words[0], "FLUSHALL") || is_word(words[0], "FLUSHDB") || is_swap(words);
@@ -129,7 +129,7 @@ Status Feed::send(const FileCommand& command, bool in_dump, uint64_t next) {
   std::vector<std::string_view> translated;
   resp::Words words = translate_acl_line(command.words, translated);
   if (is_aside(words[0]) && command.fault != SourceCommand::Fault::kLeftOut) return {};
-  const std::string why = why_not(command.table, words, command.fault);
+  const std::string why = why_not_loadable(command.table, words, command.fault);
   // Also of skipped commands, which an earlier run sent. A dump or a snapshot sets each TTL last.
   if (why.empty() && !in_dump && !is_snapshot_) words = deadlines_.postpone(command.table, words);
   if (command.number < options_.first) return {};

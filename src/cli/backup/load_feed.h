@@ -20,6 +20,8 @@ namespace ram::cli {
 
 // FLUSHALL, FLUSHDB and SWAPDB, which can be loaded only after a survey.
 bool changes_whole_tables(resp::Words words);
+// Why `words` cannot be run in `table`; empty: they can.
+std::string why_not_loadable(std::string_view table, resp::Words words, SourceCommand::Fault fault);
 
 class Feed {
  public:
