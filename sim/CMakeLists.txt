@@ -8,6 +8,7 @@ ram_layer(NAME sim
           checkers/revision_order.cc checkers/serializable.cc checkers/votes.cc
           workloads/field_ttls.cc
           workloads/attempts.cc workloads/calls.cc workloads/deadlines.cc workloads/expiry.cc
+          workloads/imports.cc
           workloads/history.cc workloads/invariants.cc workloads/messages.cc workloads/owners.cc
           workloads/collection_calls.cc workloads/collections.cc workloads/queues.cc
           workloads/patches.cc

@@ -95,7 +95,9 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"message-early", &mistakes.tells_early, true},
       {"message-gap", &mistakes.tells_no_gaps, true},
       {"change-early", &mistakes.changes_early, true},
-      {"paged-no-undo", &mistakes.forgets_old_bytes, true},  // needs --collections
+      {"paged-no-undo", &mistakes.forgets_old_bytes, true},                   // needs --collections
+      {"import-expires", &mistakes.machine.imports.removes_keys, true},       // needs --collections
+      {"import-writable", &mistakes.machine.imports.takes_all_writes, true},  // likewise
       {"change-gap", &mistakes.changes_no_gaps, true},
       {"owner-unaware", &mistakes.owners_never_know, true},
       {"owner-early", &mistakes.ends_owners_early, true},

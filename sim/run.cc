@@ -19,6 +19,7 @@
 #include "sim/stage.h"
 #include "sim/swarm.h"
 #include "sim/workloads/calls.h"
+#include "sim/workloads/imports.h"
 #include "sim/workloads/workload.h"
 #include "sim/world.h"
 
@@ -130,6 +131,7 @@ class Run {
     dedicated_.push_back(make_patches(scene_));
     dedicated_.push_back(make_ranges(scene_));
     dedicated_.push_back(make_field_ttls(scene_));
+    dedicated_.push_back(make_imports(scene_));
   }
 
   Duration draw(Duration low, Duration high) {

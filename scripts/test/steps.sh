@@ -83,7 +83,7 @@ catch_injected_bugs() {
   expect_caught blocking-taken-back 100 --seconds 10 --collections
   expect_caught field-deleted 50 --seconds 10 --collections
   expect_caught paged-no-undo 20 --seconds 10 --collections
-  for bug in range-phantom range-ungated; do
+  for bug in range-phantom range-ungated import-expires import-writable; do
     expect_caught "$bug" 50 --seconds 10 --collections
   done
   # Pub/sub, watches and recovery (src/node/node_core.h).
