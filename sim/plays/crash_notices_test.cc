@@ -129,6 +129,17 @@ TEST(CrashNotices, ARestartedNodeReplacesItsPredecessorAtOnce) {
       s.pass_until([&] { return leader.core().replica()->latest().find(old) == nullptr; }, 1s));
 }
 
+TEST(CrashNotices, EverySurvivorReportsTheNodeWithinAHeartbeat) {
+  Script s(1, watched(), "");
+  ASSERT_TRUE(s.found() && settle(s));
+  Place& old = s.leader();
+  old.crash();
+  s.pass(60ms);
+  for (const Place* place : s.but(old)) {
+    EXPECT_EQ(place->core().status(place->clock().now()).unreachable_voters.size(), 1U);
+  }
+}
+
 TEST(CrashNotices, ACrashEndsTheNodesReservation) {
   Script s(1, watched(), "");
   ASSERT_TRUE(s.found() && settle(s));

@@ -49,6 +49,7 @@ class Admission {
     level_ = level;
     memory_bytes_ = memory_bytes;
   }
+  bool has_crashed(NodeId member) const { return crashed_.contains(member); }
   // Something came from `member`.
   void heard(Instant now, NodeId member) { heard_[member] = now; }
   // Also of who was one, for as long as its owners may have keys.

@@ -30,6 +30,12 @@ void ClusterView::on_contact(const Context& context, NodeId from, const PeerMess
   }
 }
 
+void ClusterView::on_crash(Instant now, NodeId member) {
+  Known& known = members_[member];
+  known.has_crashed = true;
+  if (!known.unreachable_since) known.unreachable_since = now;
+}
+
 void ClusterView::on_report(const Context& context, NodeId from, const StatusReport& report,
                             const MemberStatus& own) {
   const consensus::Replica& replica = context.replica;
@@ -54,7 +60,7 @@ void ClusterView::on_report(const Context& context, NodeId from, const StatusRep
     }
     known.status = status;
     known.from_leader = true;
-    if (status.state != MemberState::kSilent) {
+    if (status.state != MemberState::kSilent && !known.has_crashed) {
       known.unreachable_since.reset();
     } else if (!known.unreachable_since) {
       known.unreachable_since = context.now - context.timeouts.silence;

@@ -297,6 +297,7 @@ void Reporter::look_at_members(Instant now) {
   has_its_role_ = self != nullptr && (has_its_role_ || !promotion_is_near(*self));
   std::map<NodeId, MemberState> states;
   for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (membership_.admission().has_crashed(server.id)) view_.on_crash(now, server.id);
     states.emplace(server.id, state_of(now, server));
   }
   const bool changed = state_times_.look(now, states);
