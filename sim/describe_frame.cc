@@ -149,6 +149,7 @@ class Describe {
     out_ << "reservation grant " << m.id.value << " index " << m.index.value;
   }
   void operator()(const ReservationRenewal& m) { out_ << "reservation renewal " << m.id.value; }
+  void operator()(const SlowLink& m) { out_ << "slow link to " << m.member.value; }
   void operator()(const ReservationRelease& m) {
     out_ << "reservation release " << m.id.value << " last " << m.last.value;
   }

@@ -52,7 +52,7 @@ struct Timeouts {
   Duration silence = failover_after;
   // An election can end a little before this node's own timeout, so a replaced leader is reported
   // as unreachable sooner.
-  Duration replaced_leader_silence = failover_after * 7 / 10;
+  Duration replaced_leader_silence = failover_after * 2 / 5;
   // Without a leader, a live voter is heard only when it asks for votes.
   Duration leaderless_silence = 3 * failover_after;
   // A member that has missed a few heartbeats is not relied on for a majority.
@@ -61,8 +61,8 @@ struct Timeouts {
   Duration no_quorum = 4 * failover_after;
   // A longer gap between two passes of a node's loop is its own pause, not another's silence.
   Duration own_pause = 2 * heartbeat;
-  // The longest read lease, D. It ends before a new leader can be elected.
-  Duration lease = failover_after * 3 / 5;
+  // A link counts as slow if no round trip was fast for this long.
+  Duration round_trip_window = 8 * failover_after;
   // A lease holder that takes longer for an entry lags, and loses its lease.
   Duration lag = failover_after * 3 / 10;
   // It must keep up for this long to get another. The back-off doubles with each lag, and halves

@@ -9,6 +9,7 @@ ram_layer(NAME node
           membership/admin_requests.cc membership/administration.cc membership/admission.cc
           membership/cluster_level.cc membership/founding.cc membership/founding_report.cc
           membership/crash_notices.cc membership/description_changes.cc
+          membership/failover.cc
           membership/hand_over.cc membership/joining.cc membership/levels.cc
           membership/membership.cc membership/membership_changes.cc membership/membership_leaving.cc
           membership/other_clusters.cc membership/quorum_recovery.cc membership/recovery.cc
@@ -17,7 +18,7 @@ ram_layer(NAME node
           peer/member_description.cc peer/membership_codec.cc peer/peer_message.cc peer/peers.cc
           peer/status_report.cc peer/wire_fields.cc
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc
-          reads/touched_keys.cc reads/waiting_reads.cc
+          reads/round_trips.cc reads/touched_keys.cc reads/waiting_reads.cc
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
           report/reporter.cc report/text.cc
           snapshots/backpressure.cc snapshots/log_claims.cc snapshots/remains.cc

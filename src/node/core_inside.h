@@ -25,6 +25,7 @@
 #include "node/membership/administration.h"
 #include "node/membership/cluster_level.h"
 #include "node/membership/crash_notices.h"
+#include "node/membership/failover.h"
 #include "node/membership/membership.h"
 #include "node/membership/quorum_recovery.h"
 #include "node/membership/silence_marks.h"
@@ -126,6 +127,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void turn_ephemeral(Instant now);
   void turn_leases(Instant now);
   void send_messages(Instant now);
+  bool is_long_apply_due();
   void send_before_applying(Instant now);
   void apply_visible();
   void apply_up_to(LogIndex visible);
@@ -155,6 +157,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void on_message(Instant now, const Peer& from, const Heading& heading, const CopiesAnswer& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, Relay&& relay);
   void on_message(Instant now, const Peer& from, const Heading& heading, const ClusterTime& told);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const SlowLink& link);
   void on_message(Instant now, const Peer& from, const Heading& heading, Subscribers&& told);
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const SubscribersQuestion& question);
@@ -211,6 +214,7 @@ class NodeCore::Inside final : public consensus::Transport,
   LogIndex claimed_;  // for the mistake earlyapplied
   OwnRecords own_;
   WorkEstimator estimator_;
+  WorkEstimator apply_estimator_;  // for the writes of all nodes, just before they are applied
   // The replies of a record that has messages wait until those are delivered. Otherwise a
   // subscriber could unsubscribe after the publisher has its reply, and miss the message.
   std::vector<std::pair<Sequence, value::Reply>> held_replies_;
@@ -228,6 +232,7 @@ class NodeCore::Inside final : public consensus::Transport,
   ClusterClock cluster_clock_;
   Expiry expiry_;
   SilenceMarks silence_marks_;
+  Failover failover_{node_, silence_marks_};
   EphemeralKeys ephemeral_;
   Listeners listeners_;
   SubscriberCounts subscriber_counts_;

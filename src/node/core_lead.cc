@@ -15,6 +15,7 @@ void NodeCore::Inside::heartbeat(Instant now) {
   if (!node_.has_replica()) return;
   node_.slot().current().seal_if_idle();
   ephemeral_.beat();
+  failover_.beat(now);
   reporter_.look_at_members(now);
   memory_.look(node_.replica().latest(), node_.slot().current(), node_.log());
   snapshots_.keep_sending(now);

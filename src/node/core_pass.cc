@@ -119,6 +119,7 @@ void NodeCore::Inside::follow_leadership(Instant now) {
     // All that is stable is in the log of who is elected, unless somebody told it more.
     node_.set_stable(std::min(node_.stable(), node_.log_end().last));
     level_.on_elected(now);
+    failover_.on_elected(now);
     expiry_.restart();
     closing_.clear();
     outbox_.restart();
@@ -251,13 +252,32 @@ void NodeCore::Inside::send_messages(Instant now) {
                 node_.options().limits.stable_delay_scale});
 }
 
+// A short entry can be much work, such as a search through a long list.
+bool NodeCore::Inside::is_long_apply_due() {
+  const consensus::EntryLog& log = node_.replica().log();
+  const store::Store& store = node_.slot().current();
+  apply_estimator_.note_progress(Sequence(), Sequence());  // all earlier writes are applied
+  size_t bytes = 0;
+  size_t work = 0;
+  for (LogIndex index = node_.applied().next(); index <= node_.stable(); ++index) {
+    const LogEntry& entry = log.at(index);
+    if (entry.kind != EntryKind::kRecord) continue;
+    bytes += entry.payload.size();
+    if (bytes >= kLongApplyBytes) return true;
+    machine::RecordReader record(entry.payload.view());
+    for (std::string_view transaction; record.next(transaction);) {
+      work += apply_estimator_.survey(store, transaction).work;
+      if (work >= kRecordWorkWanted) return true;
+    }
+  }
+  return false;
+}
+
 // Writers wait for a follower's acknowledgement, and that does not depend on its store. The leader
 // announces a long apply, so that all nodes pause together and none takes another for silent.
 void NodeCore::Inside::send_before_applying(Instant now) {
   if (node_.leads()) {
-    const consensus::EntryLog& log = node_.replica().log();
-    if (log.bytes_after(node_.applied()) - log.bytes_after(node_.stable()) < kLongApplyBytes)
-      return;
+    if (node_.replica().latest().servers.size() == 1 || !is_long_apply_due()) return;
     for (const consensus::Server& server : node_.replica().latest().servers) {
       outbox_.expedite(server.id);
     }
@@ -305,6 +325,7 @@ void NodeCore::Inside::apply_up_to(LogIndex visible) {
       if (!keeps_marks || header.kind == machine::RecordKind::kSilence) {
         silence_marks_.on_applied(header, node_.clock());
       }
+      failover_.on_applied(index, header);
     } else {
       node_.machine().apply_barrier(index);
     }

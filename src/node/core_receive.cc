@@ -242,6 +242,12 @@ void NodeCore::Inside::on_message(Instant, const Peer& /*from*/, const Heading& 
 }
 
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const SlowLink& link) {
+  if (!node_.accepts(heading) || from.id != node_.leader()) return;
+  node_.round_trips().on_report(node_.context(now), link);
+}
+
+void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
                                   Subscribers&& told) {
   if (!node_.accepts_from_member(from, heading)) return;
   subscriber_counts_.on_message(node_.context(now), from.id, std::move(told));

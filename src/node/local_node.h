@@ -21,6 +21,7 @@
 #include "node/peer/peers.h"
 #include "node/reads/freshness.h"
 #include "node/reads/leases.h"
+#include "node/reads/round_trips.h"
 
 namespace ram::node {
 
@@ -84,6 +85,7 @@ class LocalNode {
   LeaderWatch& leader_watch() { return leader_watch_; }
   const LeaderWatch& leader_watch() const { return leader_watch_; }
   Freshness& freshness() { return freshness_; }
+  RoundTrips& round_trips() { return round_trips_; }
 
   // ---- these require has_replica() ----
 
@@ -139,6 +141,7 @@ class LocalNode {
   LogIndex applied_;
   Term applied_term_;
   Freshness freshness_;
+  RoundTrips round_trips_;
 };
 
 }  // namespace ram::node

@@ -18,6 +18,8 @@ class Network {
   virtual ~Network() = default;
   // To whoever listens at `address`, ourselves included. Returns at once.
   virtual void send(const std::string& address, Lane lane, Pieces frame) = 0;
+  // Opens the link that send() would use, if there are links.
+  virtual void connect(const std::string& /*address*/, Lane /*lane*/) {}
   // Sends at once what send() has gathered for the end of the pass, if it gathers. Requires: called
   // from NodeCore::turn().
   virtual void flush() {}

@@ -158,6 +158,7 @@ void NodeCore::Inside::send(NodeId to, consensus::Message message) {
 }
 
 void NodeCore::Inside::on_log_changed(LogIndex from) {
+  failover_.on_log_changed(from);
   if (node_.options().mistakes.lease.latestage) {
     touched_.put_off(from);
     return;

@@ -69,6 +69,7 @@ class PeerLinks final : public Network {
   std::vector<net::Endpoint> endpoints_of(const consensus::Configuration& members) const;
 
   void send(const std::string& address, Lane lane, Pieces frame) override;
+  void connect(const std::string& address, Lane lane) override { (void)link_to(address, lane); }
   void flush() override;
   void forget(const std::string& address) override;
 

@@ -202,6 +202,10 @@ void write_body(PieceWriter& frame, const PeerMessage& message) {
                    out.varint(m.index.value);
                  },
                  [&](const ReservationRenewal& m) { out.varint(m.id.value); },
+                 [&](const SlowLink& m) {
+                   out.u64(m.member.value);
+                   out.u32(static_cast<uint32_t>(m.round_trip / std::chrono::microseconds(1)));
+                 },
                  [&](const ReservationRelease& m) {
                    out.varint(m.id.value);
                    out.varint(m.last.value);
@@ -330,6 +334,8 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
       return DescriptionRequest{wire::description(in)};
     case 42:
       return CrashNotice{text(in, kCrashTokenBytes)};
+    case 43:
+      return SlowLink{NodeId(in.u64()), std::chrono::microseconds(in.u32())};
     default:
       return read_membership(kind, in);
   }

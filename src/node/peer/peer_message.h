@@ -404,6 +404,13 @@ struct CrashNotice {
   std::string token;
 };
 
+// 43 From the leader to all members: its round trip to `member` is too long for a lease without
+//    gaps. From level 3 on. body := member:u64 microseconds:u32
+struct SlowLink {
+  NodeId member;
+  Duration round_trip{};
+};
+
 using PeerMessage =
     std::variant<RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing,
                  FoundingNote, JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal,
@@ -412,7 +419,7 @@ using PeerMessage =
                  StateComing, ClusterTime, OwnOrder, StableOnceTold, Subscribers,
                  SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
                  StatusReport, ReservationRequest, ReservationGrant, ReservationRelease,
-                 ReservationRenewal, DescriptionRequest, CrashNotice>;
+                 ReservationRenewal, DescriptionRequest, CrashNotice, SlowLink>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

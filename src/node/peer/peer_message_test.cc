@@ -131,7 +131,8 @@ std::vector<PeerMessage> all_kinds() {
           ReservationRelease{Nonce(7), Sequence(300)},
           ReservationRenewal{Nonce(7)},
           DescriptionRequest{encode_description({"a", "h:1", "", "1"})},
-          CrashNotice{"token"}};
+          CrashNotice{"token"},
+          SlowLink{NodeId(3), std::chrono::milliseconds(120)}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {

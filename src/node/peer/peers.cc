@@ -181,6 +181,18 @@ void Peers::carry_to_leader(NodeId source, const PeerMessage& message) {
   post_to(leader, Relay{encode_frame({cluster_, source, leader}, message)});
 }
 
+void Peers::connect_voters() {
+  const Server* const self = replica_->latest().find(self_);
+  if (self == nullptr || self->role != consensus::Role::kVoter) return;
+  for (const Server& server : replica_->latest().servers) {
+    if (server.id == self_ || server.role != consensus::Role::kVoter) continue;
+    const std::string& address = address_in(server);
+    if (address.empty()) continue;
+    network_.connect(address, Lane::kControl);
+    network_.connect(address, Lane::kLog);
+  }
+}
+
 // ---- what is known ----
 
 std::string Peers::address_of(NodeId node) const {

@@ -61,6 +61,8 @@ class Peers {
   void flush() { network_.flush(); }
   // What `source`, which may not reach the leader, says to it.
   void carry_to_leader(NodeId source, const PeerMessage& message);
+  // Opens the links that this node would need after an election, so that no handshake delays it.
+  void connect_voters();
 
   // ---- what is known ----
 

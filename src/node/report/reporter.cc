@@ -141,6 +141,7 @@ NodeStatus Reporter::status(Instant now) const {
                          " entries of the log";
   } else {
     status.state = NodeState::kOk;
+    status.waiting_for = node_.round_trips().advice(now, members, node_.leases().times());
     if (members.voters() == 2) {
       status.waiting_for = "a third voter: with two, the loss of either stops the cluster";
     }
