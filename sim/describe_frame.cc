@@ -148,6 +148,8 @@ class Describe {
   void operator()(const ReservationGrant& m) {
     out_ << "reservation grant " << m.id.value << " index " << m.index.value;
   }
+  void operator()(const ProgressQuery&) { out_ << "progress?"; }
+  void operator()(const ProgressAnswer& m) { out_ << "progress! bytes " << m.bytes; }
   void operator()(const ReservationRenewal& m) { out_ << "reservation renewal " << m.id.value; }
   void operator()(const SlowLink& m) { out_ << "slow link to " << m.member.value; }
   void operator()(const ReservationRelease& m) {

@@ -175,6 +175,7 @@ void Place::crash() {
   process_.reset();
   backlog_.clear();
   loop_backlog_.clear();
+  pauses_left_ = 0;
   paused_until_ = stalled_until_ = resumed_at_ = world_.now();
   asleep_since_.reset();
   turn_waits_ = false;
@@ -188,6 +189,13 @@ void Place::pause(Duration span) {
   world_.at(paused_until_, [this, life = life_, until = paused_until_] {
     if (life == life_ && until == paused_until_) end_pause();
   });
+}
+
+void Place::throttle(Duration stopped, Duration running, int times) {
+  pauses_left_ = times;
+  if (times <= 0) return;
+  pause(stopped);
+  world_.after(stopped + running, [=, this] { throttle(stopped, running, pauses_left_ - 1); });
 }
 
 void Place::suspend(Duration span) {
@@ -212,6 +220,7 @@ void Place::end_stall() {
 }
 
 void Place::wake() {
+  pauses_left_ = 0;
   stalled_until_ = world_.now();
   end_pause();
 }

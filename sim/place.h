@@ -60,6 +60,8 @@ class Place {
   void stall(Duration span);
   // Ends both.
   void wake();
+  // A CPU quota: `times` pauses of `stopped`, with `running` between them.
+  void throttle(Duration stopped, Duration running, int times);
   // The next process that is started understands all that we do.
   void upgrade() { next_level_ = kLevelOfThis; }
   // At once, and the new one is told of all members that this one knew, as operators would.
@@ -146,6 +148,7 @@ class Place {
   node::Former former_;            // the same
   uint64_t life_ = 0;
   Level next_level_, level_;
+  int pauses_left_ = 0;  // of a CPU quota
   WorldTime paused_until_{};
   std::optional<WorldTime> asleep_since_;
   WorldTime resumed_at_{};

@@ -70,6 +70,15 @@ struct Timeouts {
   Duration lag_backoff_min = 2 * failover_after;
   Duration lag_backoff_max = 60 * failover_after;
   Duration lag_backoff_halving = 20 * failover_after;
+  // Progress and delay are sampled about once per short heartbeat, in a pass that happens anyway.
+  Duration progress_gap_min = short_pace.heartbeat * 3 / 4;
+  Duration progress_gap_max = short_pace.heartbeat * 5 / 4;
+  // A shorter wait is no delay. A busy scheduler causes such waits whatever the setting is.
+  Duration delay_min = std::max<Duration>(short_pace.own_pause, std::chrono::milliseconds(50));
+  // Delays are summed over this window. A member may cause a tenth of it, and the leader half.
+  Duration delay_window = 80 * delay_min;
+  Duration member_delay_max = delay_window / 10;
+  Duration leader_delay_max = delay_window / 2;
   // How far a node lets cluster time run ahead of the leader's last word on it.
   Duration time_extrapolation = 2 * heartbeat;
   // Ephemeral keys must outlast an election.
@@ -148,6 +157,9 @@ struct Timeouts {
   // The log is kept for a receiver, and writes are slowed, this long after the last request.
   Duration log_claim_lifetime = 4 * failover_after;
   Duration backpressure_lifetime = failover_after * 2 / 5;
+  // Under full backpressure a node still sends a record this often, depending on its size.
+  Duration trickle_gap_min = failover_after / 2;
+  Duration trickle_gap_max = 2 * failover_after;
 };
 
 }  // namespace ram

@@ -124,6 +124,15 @@ void LeaderLease::watch_lag(Instant now, State& state, LogIndex commit) const {
   state.lags = late;
 }
 
+void LeaderLease::withhold(NodeId member, Instant until) {
+  Instant& readmit = members_[member].readmit;
+  readmit = std::max(readmit, until);
+}
+
+void LeaderLease::skip_pause(Instant now, Duration pause) {
+  for (auto& [member, state] : members_) state.owed_since = std::min(state.owed_since + pause, now);
+}
+
 // All that R5.1 demands of a member but the index.
 bool LeaderLease::may_lease(Instant now, NodeId member, const State& state) const {
   return times_.on && clock_trusted_ && state.unanswered && state.wants_lease && !state.lags &&
@@ -289,6 +298,11 @@ LogIndex LeaderLease::match(NodeId member) const {
 bool LeaderLease::wants_lease(NodeId member) const {
   const State* state = find(member);
   return state != nullptr && state->wants_lease;
+}
+
+Instant LeaderLease::echo(NodeId member) const {
+  const State* state = find(member);
+  return state == nullptr ? Instant::min() : state->echo;
 }
 
 bool LeaderLease::lags(NodeId member) const {

@@ -56,6 +56,10 @@ class LeaderLease {
   void set_membership(Membership membership);
   // Removal of `member` is wanted, or of nobody: no more grants to it (R7).
   void retire(NodeId member) { retiring_ = member; }
+  // `member` has delayed writes, and gets no grant before `until` (R6.5).
+  void withhold(NodeId member, Instant until);
+  // This node did not run for `pause`, which therefore is nobody's lag.
+  void skip_pause(Instant now, Duration pause);
   // Our clock may have jumped between `sound_until` and `now`, and is good from now on: leases that
   // ran then, of whatever leader, are counted as if they began now.
   void doubt_clock(Instant sound_until, Instant now);
@@ -98,6 +102,8 @@ class LeaderLease {
   bool has_entered(NodeId member) const;
   LogIndex match(NodeId member) const;
   bool wants_lease(NodeId member) const;
+  // Of the member's latest answer; Instant::min() if there was none.
+  Instant echo(NodeId member) const;
 
  private:
   struct State {

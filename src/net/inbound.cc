@@ -240,6 +240,15 @@ Status Inbound::check_proof(const Connection& connection) const {
   return Status::invalid("it authenticated with the id of another node");
 }
 
+uint64_t Inbound::bytes_received(NodeId source, Lane lane) const {
+  uint64_t bytes = 0;
+  for (const auto& [key, connection] : peers_) {
+    if (key.second != lane || (source && key.first != source)) continue;
+    bytes += connection->stream->bytes_received();
+  }
+  return bytes;
+}
+
 // ---- closing ----
 
 void Inbound::refuse(Connection& connection, const std::string& reason) {

@@ -97,6 +97,8 @@ class Inbound {
   // Closes the links of `source`, if any; on_down is called before this returns.
   void cut(NodeId source, std::string_view reason);
 
+  // On the open link from `source`; for no `source`, on all links of the lane.
+  uint64_t bytes_received(NodeId source, Lane lane) const;
   // That are up.
   size_t links() const { return peers_.size(); }
 

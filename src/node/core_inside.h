@@ -9,6 +9,7 @@
 #pragma once
 
 #include <chrono>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -33,6 +34,7 @@
 #include "node/node_core.h"
 #include "node/outbox.h"
 #include "node/peer/peer_message.h"
+#include "node/progress/availability.h"
 #include "node/reads/fences.h"
 #include "node/reads/touched_keys.h"
 #include "node/reads/waiting_reads.h"
@@ -151,11 +153,14 @@ class NodeCore::Inside final : public consensus::Transport,
   void on_message(Instant now, const Peer& from, const Heading& heading, const Ping& ping);
   void on_message(Instant now, const Peer& from, const Heading& heading, const Pong& pong);
   void on_message(Instant now, const Peer& from, const Heading& heading, RecordForward&& forward);
+  // Whether the leader's log has the writes of `origin` up to `last` already.
+  bool is_copy(NodeId origin, Sequence last);
   void on_message(Instant now, const Peer& from, const Heading& heading, const FenceRequest& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const FenceAnswer& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const CopiesRequest& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const CopiesAnswer& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, Relay&& relay);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const RelayLoss& loss);
   void on_message(Instant now, const Peer& from, const Heading& heading, const ClusterTime& told);
   void on_message(Instant now, const Peer& from, const Heading& heading, const SlowLink& link);
   void on_message(Instant now, const Peer& from, const Heading& heading, Subscribers&& told);
@@ -224,7 +229,8 @@ class NodeCore::Inside final : public consensus::Transport,
   WaitingReads reads_;
   FenceRounds rounds_;  // that others' reads wait for, too
   ReplicationWaits replication_waits_;
-  std::set<NodeId> closing_;  // sessions whose end was submitted
+  std::map<NodeId, Sequence> forwarded_;  // by origin: no later write is in this leader's log
+  std::set<NodeId> closing_;              // sessions whose end was submitted
   Outbox outbox_;
   Waiters waiters_{*this};
 
@@ -240,6 +246,7 @@ class NodeCore::Inside final : public consensus::Transport,
   SnapshotTransfer snapshots_;
   Membership membership_;
   CrashNotices crashes_{node_, membership_, grants_};
+  Availability availability_;
   ClusterLevel level_;
   Administration admin_;
   QuorumRecovery recovery_;

@@ -39,6 +39,9 @@ void NodeCore::Inside::heartbeat(Instant now) {
   if (!node_.leader_watch().leads(node_.replica())) return level_.watch_level(now);
   rounds_.keep(node_.replica().latest());
   outbox_.keep(node_.replica().latest());
+  std::erase_if(forwarded_, [&](const auto& origin) {
+    return node_.replica().latest().find(origin.first) == nullptr;
+  });
   membership_.beat_changes(now, [&](SharedBytes& record) { submit_record(now, record); });
   level_.watch_level(now);
   tell_time();

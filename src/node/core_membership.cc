@@ -19,7 +19,8 @@ EphemeralKeys::Rules NodeCore::Inside::ephemeral_rules() const {
       .lease = node_.options().mistakes.owners_never_know ? timeout * 1'000 : lease,
       .ask_every = node_.timeouts().heartbeat,
       .ignores_mark = node_.options().mistakes.ignores_silence_mark,
-      .ignores_losses = node_.options().mistakes.ignores_lost_keys};
+      .ignores_losses = node_.options().mistakes.ignores_lost_keys,
+      .counts_stalls = node_.options().mistakes.stall_ends_owners};
 }
 
 // Requires: the slot holds the state's store.

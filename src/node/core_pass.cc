@@ -46,12 +46,14 @@ void NodeCore::Inside::turn(Instant now) {
     if (snapshots_.has_arrived()) install_snapshot(now);
     recovery_.turn(now);
     follow_leadership(now);
+    availability_.turn(now);
     membership_.turn_changes(now);
     if (node_.leads() && !node_.options().mistakes.forgets_transfers) {
       const auto silent = [&](NodeId receiver) {
         return membership_.admission().silent(now, receiver);
       };
-      snapshots_.backpressure().turn(node_.context(now), {node_.state_bytes(), silent});
+      snapshots_.backpressure().turn(node_.context(now),
+                                     {node_.state_bytes(), silent, &availability_.outpaced()});
     }
     turn_ephemeral(now);
     own_reservations_.expire(now);
@@ -61,6 +63,7 @@ void NodeCore::Inside::turn(Instant now) {
     node_.replica().flush(now);
     membership_.turn_hand_over(now, [&](SharedBytes& record) { submit_record(now, record); });
     turn_leases(now);
+    availability_.watch_wait(now);
     if (node_.applied() < node_.stable()) send_before_applying(now);
     apply_visible();
     node_.wake_if(own_.note_log(node_.applied(), node_.replica().last()));
@@ -122,6 +125,7 @@ void NodeCore::Inside::follow_leadership(Instant now) {
     failover_.on_elected(now);
     expiry_.restart();
     closing_.clear();
+    forwarded_.clear();
     outbox_.restart();
   }
   if (!node_.leads() && node_.leader() && node_.leader() != node_.leader_watch().leader()) {
@@ -130,6 +134,7 @@ void NodeCore::Inside::follow_leadership(Instant now) {
   }
   rounds_.restart();
   membership_.on_leader_change(now, begins);
+  availability_.on_leader_change();
   node_.leader_watch().note(node_.replica());
   reporter_.look_at_members(now);
   // What was sent to the one before may be lost.
@@ -188,7 +193,10 @@ void NodeCore::Inside::send_own_records(Instant now) {
     const MemoryGate gate =
         memory_.gate(node_.replica().latest(), node_.slot().current(), node_.log());
     const bool has_waiters = !waiters_.empty() && !node_.options().mistakes.overtakes_waiters;
-    own_.pack(now, window, carry, &gate, has_waiters ? &waiters_ : nullptr);
+    const bool trickles = window == 0 && node_.machine().level() >= kLevelThree &&
+                          own_.has_room(1) && snapshots_.backpressure().may_trickle(now);
+    own_.pack(now, trickles ? 1 : window, carry, &gate, has_waiters ? &waiters_ : nullptr);
+    if (trickles) snapshots_.backpressure().on_trickle(node_.context(now), own_.in_flight_bytes());
     node_.wake_if(own_.has_deferred_dry_run());
   }
   if (has_room && !is_paused) remove_due(now, carry);
@@ -249,7 +257,7 @@ void NodeCore::Inside::send_messages(Instant now) {
   ReadGate::barrier();
   outbox_.send(node_.context(now),
                {node_.stable(), rounds_.latest(), node_.leases(), snapshots_.backpressure(),
-                node_.options().limits.stable_delay_scale});
+                node_.options().limits.stable_delay_scale, availability_.is_silent()});
 }
 
 // A short entry can be much work, such as a search through a long list.

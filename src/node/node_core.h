@@ -107,6 +107,10 @@ struct Mistakes {
   bool promotes_non_voting = false;
   bool keeps_dead_voters = false;     // no standby takes over the vote of an unreachable voter
   bool retries_skip_barrier = false;  // RetryPolicy trusts any snapshot of a read-only attempt
+  // Of progress and delay:
+  bool stuck_leader_steps_down = false;
+  bool stall_ends_owners = false;      // the owner timeout counts from the last progress
+  bool pause_counts_as_delay = false;  // the leader blames the members for its own pause
   // Of reservations:
   bool leader_ignores_reservation = false;  // it submits its own writes meanwhile
   bool holder_ignores_reservation = false;  // the holder's node sends its other writes meanwhile
@@ -155,6 +159,7 @@ struct CoreOptions {
   uint64_t hash_seed = 1;
   std::shared_ptr<owners::Owners> owners;       // of keys, at this node; null: there never are any
   std::function<ServerStatus()> server_status;  // as in NodeOptions
+  std::function<Duration()> cpu_time;           // of the core's thread; null: passes take none
   CoreLimits limits;
   Mistakes mistakes;
   // For the simulator: like a version before 0.3.0, neither delegate a recovery nor accept one.

@@ -19,6 +19,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -72,6 +73,9 @@ class PeerLinks final : public Network {
   void connect(const std::string& address, Lane lane) override { (void)link_to(address, lane); }
   void flush() override;
   void forget(const std::string& address) override;
+  std::optional<uint64_t> bytes_received(NodeId source, Lane lane) const override {
+    return inbound_.bytes_received(source, lane);
+  }
 
  private:
   struct Outbound {

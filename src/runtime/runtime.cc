@@ -260,6 +260,7 @@ void Runtime::make_core() {
       std::clamp(options_.memory_bytes_max, kRecordBytesMax, kTransferLogBytesMax);
   core.owners = owners_;
   core.server_status = options_.server_status;
+  core.cpu_time = net::thread_cpu_time;
   core.clock_trusted = clock_trusted_;
   core.seed = entropy();
   core.hash_seed = hash_seed_;

@@ -64,6 +64,12 @@ class Admission {
     std::erase_if(crashed_, [&](NodeId earlier) { return members.find(earlier) == nullptr; });
     crashed_.insert(member);
   }
+  // For how long `member` has made no progress (progress/member_progress.h). Silence counts too.
+  void set_stalled_for(NodeId member, Duration time) { stalled_for_[member] = time; }
+  Duration stalled_for(Instant now, NodeId member) const;
+  bool stalled(Instant now, NodeId member) const {
+    return silent(now, member) || stalled_for(now, member) >= rules_.timeouts.silence;
+  }
 
   // `node` wants to go, and says so again until it has gone; or it wants in no more. It is not let
   // in any more, whatever it asked for before. Of use to whoever leads next, too.
@@ -135,6 +141,7 @@ class Admission {
   size_t memory_bytes_ = 0;
   Instant since_{};
   std::map<NodeId, Instant> heard_;
+  std::map<NodeId, Duration> stalled_for_;
   std::map<NodeId, Joiner> joiners_;
   std::map<NodeId, Leaver> leaving_;
   std::set<NodeId> crashed_;

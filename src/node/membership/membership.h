@@ -79,6 +79,7 @@ class Membership {
   void heard(Instant now, NodeId node) { admission_.heard(now, node); }
   // Also on a follower, which may lead next.
   void on_crash(NodeId member) { admission_.on_crash(member, node_.replica().latest()); }
+  void set_stalled_for(NodeId member, Duration time) { admission_.set_stalled_for(member, time); }
   // A member has echoed a round, which a removal may be waiting for.
   void on_echo() { removal_.on_answer(); }
   // With each heartbeat, and in each pass: makes the next membership change, if one is due.

@@ -119,7 +119,7 @@ void Membership::mark_silent_nodes(Instant now, Submit submit) {
     submit(record);
   };
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (admission_.silent(now, server.id)) mark(server.id);
+    if (admission_.stalled(now, server.id)) mark(server.id);
   }
   // A node with ephemeral keys is marked sooner, as this wait adds to the owner timeout.
   const Duration patience = node_.timeouts().missed_heartbeats;
@@ -154,6 +154,7 @@ std::string Membership::transfer_to(Instant now, NodeId member) {
     if (admission_.silent(now, member)) {
       return name + " is unreachable: it has not answered for an election timeout";
     }
+    if (admission_.stalled(now, member)) return name + " receives no log entries";
     if (admission_.leaving(member)) return name + " is leaving";
     if (!may_lead(now, *server)) return name + " has a clock that misbehaved, as the leader's did";
   } else if (node_.replica().latest().voters() == 1) {
@@ -168,7 +169,7 @@ bool Membership::may_lead(Instant now, const Server& server) const {
   const bool trusts_its_clock = departure_.begun() || node_.leases().clock_trusted() ||
                                 node_.leases().leader().wants_lease(server.id);
   return server.role == Role::kVoter && server.id != node_.id() && trusts_its_clock &&
-         !admission_.silent(now, server.id) && !admission_.leaving(server.id) &&
+         !admission_.stalled(now, server.id) && !admission_.leaving(server.id) &&
          may_vote(server.description);
 }
 

@@ -336,6 +336,14 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
       return CrashNotice{text(in, kCrashTokenBytes)};
     case 43:
       return SlowLink{NodeId(in.u64()), std::chrono::microseconds(in.u32())};
+    case 44:
+      return ProgressQuery{Term(in.varint()), read_instant(in)};
+    case 45:
+      return wire::read_progress_answer(in);
+    case 46:
+      return wire::read_impairment_report(in);
+    case 47:
+      return RelayLoss{NodeId(in.u64())};
     default:
       return read_membership(kind, in);
   }

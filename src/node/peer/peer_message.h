@@ -27,6 +27,7 @@
 #include "lease/leader_lease.h"
 #include "node/membership/admin_kind.h"
 #include "node/network.h"
+#include "node/peer/progress_messages.h"
 #include "node/peer/status_report.h"
 
 namespace ram::node {
@@ -411,6 +412,8 @@ struct SlowLink {
   Duration round_trip{};
 };
 
+// 44 to 47: progress_messages.h.
+
 using PeerMessage =
     std::variant<RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing,
                  FoundingNote, JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal,
@@ -419,7 +422,8 @@ using PeerMessage =
                  StateComing, ClusterTime, OwnOrder, StableOnceTold, Subscribers,
                  SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
                  StatusReport, ReservationRequest, ReservationGrant, ReservationRelease,
-                 ReservationRenewal, DescriptionRequest, CrashNotice, SlowLink>;
+                 ReservationRenewal, DescriptionRequest, CrashNotice, SlowLink, ProgressQuery,
+                 ProgressAnswer, ImpairmentReport, RelayLoss>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

@@ -132,7 +132,12 @@ std::vector<PeerMessage> all_kinds() {
           ReservationRenewal{Nonce(7)},
           DescriptionRequest{encode_description({"a", "h:1", "", "1"})},
           CrashNotice{"token"},
-          SlowLink{NodeId(3), std::chrono::milliseconds(120)}};
+          SlowLink{NodeId(3), std::chrono::milliseconds(120)},
+          ProgressQuery{Term(3), Instant(Duration(9))},
+          ProgressAnswer{Term(3), Instant(Duration(9)), ProgressAnswer::Counts::kLog, 300, true},
+          ImpairmentReport{
+              Term(3), {{Impairment::Kind::kSlow, NodeId(2), "n1"}}, {{"n1", 250ms, Duration(5)}}},
+          RelayLoss{NodeId(2)}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {
@@ -200,7 +205,7 @@ TEST(PeerMessage, GoldenBytes) {
 
 // The kinds since 0.3.0, with their bodies. ReadsBackWhatItWrote decodes the same bytes.
 TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
-  static_assert(std::variant_size_v<PeerMessage> == 42, "a new kind needs golden bytes");
+  static_assert(std::variant_size_v<PeerMessage> == 47, "a new kind needs golden bytes");
   std::vector<std::string> written;
   for (const PeerMessage& message : all_kinds()) {
     if (message.index() + 1 < 33) continue;
@@ -217,7 +222,12 @@ TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
       "27 07 ac02",
       "28 07",
       "29 08 611f683a311f1f31",
-      "2a 05 746f6b656e"};
+      "2a 05 746f6b656e",
+      "2b 0300000000000000 c0d40100",
+      "2c 03 0900000000000000",
+      "2d 03 0900000000000000 01 ac02 01",
+      "2e 03 01 01 0200000000000000 026e31 01 026e31 80e59a77 05",
+      "2f 0200000000000000"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
 }

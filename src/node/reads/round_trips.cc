@@ -38,6 +38,12 @@ bool RoundTrips::is_measured(NodeId member) const {
   return lowest_.contains(member);
 }
 
+Duration RoundTrips::lowest_of(NodeId member) const {
+  const auto found = lowest_.find(member);
+  return found == lowest_.end() ? kUnknown
+                                : std::min(found->second.previous, found->second.current);
+}
+
 bool RoundTrips::allow_short_lease(const lease::Times& times) const {
   return std::ranges::all_of(lowest_, [&](const auto& entry) {
     const Duration lowest = std::min(entry.second.previous, entry.second.current);

@@ -25,6 +25,8 @@ class RoundTrips {
   // Call it with each heartbeat.
   void measure(const Context& context, const lease::LeaderLease& leader);
   bool is_measured(NodeId member) const;
+  // Duration::max() if it is not measured.
+  Duration lowest_of(NodeId member) const;
   // Whether the short lease suits all measured links, with a margin.
   bool allow_short_lease(const lease::Times& times) const;
   // Tells all members of the slowest link, if it has long been slower than `limit`.

@@ -13,7 +13,7 @@ bool answers_leader(const PeerMessage& message) {
   if (const auto* const report = std::get_if<StatusReport>(&message)) {
     return report->kind == StatusReport::Kind::kAnswer;
   }
-  return std::holds_alternative<Pong>(message);
+  return std::holds_alternative<Pong>(message) || std::holds_alternative<ProgressAnswer>(message);
 }
 
 // ---- what arrives ----

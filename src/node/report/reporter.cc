@@ -63,6 +63,7 @@ NodeStatus Reporter::status(Instant now) const {
                            "`ram recover` there first (docs/operating/quorum-loss.md)";
     }
     if (snapshots_.is_fetching()) status.waiting_for = snapshots_.describe_fetch();
+    availability_.report(now, status);
     return status;
   }
   status.cluster = text_of(node_.cluster());
@@ -146,6 +147,7 @@ NodeStatus Reporter::status(Instant now) const {
       status.waiting_for = "a third voter: with two, the loss of either stops the cluster";
     }
   }
+  availability_.report(now, status);
   return status;
 }
 
@@ -229,6 +231,7 @@ MemberState Reporter::state_of(Instant now, const consensus::Server& member) con
     return applies ? reported->state : MemberState::kUp;
   }
   if (membership_.admission().leaving(member.id)) return MemberState::kLeaving;
+  if (availability_.is_stalled(now, member.id)) return MemberState::kCatchingUp;
   const bool has_all = node_.replica().match(member.id) >= node_.replica().barrier();
   return has_all && !promotion_is_near(member) ? MemberState::kUp : MemberState::kCatchingUp;
 }
