@@ -14,6 +14,7 @@
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
 #include "resp/registry/missing_commands.h"
+#include "resp/registry/monitor_line.h"
 
 namespace ram::resp {
 namespace {
@@ -57,6 +58,20 @@ class ScriptCall final : public ControlCall {
   std::future<std::optional<std::string>> deferred_;
 };
 
+// A script can run commands without end, so only the first ones are kept.
+[[gnu::noinline]] void note_for_monitors(std::vector<char>& lines, const MonitorSource& source,
+                                         const Command& command, Words words) {
+  constexpr size_t kLinesBytesMax = size_t{4} << 20;
+  if (lines.size() >= kLinesBytesMax) return;
+  std::string line;
+  append_monitor_line(line, source, command, words);
+  if (lines.size() + line.size() >= kLinesBytesMax) {
+    const std::string_view note[] = {"... (further commands are not shown)"};
+    append_monitor_line(line, source, command, note);
+  }
+  lines.insert(lines.end(), line.begin(), line.end());
+}
+
 }  // namespace
 
 void ScriptHost::begin(const UpdateCall& outer, ScriptJob& job, bool may_look_at_all,
@@ -92,6 +107,10 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
   const access::Verdict verdict =
       request_.check(job_->context.user->rights, *command, words, table_);
   if (verdict.denial != access::Denial::kNone) return refuse(verdict, *command, to);
+  if (job_->context.is_monitored) [[unlikely]] {
+    note_for_monitors(job_->replies.monitor_lines, {clock_.wall_us(), table_, "lua"}, *command,
+                      words);
+  }
   if (command->has(kInScripts)) return run_control(*command, words, to);
   if (!command->is_data_command()) return to.error(kNotAllowed);
   // As Redis has it, who publishes does.

@@ -45,6 +45,7 @@ void append_replies(ScriptJob::Replies& to, ScriptJob::Replies part, size_t coun
   to.lookups += part.lookups;
   std::ranges::copy(part.revisions, std::back_inserter(to.revisions));
   std::ranges::move(part.looked, std::back_inserter(to.looked));
+  if (!part.is_refused) std::ranges::copy(part.monitor_lines, std::back_inserter(to.monitor_lines));
   if (to.denied.empty()) {
     to.denied = part.denied;
     to.denied_object = std::move(part.denied_object);

@@ -36,6 +36,7 @@ inline bool is_script(const Command& command) {
 // The context of a request, and what a worker cannot look up at the front.
 struct JobContext : RequestContext {
   bool asks_for_looks = false;
+  bool is_monitored = false;
   // For CLIENT TRACKING NOLOOP. The jobs of a group are not told which revision is whose.
   bool needs_own_revision = false;
   Duration script_timeout = std::chrono::hours(1);  // for each run
@@ -59,6 +60,7 @@ struct ScriptJob {
     Lookups lookups;
     std::vector<Looked> looked;       // only with asks_for_looks
     std::vector<uint64_t> revisions;  // of its commits; only with needs_own_revision
+    std::vector<char> monitor_lines;  // only with is_monitored; cheaper to move than a string
   };
 
   // Marks the job as not applied. `why` becomes Replies::refusal.

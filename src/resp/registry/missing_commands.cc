@@ -11,7 +11,6 @@ using std::string_view;
 
 // With the command table, this covers COMMAND LIST of Redis 7.0, Redis 8.8 and Valkey 9.1.
 constexpr MissingCommands kMissing[] = {
-    {.why = "(not supported by ram yet)", .names = "MONITOR"},
     {.why = "(not supported by ram: it shows internals of Redis; use RAM.STATUS and INFO)",
      .names = "DEBUG LOLWUT PFDEBUG PFSELFTEST"},
     {.why = "(not supported by ram: RAM.ONCE makes an XADD idempotent)",

@@ -203,6 +203,9 @@ bool Pipeline::dispatch() {
                                     front_.stats().errors_replied != errors_before);
   }
   ++front_.stats().commands_processed;
+  if (front_.monitors().are_on()) [[unlikely]] {
+    front_.monitors().note(client_, client_.table, *command, words_at(parsed_, parser_.words()));
+  }
   return true;
 }
 
