@@ -102,6 +102,7 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"owner-unaware", &mistakes.owners_never_know, true},
       {"owner-early", &mistakes.ends_owners_early, true},
       {"memory-in-flight", &mistakes.memory.ignores_writes_in_flight, true},
+      {"ignore-remote-reads", &mistakes.memory.ignores_remote_reads, true},
       {"evict-ephemeral", &mistakes.memory.evicts_ephemeral_keys, true},
       {"evict-for-staged", &mistakes.memory.evicts_for_staged_values, true},
       {"memory-no-dry-run", &mistakes.memory.skips_dry_runs, true},

@@ -14,7 +14,7 @@ ram_layer(NAME node
           membership/membership.cc membership/membership_changes.cc membership/membership_leaving.cc
           membership/other_clusters.cc membership/quorum_recovery.cc membership/recovery.cc
           memory/growth.cc memory/memory_budget.cc memory/memory_gate.cc memory/memory_limit.cc
-          memory/oldest_keys.cc
+          memory/oldest_keys.cc memory/usage_sharing.cc
           peer/member_description.cc peer/membership_codec.cc peer/peer_message.cc peer/peers.cc
           peer/status_report.cc peer/wire_fields.cc
           peer/progress_messages.cc

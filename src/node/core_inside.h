@@ -31,6 +31,7 @@
 #include "node/membership/quorum_recovery.h"
 #include "node/membership/silence_marks.h"
 #include "node/memory/memory_budget.h"
+#include "node/memory/usage_sharing.h"
 #include "node/node_core.h"
 #include "node/outbox.h"
 #include "node/peer/peer_message.h"
@@ -213,6 +214,7 @@ class NodeCore::Inside final : public consensus::Transport,
   ReadGate& gate_;
   Remains remains_;
   MemoryBudget memory_;
+  UsageSharing usage_sharing_{node_, memory_};
 
   // Writes and reads.
   TouchedKeys touched_;

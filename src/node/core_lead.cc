@@ -18,6 +18,7 @@ void NodeCore::Inside::heartbeat(Instant now) {
   failover_.beat(now);
   reporter_.look_at_members(now);
   memory_.look(node_.replica().latest(), node_.slot().current(), node_.log());
+  usage_sharing_.beat();
   snapshots_.keep_sending(now);
   reads_.asker().ask_again(now - node_.timeouts().resend_message);
   // Long ones take their time: to the leader, and from there to all others, perhaps on one link.

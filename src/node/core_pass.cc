@@ -58,6 +58,7 @@ void NodeCore::Inside::turn(Instant now) {
     turn_ephemeral(now);
     own_reservations_.expire(now);
     send_own_records(now);
+    usage_sharing_.turn();
     turn_own_reservations(now);
     turn_grants(now);
     node_.replica().flush(now);

@@ -48,6 +48,8 @@ void NodeCore::Inside::route(Instant now, const Peer& from, const Heading& headi
     snapshots_.on_message(now, from, heading, message);
   } else if constexpr (Handles<CrashNotices, Message>) {
     crashes_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<UsageSharing, Message>) {
+    usage_sharing_.on_message(now, from, heading, message);
   } else if constexpr (Handles<ClusterLevel, Message>) {
     level_.on_message(now, from, heading, message);
   } else if constexpr (Handles<Administration, Message>) {

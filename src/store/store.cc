@@ -84,6 +84,8 @@ const Entry& Store::add(Table& table, uint64_t hash, const Entry::Parts& parts,
   HashIndex& index = table.root().index;
   entries_ -= index.size();
   const auto [entry, old] = index.put(hash, parts);
+  if (usage_.is_on()) [[unlikely]]
+    usage_.on_write(table.name(), hash, old == nullptr);
   entries_ += index.size();
   if (entry->is_collection()) {
     ++table.root().collections;
@@ -303,6 +305,7 @@ bool Store::tick(size_t budget, Seals seals) {
 }
 
 bool Store::dismantle(size_t& budget) {
+  usage_.release();
   RAM_CHECK(views_.empty());
   if (let_go_of_views(budget)) return true;
   for (; !unswept_.empty(); --budget) {

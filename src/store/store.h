@@ -32,6 +32,7 @@
 #include "store/expiry_heap.h"
 #include "store/frozen_view.h"
 #include "store/hash.h"
+#include "store/key_usage.h"
 #include "store/limbo.h"
 #include "store/table.h"
 #include "store/table_directory.h"
@@ -119,6 +120,11 @@ class Store {
   // What the tables cannot tell; its owner's to keep.
   ChangeStamps& marks() { return marks_; }
   const ChangeStamps& marks() const { return marks_; }
+  // For eviction. It is off until its owner turns it on.
+  KeyUsage& usage() { return usage_; }
+  const KeyUsage& usage() const { return usage_; }
+  // For sampling: it has every key of `table` that has a TTL.
+  const ExpiryHeap<Entry>& expiry_heap(const Table& table) const { return table.root().ends; }
 
   // Keys that exist, unpublished writes included.
   size_t size(const Table& table) const { return table.root().index.size(); }
@@ -266,6 +272,7 @@ class Store {
   Trees trees_{blocks_, limbo_, views_};
   std::deque<Tree*> unswept_;
   size_t sweep_credit_ = 0;
+  KeyUsage usage_{blocks_};
 };
 
 }  // namespace ram::store

@@ -9,6 +9,7 @@ struct MemoryFaults {
   bool evicts_ephemeral_keys = false;
   bool evicts_for_staged_values = false;
   bool skips_dry_runs = false;  // admits every write that also removes elements
+  bool ignores_remote_reads = false;  // for LRU and LFU
 };
 
 }  // namespace ram::node

@@ -46,7 +46,7 @@ class MemoryGate {
     size_t members = 1;
     WhenFull when_full = WhenFull::kRefuse;
     bool may_evict = true;      // false: the cluster level is too low
-    size_t pinned_bytes = 0;    // with evict-oldest: the data that cannot be evicted
+    size_t pinned_bytes = 0;    // if it samples: the data that cannot be evicted
     size_t evicting_bytes = 0;  // that this node's eviction in flight frees
     MemoryFaults faults = {};
   };

@@ -295,8 +295,7 @@ Instant Reporter::last_heard(NodeId member) const {
 void Reporter::look_at_members(Instant now) {
   view_.update(node_.context(now), node_.silence(now), node_.no_quorum(now));
   memory_pressure_.update(now, {data_bytes(node_.slot().current()), memory_.limit().bytes},
-                          node_.options().when_full != WhenFull::kRefuse,
-                          own_.refused_for_memory());
+                          memory_.policy() != WhenFull::kRefuse, own_.refused_for_memory());
   const consensus::Server* self = node_.replica().latest().find(node_.id());
   has_its_role_ = self != nullptr && (has_its_role_ || !promotion_is_near(*self));
   std::map<NodeId, MemberState> states;

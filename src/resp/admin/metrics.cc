@@ -252,7 +252,7 @@ constexpr Metric kMetrics[] = {
      .measure = Measure::kText, .help = "The eviction policy (`--when-full`).",
      .of_server =
          [](const MetricSource& source) -> Value {
-           return std::string(policy_of(source.front.options()));
+           return std::string(policy_of(source.front));
          }},
     {.section = Section::kMemory, .redis = "mem_fragmentation_ratio",
      .measure = Measure::kText, .help = "Resident memory divided by used memory.",

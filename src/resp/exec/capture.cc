@@ -81,7 +81,7 @@ bool is_worth_capturing(const Deferred& read, const Node& node) {
   const Moment now = node.moment();
   size_t bytes = 0;
   for_each_key(command, read.words(), [&](std::string_view key) {
-    const View found = now.find(read.table(), key);
+    const View found = now.peek(read.table(), key);
     if (found.kind() == Kind::kString && !value::Views::is_paged(found)) bytes += found.bytes();
   });
   return bytes <= kSmallCaptureBytesMax;

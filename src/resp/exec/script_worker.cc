@@ -89,7 +89,7 @@ void note_own_write(ScriptJob& job, const Node& node) {
   job.replies.revisions.push_back(job.revision);
   const Moment now = node.moment();
   for (Looked& looked : job.replies.looked) {
-    const View found = now.find(looked.table, looked.key);
+    const View found = now.peek(looked.table, looked.key);
     if (found.exists() && found.revision() == job.revision) looked.revision = job.revision;
   }
 }

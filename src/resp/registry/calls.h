@@ -161,9 +161,12 @@ struct ReadCall {
     progress->rows.push_back({std::string(table), std::string(key), revision});
   }
 
-  // These count nothing, and accept every kind.
+  // These count no hit or miss, and accept every kind. Only find() is a use for LRU and LFU.
   View find(std::string_view key) const {
-    return moment != nullptr ? moment->find(table, key) : find_captured(key);
+    return moment != nullptr && !context.no_touch ? moment->find(table, key) : find_otherwise(key);
+  }
+  View peek(std::string_view key) const {
+    return moment != nullptr ? moment->peek(table, key) : find_captured(key);
   }
   bool contains(std::string_view key) const;
   int64_t ttl_ms(std::string_view key) const;
@@ -171,6 +174,7 @@ struct ReadCall {
 
  private:
   View find_captured(std::string_view key) const;
+  View find_otherwise(std::string_view key) const;
 };
 using ReadHandler = void (*)(ReadCall& call, Reply& reply);
 

@@ -211,7 +211,7 @@ void Pipeline::prefetch_collections(const Moment& moment) {
       return std::string_view(input_.from(read.begin).data() + span.offset, span.size);
     };
     // In place: copying a View that was just made waits for its stores.
-    if (key != word(1)) new (&view) View(moment.find(client_.table, key.emplace(word(1))));
+    if (key != word(1)) new (&view) View(moment.peek(client_.table, key.emplace(word(1))));
     prefetch.add_read(view, read.words == 3 ? std::optional(word(2)) : std::nullopt);
   }
   prefetch.run();
