@@ -26,6 +26,7 @@ foreach(part IN ITEMS access transcripts clients deadlines events import ioredis
 endforeach()
 ram_resp_test(differential CASES Differential)
 ram_resp_test(generated CASES Generated)
+ram_resp_test(monitor)
 ram_resp_test(redis_cluster CASES Protocol Members)
 ram_resp_test(redis_cluster_failover FILE redis_cluster CASES LeaderFaults)
 ram_resp_test(redis_cluster_long FILE redis_cluster CASES SlowFaults LABELS long)
