@@ -101,6 +101,21 @@ Subscribers read_subscribers(Reader& in) {
   return {std::move(news)};
 }
 
+void write(Writer& out, const KeyTouches& message) {
+  out.varint(message.touches.size());
+  for (const store::KeyUsage::Touch& touch : message.touches) {
+    out.u32(touch.id);
+    out.u8(touch.count);
+  }
+}
+KeyTouches read_key_touches(Reader& in) {
+  KeyTouches message;
+  for (size_t left = count(in, store::KeyUsage::kQueuedMax); left > 0 && in.ok(); --left) {
+    message.touches.push_back({in.u32(), in.u8()});
+  }
+  return message;
+}
+
 void write_body(PieceWriter& frame, const PeerMessage& message) {
   Writer out = frame.end();
   std::visit(Overloaded{
@@ -186,6 +201,7 @@ void write_body(PieceWriter& frame, const PeerMessage& message) {
                    out.varint(m.term.value);
                    out.varint(m.stable.value);
                  },
+                 [&](const KeyTouches& m) { write(out, m); },
                  [&](const Subscribers& m) { write(out, m.news); },
                  [&](const SubscribersQuestion& m) { out.varint(m.after); },
                  [&](const Deferral& m) {
@@ -344,6 +360,8 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
       return wire::read_impairment_report(in);
     case 47:
       return RelayLoss{NodeId(in.u64())};
+    case 48:
+      return read_key_touches(in);
     default:
       return read_membership(kind, in);
   }
@@ -356,7 +374,10 @@ Lane lane_of(const PeerMessage& message) {
       std::holds_alternative<StateRefusal>(message)) {
     return Lane::kBulk;
   }
-  if (std::holds_alternative<RecordForward>(message)) return Lane::kLog;
+  if (std::holds_alternative<RecordForward>(message) ||
+      std::holds_alternative<KeyTouches>(message)) {
+    return Lane::kLog;
+  }
   if (const auto* relay = std::get_if<Relay>(&message)) {
     return bytes_of(relay->frame) > kBytesBeforeHeartbeatMax / 4 ? Lane::kLog : Lane::kControl;
   }

@@ -29,6 +29,7 @@
 #include "node/network.h"
 #include "node/peer/progress_messages.h"
 #include "node/peer/status_report.h"
+#include "store/key_usage.h"
 
 namespace ram::node {
 
@@ -414,6 +415,12 @@ struct SlowLink {
 
 // 44 to 47: progress_messages.h.
 
+// 48 Keys that were read at the sender, for LRU and LFU. From level 3 on.
+//    body := count (id:u32 uses:u8)*
+struct KeyTouches {
+  std::vector<store::KeyUsage::Touch> touches;
+};
+
 using PeerMessage =
     std::variant<RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing,
                  FoundingNote, JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal,
@@ -423,7 +430,7 @@ using PeerMessage =
                  SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
                  StatusReport, ReservationRequest, ReservationGrant, ReservationRelease,
                  ReservationRenewal, DescriptionRequest, CrashNotice, SlowLink, ProgressQuery,
-                 ProgressAnswer, ImpairmentReport, RelayLoss>;
+                 ProgressAnswer, ImpairmentReport, RelayLoss, KeyTouches>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);
