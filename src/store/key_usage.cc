@@ -8,13 +8,12 @@
 
 namespace ram::store {
 namespace {
-namespace usage_cell {
 
 constexpr auto kRelaxed = std::memory_order_relaxed;
 
 // A cell is stamp:32 id:24 count:8, or 0 if it is empty. The id's low byte is that of the bucket's
 // number.
-constexpr size_t kBucketsMin = 256;
+constexpr size_t kUsageBucketsMin = 256;
 constexpr uint32_t kIdMask = 0xffffff00;
 
 constexpr size_t kStampsPerTurnover = 64;
@@ -25,21 +24,21 @@ constexpr uint64_t kNewKeyWeight = 16;
 constexpr uint64_t kHalvingWeightPerKey = 4 * kNewKeyWeight;
 constexpr uint32_t kAgeMax = uint32_t{1} << 30U;
 
-uint64_t make(uint32_t id, uint8_t count, uint64_t stamp) {
+uint64_t make_cell(uint32_t id, uint8_t count, uint64_t stamp) {
   return stamp << 32U | (id & kIdMask) | count;
 }
-uint8_t count_of(uint64_t cell) {
+uint8_t uses_of(uint64_t cell) {
   return static_cast<uint8_t>(cell);
 }
 uint32_t age_of(uint64_t cell, uint64_t stamp) {
   return static_cast<uint32_t>(stamp - (cell >> 32U));
 }
 
-struct Found {
+struct FoundCell {
   std::atomic<uint64_t>* place = nullptr;
   uint64_t cell = 0;
 };
-Found find(std::span<std::atomic<uint64_t>> bucket, uint32_t id) {
+FoundCell find_cell(std::span<std::atomic<uint64_t>> bucket, uint32_t id) {
   for (std::atomic<uint64_t>& place : bucket) {
     const uint64_t cell = place.load(kRelaxed);
     if (((cell ^ id) & kIdMask) == 0 && cell != 0) return {&place, cell};
@@ -55,7 +54,6 @@ uint8_t incremented(uint8_t count, uint32_t chance) {
   return static_cast<uint8_t>(count + (rises ? 1 : 0));
 }
 
-}  // namespace usage_cell
 }  // namespace
 
 // ---- any thread ----
@@ -75,25 +73,23 @@ void KeyUsage::on_read(std::string_view table, uint64_t hash, uint32_t chance) c
   const uint32_t id = id_of(table, hash);
   const int uses = use(id, chance);
   if (uses < 0 || queued() >= kQueuedMax) return;
-  const size_t at = queued_.fetch_add(1, usage_cell::kRelaxed);
+  const size_t at = queued_.fetch_add(1, kRelaxed);
   if (at >= kQueuedMax) return;
-  queue_[at].store(uint64_t{id} << 8U | static_cast<uint8_t>(uses), usage_cell::kRelaxed);
+  queue_[at].store(uint64_t{id} << 8U | static_cast<uint8_t>(uses), kRelaxed);
 }
 
 int KeyUsage::use(uint32_t id, uint32_t chance) const {
-  using namespace usage_cell;
   Bucket* const bucket = bucket_of(id);
   if (bucket == nullptr) return -1;
-  const auto [place, old] = usage_cell::find(*bucket, id);
-  const uint8_t uses = mode() == Mode::kFrequency ? incremented(count_of(old), chance) : 0;
-  const uint64_t cell = make(id, uses, stamp_.load(kRelaxed));
+  const auto [place, old] = find_cell(*bucket, id);
+  const uint8_t uses = mode() == Mode::kFrequency ? incremented(uses_of(old), chance) : 0;
+  const uint64_t cell = make_cell(id, uses, stamp_.load(kRelaxed));
   if (cell == old) return -1;
   place != nullptr ? place->store(cell, kRelaxed) : insert(*bucket, cell);
   return uses;
 }
 
 void KeyUsage::insert(Bucket& bucket, uint64_t cell) const {
-  using namespace usage_cell;
   const uint64_t stamp = stamp_.load(kRelaxed);
   const bool counts = mode() == Mode::kFrequency;
   std::atomic<uint64_t>* victim = bucket.data();
@@ -101,7 +97,7 @@ void KeyUsage::insert(Bucket& bucket, uint64_t cell) const {
   for (std::atomic<uint64_t>& place : bucket) {
     const uint64_t old = place.load(kRelaxed);
     if (old == 0) return place.store(cell, kRelaxed);
-    const uint64_t worth = (counts ? uint64_t{count_of(old)} << 32U : 0) | ~age_of(old, stamp);
+    const uint64_t worth = (counts ? uint64_t{uses_of(old)} << 32U : 0) | ~age_of(old, stamp);
     if (worth < least) victim = &place;
     least = std::min(least, worth);
   }
@@ -117,26 +113,24 @@ uint8_t KeyUsage::count(uint32_t id) const {
 [[gnu::noinline]] void KeyUsage::on_write(std::string_view table, uint64_t hash, bool is_new_key) {
   if (is_system_table(table)) return;
   ++writes_;
-  aging_due_ += is_new_key ? usage_cell::kNewKeyWeight : 1;
+  aging_due_ += is_new_key ? kNewKeyWeight : 1;
   if (mode() != Mode::kFrequency) return;  // the entry's revision says enough
   constexpr uint64_t kGoldenRatio = 0x9e3779b9;
   use(id_of(table, hash), static_cast<uint32_t>(writes_ * kGoldenRatio));
 }
 
 KeyUsage::Rank KeyUsage::rank(uint32_t id, Revision written) const {
-  using namespace usage_cell;
   Bucket* const bucket = bucket_of(id);
-  const uint64_t cell = bucket == nullptr ? 0 : usage_cell::find(*bucket, id).cell;
+  const uint64_t cell = bucket == nullptr ? 0 : find_cell(*bucket, id).cell;
   if (cell == 0) return {.used_at = written.value};
   const uint64_t stamp = stamp_.load(kRelaxed);
   const uint64_t read = stamp - std::min<uint64_t>(stamp, age_of(cell, stamp));
-  return {.count = mode() == Mode::kFrequency ? count_of(cell) : uint8_t{0},
+  return {.count = mode() == Mode::kFrequency ? uses_of(cell) : uint8_t{0},
           .used_at = std::max(written.value, read)};
 }
 
 // A touch that is being queued meanwhile may be lost.
 std::vector<KeyUsage::Touch> KeyUsage::take_touches() {
-  using usage_cell::kRelaxed;
   std::vector<Touch> touches;
   touches.reserve(queued());
   for (size_t at = 0; at < std::min(queued(), kQueuedMax); ++at) {
@@ -151,21 +145,19 @@ std::vector<KeyUsage::Touch> KeyUsage::take_touches() {
 
 // Taking the higher count makes up for lost touches, and brings a new node up to date.
 void KeyUsage::merge(std::span<const Touch> touches) {
-  using namespace usage_cell;
   if (current_ == nullptr) return;
   constexpr size_t kAhead = 8;
   for (size_t i = 0; i < touches.size(); ++i) {
     if (i + kAhead < touches.size()) __builtin_prefetch(bucket_of(touches[i + kAhead].id));
     const auto [id, uses] = touches[i];
     Bucket& bucket = (*current_)[id & (current_->size() - 1)];
-    const auto [place, old] = usage_cell::find(bucket, id);
-    const uint64_t cell = make(id, std::max(uses, count_of(old)), stamp_.load(kRelaxed));
+    const auto [place, old] = find_cell(bucket, id);
+    const uint64_t cell = make_cell(id, std::max(uses, uses_of(old)), stamp_.load(kRelaxed));
     if (cell != old) place != nullptr ? place->store(cell, kRelaxed) : insert(bucket, cell);
   }
 }
 
 bool KeyUsage::tick(Mode wanted, size_t keys, Revision revision) {
-  using namespace usage_cell;
   while (!retired_.empty() && epochs.passed() >= retired_.front().epoch) {
     free(std::move(retired_.front().buckets));
     retired_.erase(retired_.begin());
@@ -190,11 +182,10 @@ bool KeyUsage::tick(Mode wanted, size_t keys, Revision revision) {
 
 // A touch of a bucket that has already been copied is lost.
 void KeyUsage::resize(size_t keys) {
-  using namespace usage_cell;
   const Buckets from = *current_;
   if (next_ == nullptr) {
     const size_t cells = from.size() * kCellsPerBucket;
-    if (keys <= cells && (keys >= cells / 4 || from.size() == kBucketsMin)) return;
+    if (keys <= cells && (keys >= cells / 4 || from.size() == kUsageBucketsMin)) return;
     next_ = allocate(keys);
     copied_ = 0;
   }
@@ -202,7 +193,7 @@ void KeyUsage::resize(size_t keys) {
        ++copied_) {
     for (const std::atomic<uint64_t>& place : from[copied_]) {
       const uint64_t cell = place.load(kRelaxed);
-      const size_t id = (cell & kIdMask) | (copied_ % kBucketsMin);
+      const size_t id = (cell & kIdMask) | (copied_ % kUsageBucketsMin);
       if (cell != 0) insert((*next_)[id & (next_->size() - 1)], cell);
     }
   }
@@ -211,7 +202,6 @@ void KeyUsage::resize(size_t keys) {
 
 // Halves the counts of the buckets whose turn it is, and keeps old stamps from wrapping around.
 bool KeyUsage::age(size_t keys) {
-  using namespace usage_cell;
   const Buckets buckets = *current_;
   const uint64_t per_bucket = std::max<uint64_t>(kHalvingWeightPerKey * keys / buckets.size(), 1);
   const uint64_t stamp = stamp_.load(kRelaxed);
@@ -220,8 +210,8 @@ bool KeyUsage::age(size_t keys) {
     for (std::atomic<uint64_t>& place : buckets[aged_++ & (buckets.size() - 1)]) {
       const uint64_t cell = place.load(kRelaxed);
       if (cell == 0) continue;
-      place.store(make(static_cast<uint32_t>(cell), count_of(cell) / 2,
-                       stamp - std::min(age_of(cell, stamp), kAgeMax)),
+      place.store(make_cell(static_cast<uint32_t>(cell), uses_of(cell) / 2,
+                            stamp - std::min(age_of(cell, stamp), kAgeMax)),
                   kRelaxed);
     }
   }
@@ -231,7 +221,7 @@ bool KeyUsage::age(size_t keys) {
 // ---- memory ----
 
 std::unique_ptr<KeyUsage::Buckets> KeyUsage::allocate(size_t keys) {
-  const size_t size = std::max(std::bit_ceil(keys) / kCellsPerBucket, usage_cell::kBucketsMin);
+  const size_t size = std::max(std::bit_ceil(keys) / kCellsPerBucket, kUsageBucketsMin);
   blocks_.count_live(size * sizeof(Bucket));
   void* const zeroes = blocks_.allocate_array(size * sizeof(Bucket));
   return std::make_unique<Buckets>(static_cast<Bucket*>(zeroes), size);
@@ -250,8 +240,8 @@ void KeyUsage::replace(std::unique_ptr<Buckets> buckets) {
 }
 
 void KeyUsage::release() {
-  mode_.store(Mode::kOff, usage_cell::kRelaxed);
-  published_.store(nullptr, usage_cell::kRelaxed);
+  mode_.store(Mode::kOff, kRelaxed);
+  published_.store(nullptr, kRelaxed);
   free(std::move(current_));
   free(std::move(next_));
   for (Retired& retired : retired_) free(std::move(retired.buckets));
