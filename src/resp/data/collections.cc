@@ -69,7 +69,7 @@ void reply_to_scan(ReadCall& call, Reply& reply, Kind kind, WriteDetail detail) 
   Args args(call.words, reply, view.exists() ? 3 : call.words.size());
   ScanArgs options;
   while (args.more()) {
-    if (kind == Kind::kHash && args.flag("NOVALUES")) {
+    if (kind != Kind::kSet && args.flag(kind == Kind::kHash ? "NOVALUES" : "NOSCORES")) {
       detail = nullptr;
     } else {
       options.take(args);
