@@ -60,6 +60,7 @@ ram_script_test(NAME resp_generated_newer
           ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py Redis8.test_all_families Redis8.test_streams
           Redis8.test_field_ttls Valkey9.test_field_ttls
           Redis8.test_sorted_sets Valkey9.test_all_families Valkey9.test_streams
+          Redis8.test_geo Redis8.test_increx Valkey9.test_geo
   LABELS process TIMEOUT 600)
 ram_script_test(NAME resp_generated_newer_long
   COMMAND env RAM_SEEDS=100 ${RAM_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_generated.py
@@ -70,6 +71,11 @@ ram_resp_test(field_expiry FILE field_ttls CASES Expiry)
 ram_script_test(NAME resp_field_ttls
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_field_ttls.py Alone Redis8 Valkey9
   LABELS process TIMEOUT 600)
+foreach(part IN ITEMS geo rdb_export stream_deletions)
+  ram_script_test(NAME resp_${part}
+    COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${part}.py LABELS process TIMEOUT 600)
+endforeach()
+
 ram_script_test(NAME resp_round_trip
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_round_trip.py
   LABELS process TIMEOUT 300)

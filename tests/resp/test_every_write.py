@@ -33,6 +33,7 @@ CASES = {
         RAM.CAS k 1 {e} | RAM.OWN {i} {e}""",
     "nothing": """
         INCR k | DECR k | INCRBY k {i} | DECRBY k {i} | INCRBYFLOAT k 0.5 | PFADD k {i}
+        INCREX k BYINT {i} EX 1000 ENX
         ~FUNCTION LOAD {library}; FUNCTION DELETE lib | ~FUNCTION LOAD {library}; FUNCTION FLUSH
         ~FUNCTION RESTORE {functions} FLUSH""",
     "hyperloglog": "PFADD k x{i} | ~PFMERGE d k",
@@ -64,12 +65,16 @@ CASES = {
         BZMPOP 0 1 k MIN COUNT 100; ZADD k 1 {i}
         ZREMRANGEBYRANK k 0 999 | ZREMRANGEBYSCORE k 0 {i}000 | ZREMRANGEBYLEX k - [{e}
         !ZUNIONSTORE d 1 k | !ZINTERSTORE d 2 k k | !ZDIFFSTORE d 2 k absent
+        GEOADD k 13.{i} 52 {e} | !GEOSEARCHSTORE d k FROMLONLAT -180 -85 BYRADIUS 99 km
+        !GEORADIUS k -180 -85 99 km STOREDIST d | !GEORADIUSBYMEMBER k {e} 99 km STORE d
         !ZRANGESTORE d k 0 -1 | !RESTORE d 0 {dump} REPLACE""",
     "stream": """
         XADD k MAXLEN {n} * f {e} | XDEL k {i} | XTRIM k MINID {i}00 | XSETID k {n}-{i}
         XACK k g {i} | XCLAIM k g d 0 {i} | ~XAUTOCLAIM k g d 999999 0 | ~XAUTOCLAIM k g {i} 0 0
         XREADGROUP GROUP g d COUNT 100 STREAMS k > | ~XREADGROUP GROUP g c COUNT 100 STREAMS k 0
         *XGROUP SETID k g 0; XREADGROUP GROUP g {i} STREAMS k >
+        XDELEX k DELREF IDS 1 {i} | XACKDEL k g ACKED IDS 1 {i} | XNACK k g FAIL IDS 1 {i}
+        XADD k DELREF MAXLEN {n} * f {e} | ~XTRIM k MINID {i}00 DELREF | ~XTRIM k MAXLEN 0 ACKED
         XGROUP DESTROY k g; XGROUP CREATE k g 0
         XGROUP CREATECONSUMER k g {i}; XGROUP DELCONSUMER k g c
         !COPY k d REPLACE | !RESTORE d 0 {dump} REPLACE""",
