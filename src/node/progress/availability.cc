@@ -25,7 +25,7 @@ void Availability::sample(Instant now) {
   const bool is_first = std::exchange(deadline_, now + timeouts.progress_gap_max) == kNever;
   const Duration gap = is_first ? Duration() : std::max(now - before, Duration());
   measure_own_delay(now, gap);
-  backoffs_.age(gap, timeouts);
+  backoffs_.age(gap, node_.leases().times());
   if (!node_.leads()) return;
   Duration elapsed = std::exchange(led_.term, node_.replica().term()) ? gap : Duration();
   if (elapsed > node_.pace().own_pause && !node_.options().mistakes.pause_counts_as_delay) {
@@ -162,8 +162,7 @@ void Availability::on_message(Instant now, const Peer& from, const Heading& head
   };
   if (node_.replica().installing()) {
     count(ProgressAnswer::Counts::kSnapshot, network_.bytes_received(NodeId(), Lane::kBulk));
-  } else if (
-             node_.peers().heard_directly(now, from.id)) {
+  } else if (node_.peers().heard_directly(now, from.id)) {
     count(ProgressAnswer::Counts::kLog, network_.bytes_received(from.id, Lane::kLog));
   }
   node_.peers().post_to(from.id, answer);

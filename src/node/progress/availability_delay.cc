@@ -71,11 +71,12 @@ void Availability::count_wait(Instant now, const Wait& wait) {
   const bool is_slow = member.delay.since(now - timeouts.delay_window) >= timeouts.member_delay_max;
   const bool outlasted_lease = node_.leases().leader().match(wait.member) < wait.index;
   if (is_slow) member.slow_until = now + timeouts.delay_window;
-  if (is_slow || outlasted_lease || length >= timeouts.lag) back_off(now, wait.member, member);
+  if (is_slow || outlasted_lease || length >= node_.leases().times().lag)
+    back_off(now, wait.member, member);
 }
 
 void Availability::back_off(Instant now, NodeId id, Watched& member) {
-  if (!backoffs_.begin(member.name, node_.timeouts())) return;
+  if (!backoffs_.begin(member.name, node_.leases().times())) return;
   node_.leases().leader().withhold(id, now + backoffs_.credit(member.name, {}));
   node_.log().info("writes have waited for " + member.name +
                    ", which gets no read lease until it keeps up");

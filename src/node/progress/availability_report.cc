@@ -75,7 +75,7 @@ void Availability::on_message(Instant now, const Peer& from, const Heading& head
                               from.id == node_.leader() && told.term == node_.replica().term();
   // A joiner knows no leader yet.
   if (!is_from_leader && (node_.is_member() || heading.destination != node_.id())) return;
-  if (is_from_leader) backoffs_.adopt(told.backoffs, node_.timeouts());
+  if (is_from_leader) backoffs_.adopt(told.backoffs, node_.leases().times());
   impairments_ = told.impairments;
   impairments_until_ = now + node_.timeouts().election_max;
 }

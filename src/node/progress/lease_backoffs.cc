@@ -4,15 +4,14 @@
 
 namespace ram::node {
 
-bool LeaseBackoffs::begin(const std::string& name, const Timeouts& timeouts) {
+bool LeaseBackoffs::begin(const std::string& name, const lease::Times& times) {
   if (entries_.size() >= ImpairmentReport::kItemsMax && !entries_.contains(name)) {
     entries_.erase(
         std::ranges::max_element(entries_, {}, [](const auto& named) { return named.second.age; }));
   }
   Entry& entry = entries_[name];
   if (entry.remaining > Duration()) return false;
-  const Duration length =
-      std::clamp(2 * entry.length, timeouts.lag_backoff_min, timeouts.lag_backoff_max);
+  const Duration length = std::clamp(2 * entry.length, times.backoff_min, times.backoff_max);
   entry = {.length = length, .remaining = length};
   return true;
 }
@@ -26,14 +25,14 @@ Duration LeaseBackoffs::credit(const std::string& name, Duration elapsed) {
   return entry.remaining;
 }
 
-void LeaseBackoffs::age(Duration elapsed, const Timeouts& timeouts) {
+void LeaseBackoffs::age(Duration elapsed, const lease::Times& times) {
   for (auto& [name, entry] : entries_) {
     entry.age += elapsed;
-    if (entry.age < timeouts.lag_backoff_halving) continue;
+    if (entry.age < times.backoff_halving) continue;
     entry = {.length = entry.length / 2, .remaining = entry.remaining / 2};
   }
   std::erase_if(entries_,
-                [&](const auto& named) { return named.second.length < timeouts.lag_backoff_min; });
+                [&](const auto& named) { return named.second.length < times.backoff_min; });
 }
 
 std::vector<LeaseBackoff> LeaseBackoffs::all() const {
@@ -45,10 +44,10 @@ std::vector<LeaseBackoff> LeaseBackoffs::all() const {
   return backoffs;
 }
 
-void LeaseBackoffs::adopt(const std::vector<LeaseBackoff>& backoffs, const Timeouts& timeouts) {
+void LeaseBackoffs::adopt(const std::vector<LeaseBackoff>& backoffs, const lease::Times& times) {
   std::map<std::string, Entry> adopted;
   for (const LeaseBackoff& backoff : backoffs) {
-    const Duration length = std::min(backoff.length, timeouts.lag_backoff_max);
+    const Duration length = std::min(backoff.length, times.backoff_max);
     const Entry& known = entries_[backoff.name];
     const bool is_same = known.length == length && backoff.remaining == Duration();
     adopted[backoff.name] = {length, std::min(backoff.remaining, length),

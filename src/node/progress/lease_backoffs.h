@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/timeouts.h"
+#include "lease/times.h"
 #include "node/peer/progress_messages.h"
 
 namespace ram::node {
@@ -18,14 +18,14 @@ namespace ram::node {
 class LeaseBackoffs {
  public:
   // Starts a back-off of twice the previous length. False: one is running already.
-  bool begin(const std::string& name, const Timeouts& timeouts);
+  bool begin(const std::string& name, const lease::Times& times);
   // The member is present, and has kept up for a further `elapsed`. Returns the remaining time.
   Duration credit(const std::string& name, Duration elapsed);
   // Halves the back-offs that are over, or whose member is absent, and in the end forgets them.
-  void age(Duration elapsed, const Timeouts& timeouts);
+  void age(Duration elapsed, const lease::Times& times);
 
   std::vector<LeaseBackoff> all() const;
-  void adopt(const std::vector<LeaseBackoff>& backoffs, const Timeouts& timeouts);
+  void adopt(const std::vector<LeaseBackoff>& backoffs, const lease::Times& times);
 
  private:
   struct Entry {
