@@ -175,10 +175,10 @@ class LongScripts(unittest.TestCase):
             overdue.send("EVAL_RO", "return redis.call('EXISTS', 'hot')", 0)
             for _ in range(3):
                 self.assertEqual(node.ask(*script, "one", "GET"), b"1")
-            expired = node.status()["reservations_expired"]
+            written = node.ask("GET", "other")
             nodes.wait_until(lambda: not refusal(node, "SCRIPT", "KILL"), "the script is killed")
             holder.result()
-        self.assertEqual(expired, 0)
+        self.assertIsNone(written, "the readers have waited until the reservation ended")
         self.assertEqual(writer.reply(), 1)
         self.assertIn(overdue.reply(), (0, 1))
 
