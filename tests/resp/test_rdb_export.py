@@ -5,7 +5,7 @@ import unittest
 
 import newer_servers
 import redis_files
-from redis_files import connect, contents
+from redis_files import contents
 from support import nodes
 
 
