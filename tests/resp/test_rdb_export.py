@@ -58,6 +58,25 @@ class Export(unittest.TestCase):
         self.assertEqual(self.export(), "")
         self.assert_loaded_by(*self.programs)
 
+    def test_field_ttls_need_a_target_that_has_them(self):
+        far = redis_files.FUTURE
+        self.node.ask("HSET", "large", *range(5_000))
+        self.write("HSET small 0 a 2 b 4998 c", f"PEXPIREAT small {far + 9}")
+        for key in ("small", "large"):
+            self.write(f"HPEXPIREAT {key} {far} FIELDS 1 0",
+                       f"HPEXPIREAT {key} {far - 1} FIELDS 1 4998")
+        self.assertIn("lacks: 4 TTL of a hash field", self.export(code=1))
+        for name in newer_servers.programs():
+            self.export("--target", name)
+            with self.subTest(name), self.started(name) as port, nodes.resp.Client(port) as client:
+                self.assertEqual(contents(port), contents(self.port))
+                for key in ("small", "large"):
+                    self.assertEqual(client.call("HPEXPIRETIME", key, "FIELDS", 3, 0, 2, 4998),
+                                     [far, -1, far - 1])
+        self.export("--target", "redis7", code=1)
+        self.write("HPERSIST small FIELDS 2 0 4998", "HPERSIST large FIELDS 2 0 4998")
+        self.assert_loaded_by("redis7")
+
     def test_no_keys(self):
         self.export()
         self.assert_loaded_by(*self.programs)

@@ -24,7 +24,6 @@
 #include "cli/common/interrupt.h"
 #include "cli/common/progress.h"
 #include "cli/common/verb.h"
-#include "cli/common/wall_clock.h"
 #include "options/units.h"
 #include "resp/protocol/dump_format.h"
 
@@ -140,7 +139,7 @@ Status dump(RespClient& node, const DumpFlags& flags) {
   if (Status opened = file.open(); !opened.ok()) return opened;
   std::unique_ptr<RdbExport> rdb;
   if (flags.format == "rdb") {
-    rdb = std::make_unique<RdbExport>(rdb_target_named(flags.target), wall_ms(),
+    rdb = std::make_unique<RdbExport>(rdb_target_named(flags.target),
                                       [&file](std::string_view text) { return file.write(text); });
   }
   Progress progress("ram dump");

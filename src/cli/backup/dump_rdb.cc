@@ -9,6 +9,7 @@
 
 #include "base/text.h"
 #include "resp/data/streams.h"
+#include "resp/protocol/dump_format.h"
 #include "resp/protocol/numbers.h"
 #include "resp/protocol/parser.h"
 #include "resp/protocol/scores.h"
@@ -35,6 +36,11 @@ uint64_t count_in(std::string_view word) {
   return resp::parse_u64(word).value_or(0);
 }
 
+bool is_before(int64_t deadline, std::string_view dump_time) {
+  constexpr int64_t kYear10000Ms = 253'402'300'800'000;  // from then on the texts do not compare
+  return deadline < kYear10000Ms && resp::dump_time(deadline) < dump_time;
+}
+
 }  // namespace rdb_export
 }  // namespace
 
@@ -44,6 +50,7 @@ class RdbExport::Collection {
   Collection(std::string_view key, RdbTarget target, LeftOut& counts)
       : key_(key), target_(target), left_out_(counts) {
     if (target == RdbTarget::kRedis7) writer_.write_streams_for_redis_7();
+    if (target == RdbTarget::kValkey9) writer_.write_field_ttls_for_valkey();
   }
 
   const std::string& name() const { return key_; }
@@ -73,9 +80,9 @@ class RdbExport::Collection {
   }
 
   // The RDB type and the value, in pieces. None if it is a hash whose fields have all expired.
-  std::vector<std::string> encode(int64_t now_ms) {
+  std::vector<std::string> encode(std::string_view dump_time) {
     constexpr size_t kVersionBytes = 2;
-    write_fields(now_ms);
+    write_fields(dump_time);
     if (writer_.bytes() == 0) return {};
     writer_.seal_some(SIZE_MAX);
     std::vector<std::string> pieces = writer_.take_pieces();
@@ -84,14 +91,18 @@ class RdbExport::Collection {
   }
 
  private:
-  void write_fields(int64_t now_ms) {
+  void write_fields(std::string_view dump_time) {
+    const bool keeps_ttls = target_ == RdbTarget::kRedis8 || target_ == RdbTarget::kValkey9;
     for (; !fields_.empty(); fields_.pop_front()) {
       const auto& [field, text] = fields_.front();
       const auto found = deadlines_.find(field);
       const auto deadline = found == deadlines_.end() ? std::nullopt : std::optional(found->second);
-      if (deadline && *deadline < now_ms) continue;
-      writer_.hash_field(field, text);
-      if (deadline) {
+      if (keeps_ttls && !deadlines_.empty()) {
+        writer_.hash_field_with_ttl(field, text, deadline);
+      } else if (!deadline) {
+        writer_.hash_field(field, text);
+      } else if (!rdb_export::is_before(*deadline, dump_time)) {
+        writer_.hash_field(field, text);
         ++left_out_
             ["TTL of a hash field (the field is written; --target redis8 or valkey9 keeps its "
              "TTL)"];
@@ -163,9 +174,9 @@ class RdbExport::Collection {
   Opened opened_ = Opened::kNone;
 };
 
-RdbExport::RdbExport(RdbTarget target, int64_t now_ms, Output output)
+RdbExport::RdbExport(RdbTarget target, Output output)
     : target_(target),
-      now_ms_(now_ms),
+
       output_(std::move(output)),
       bytes_(rdb_export::header_for(target)) {}
 
@@ -223,8 +234,10 @@ bool RdbExport::take_command(resp::Words words) {
     ++left_out_["key order of an ordered table"];
   } else if (name == "RAM.IN" && words.size() > 2) {
     skip(words[1], words[2]);
+  } else if (name == "ECHO") {
+    if (const auto head = resp::parse_dump_head(words[1])) dump_time_ = head->time;
   } else {
-    return name == "ECHO";
+    return false;
   }
   return true;
 }
@@ -251,7 +264,7 @@ void RdbExport::begin_key(char type, std::string_view key, std::optional<int64_t
 void RdbExport::close_collection(std::optional<int64_t> deadline) {
   const std::unique_ptr<Collection> collection = std::move(collection_);
   if (collection == nullptr) return;
-  std::vector<std::string> pieces = collection->encode(now_ms_);
+  std::vector<std::string> pieces = collection->encode(dump_time_);
   if (pieces.empty()) return;
   begin_key(pieces.front().front(), collection->name(), deadline);
   pieces.front().erase(0, 1);

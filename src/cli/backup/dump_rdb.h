@@ -28,8 +28,7 @@ class RdbExport {
   // What the file lacks, and how often.
   using LeftOut = std::map<std::string, uint64_t>;
 
-  // `now_ms` is the time since 1970.
-  RdbExport(RdbTarget target, int64_t now_ms, Output output);
+  RdbExport(RdbTarget target, Output output);
   ~RdbExport();
 
   // `commands` are whole commands.
@@ -50,9 +49,9 @@ class RdbExport {
   void flush();
 
   const RdbTarget target_;
-  const int64_t now_ms_;
   const Output output_;
-  Status status_;  // of the output
+  Status status_;          // of the output
+  std::string dump_time_;  // by the node's clock, as the dump's head has it
   std::string bytes_;
   uint64_t checksum_ = 0;
   std::unique_ptr<Collection> collection_;  // null between keys
