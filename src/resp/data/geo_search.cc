@@ -12,6 +12,17 @@ auto comes_later(Order order) {
   };
 }
 
+// Bounds the memory of a search with COUNT. For a higher count, one call would take too long.
+void drop_surplus(std::vector<Match>& heap, const Query& query) {
+  constexpr uint64_t kCountMax = 50'000;
+  constexpr uint64_t kSlack = 4'096;
+  if (query.count > kCountMax || heap.size() < 2 * query.count + kSlack) return;
+  const auto best = heap.end() - static_cast<std::ptrdiff_t>(query.count);
+  std::nth_element(heap.begin(), best, heap.end(), comes_later(query.order));
+  heap.erase(heap.begin(), best);
+  std::make_heap(heap.begin(), heap.end(), comes_later(query.order));
+}
+
 }  // namespace
 
 Search::Search(const View& set, const Query& query) : set_(set), query_(query) {
@@ -40,9 +51,10 @@ void Search::examine(const Element& element) {
   --candidates_;
   const std::optional<double> meters = query_.area.meters_to(point_of(element.score));
   if (!meters) return;
-  matches_.push_back({element.key, element.score, *meters, matches_.size()});
+  matches_.push_back({element.key, element.score, *meters, UINT64_MAX - candidates_});
   if (query_.order != Order::kAsFound) {
     std::push_heap(matches_.begin(), matches_.end(), comes_later(query_.order));
+    drop_surplus(matches_, query_);
   }
   if (query_.takes_any && matches_.size() == query_.count) candidates_ = 0;
 }
