@@ -199,7 +199,10 @@ class KeyWork {
   uint64_t of_groups() {
     const bool drops = (operation_.flags & value::kStreamDropsPending) != 0;
     if (!drops && (operation_.flags & value::kStreamOnlyAcknowledged) == 0) return 0;
-    if (view().kind() != Kind::kStream) return unapplied_.elements * kPart;
+    if (view().kind() != Kind::kStream) {
+      return operation_.kind == value::kStreamDelete ? operation_.count * kExaminedEntry
+                                                     : unapplied_.elements * kPart;
+    }
     const value::StreamView stream(view());
     const uint64_t groups = stream.groups().count;
     if (operation_.kind == value::kStreamDelete) return groups * operation_.count * kExaminedEntry;
