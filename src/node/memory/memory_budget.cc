@@ -10,6 +10,7 @@
 #include "node/memory/eviction_rules.h"
 #include "node/memory/growth.h"
 #include "value/keys/key_events.h"
+#include "value/tables/import_mode.h"
 #include "value/tables/memory_tables.h"
 #include "value/tables/once_table.h"
 #include "value/tables/staged_table.h"
@@ -178,7 +179,9 @@ MemoryGate MemoryBudget::gate(const consensus::Configuration& members, const sto
 
 std::string MemoryBudget::next_eviction(const store::Store& store, const Writes& writes) {
   may_evict_ = writes.level > kLevelZero;
-  if (when_full_ == WhenFull::kRefuse || !may_evict_) return {};
+  if (when_full_ == WhenFull::kRefuse) return {};
+  may_evict_ = may_evict_ && table_bytes(store, value::kImportsTable) == 0;
+  if (!may_evict_) return {};
   const bool is_writing = writes.waiting_bytes > 0 || writes.are_in_flight;
   may_have_to_evict_ |= is_writing;
   if (!may_have_to_evict_ || evicting_bytes_ > 0) return {};

@@ -8,6 +8,7 @@
 #include "node/memory/eviction_rules.h"
 #include "node/memory/growth.h"
 #include "value/tables/function_tables.h"
+#include "value/tables/import_mode.h"
 #include "value/tables/memory_tables.h"
 #include "value/tables/once_table.h"
 #include "value/tables/staged_table.h"
@@ -173,6 +174,7 @@ Status MemoryGate::refusal(Action action) const {
 
 std::string_view MemoryGate::why_nothing_is_evicted() const {
   if (rules_.when_full == WhenFull::kRefuse) return "Eviction is off (--when-full refuse)";
+  if (table_bytes(store_, value::kImportsTable) > 0) return "Eviction is off in import mode";
   if (!rules_.may_evict) return "Eviction needs ram 0.2 on all nodes";
   if (!evicts_only_expiring(rules_.when_full)) {
     return "Eviction cannot make room: the write is too large, or the rest is ephemeral keys and "
