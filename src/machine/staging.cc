@@ -200,8 +200,13 @@ value::Outcome Staging::operate(value::Operation& operation, value::AnswerWriter
   needs_second_run_ |= operation.kind == value::OperationKind::kOwn;
   value::Cell& cell = item_of(operation).cell;
   if (step_at_ == 0) work_.forget_saved();
-  if (notes_deeds_) return operate_and_note(row, cell, operation, answers);
-  return value::run_operation(row, cell, operation, answers, work_);
+  const value::Outcome outcome = notes_deeds_
+                                     ? operate_and_note(row, cell, operation, answers)
+                                     : value::run_operation(row, cell, operation, answers, work_);
+  // No step of an import fails alone. Its origin then finds the reason in an attempt.
+  if (outcome != value::Outcome::kApplied && work_.now().is_import)
+    return value::Outcome::kReadOnly;
+  return outcome;
 }
 
 [[gnu::noinline]] value::Outcome Staging::operate_without_key(const value::Operation& operation,

@@ -65,7 +65,8 @@ const Command kRows[] = {
     help_row("ram.import|help"),
     row("ram.import|write", "", 2, kImports, {}, "O(1)",
         "Lets the rest of its MULTI write to tables in import mode, and store deadlines that are "
-        "in the past.",
+        "in the past. As the first command, it also makes the MULTI fail as a whole if any command "
+        "fails.",
         "OK", write_import, "0.4.0"),
 };
 
