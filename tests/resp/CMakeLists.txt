@@ -44,6 +44,9 @@ ram_script_test(NAME resp_large_results_long COMMAND env RAM_MEMBERS=1000000 ${l
 ram_script_test(NAME resp_io_threads
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_io_threads.py
   LABELS process io-threads TIMEOUT 300)
+ram_script_test(NAME resp_follow
+  COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_follow.py
+  LABELS process TIMEOUT 900)
 ram_script_test(NAME resp_load_files
   COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_load_files.py
   LABELS process TIMEOUT 600)

@@ -78,7 +78,9 @@ CASES = {
         XGROUP DESTROY k g; XGROUP CREATE k g 0
         XGROUP CREATECONSUMER k g {i}; XGROUP DELCONSUMER k g c
         !COPY k d REPLACE | !RESTORE d 0 {dump} REPLACE""",
-    "table": "RAM.DELRANGE - + LIMIT 1000 | RAM.DROP 0; RAM.CREATE 0 ORDERED | FLUSHDB | FLUSHALL",
+    "table": """
+        RAM.DELRANGE - + LIMIT 1000 | RAM.DROP 0; RAM.CREATE 0 ORDERED | FLUSHDB | FLUSHALL
+        ~RAM.IMPORT BEGIN empty; RAM.IMPORT WRITE; RAM.IMPORT END""",
 }
 LIBRARY = b"#!lua name=lib\nredis.register_function('f', function() return 1 end)"
 # The limit of docs/reference/limits.md that a pop of a whole key meets.

@@ -222,9 +222,11 @@ class Steps(Case):
         nodes.wait_until(lambda: info(replica)["master_link_status"] == "up", "it has synced")
         return replica
 
-    def test_the_printed_command_undoes_a_cut_over_that_was_killed_at_its_last_step(self):
-        replica = self.start_replica()
-        run(self.source, "CONFIG SET min-replicas-to-write 1 min-replicas-max-lag 0")
+    def change_replication_id(self):
+        run(self.source, f"REPLICAOF 127.0.0.1 {nodes.free_ports(1)[0]}")
+        run(self.source, "REPLICAOF NO ONE")
+
+    def kill_cut_over_after_its_fence(self):
         with Relay(self.node) as relay:
             self.follow(*CUT_OVER, address=relay.address)
             relay.accept()
@@ -232,6 +234,19 @@ class Steps(Case):
             while run(self.source, "CONFIG GET min-replicas-to-write")[1] != b"1000":
                 relay.hold_exec()
             self.kill_loader()
+
+    def test_a_new_snapshot_lifts_the_fence(self):
+        self.kill_cut_over_after_its_fence()
+        for _ in range(2):
+            self.change_replication_id()
+        self.follow()
+        self.catch_up()
+        self.assertEqual(run(self.source, "INCR k"), 2)
+
+    def test_the_printed_command_undoes_a_cut_over_that_was_killed_at_its_last_step(self):
+        replica = self.start_replica()
+        run(self.source, "CONFIG SET min-replicas-to-write 1 min-replicas-max-lag 0")
+        self.kill_cut_over_after_its_fence()
         self.assertEqual(run(replica, "CONFIG GET min-replicas-to-write")[1], b"1000")
         self.assert_refuses(self.source, b"NOREPLICAS", "SET k 2")
         self.assert_refuses(self.port, b"READONLY", "SET k 2")
@@ -276,8 +291,8 @@ class Steps(Case):
         self.assertEqual(run(self.port, "DBSIZE"), 0)
         self.catch_up()
         self.kill_loader()
-        for line in (f"REPLICAOF 127.0.0.1 {nodes.free_ports(1)[0]}", "REPLICAOF NO ONE") * 2:
-            run(self.source, line)  # it remembers only two replication ids
+        for _ in range(2):  # it remembers the last two
+            self.change_replication_id()
         run(self.source, "RENAME k new", 3)
         self.assertIn("starting over", self.load(*CUT_OVER))
         self.assertEqual(run(self.port, "KEYS *", 3), [b"new"])
@@ -297,7 +312,7 @@ class Steps(Case):
         self.assertIn("resuming at offset", self.load(*CUT_OVER))
         self.assertEqual(run(self.port, "GET k"), b"2")
 
-    def test_a_transaction_is_split_only_if_too_large_and_resumes_exactly(self):
+    def kill_loader_within_a_large_transaction(self):
         self.follow()
         self.catch_up()
         self.kill_loader()
@@ -305,7 +320,7 @@ class Steps(Case):
                   "redis.call('SET', 'v', ('x'):rep(ARGV[2])) end")
         with redis.Redis(port=self.source) as client:
             client.eval(script, 0, 1499, 1)
-            client.eval(script, 0, 20, 1 << 20)
+            client.eval(script, 0, 20, 2**20)
         seen = set()
         with Relay(self.node) as relay:
             self.follow(address=relay.address)
@@ -317,7 +332,16 @@ class Steps(Case):
             self.kill_loader()
         self.assertEqual(seen, {1, 1500})
         self.assertLess(count, 1520)
-        self.load(*CUT_OVER)
+
+    def test_a_transaction_is_split_only_if_too_large_and_resumes_exactly(self):
+        self.kill_loader_within_a_large_transaction()
+        self.assertIn("resuming at offset", self.load(*CUT_OVER))
+        self.assertEqual(run(self.port, "GET k"), b"1520")
+
+    def test_a_split_transaction_is_not_resumed_in_another_history(self):
+        self.kill_loader_within_a_large_transaction()
+        self.change_replication_id()
+        self.assertIn("may lack the transaction", self.load(*CUT_OVER))
         self.assertEqual(run(self.port, "GET k"), b"1520")
 
     def test_what_ram_cannot_take_stops_it_before_the_fence(self):
@@ -378,6 +402,14 @@ class ImportMode(Case):
         self.assertEqual(run(self.port, "PUBLISH news 1"), 0)
         run(self.port, "RAM.IMPORT END")
         self.assertEqual(run(self.port, "INCR k"), 2)
+
+    def test_a_failed_command_fails_the_whole_import_transaction(self):
+        self.start_ram()
+        run(self.port, "RAM.IMPORT BEGIN 0")
+        for line, error in ("LPUSH k 1", b"WRONGTYPE"), ("SET k 1 PX x", b"ERR value"):
+            self.assert_refuses(self.port, error, "MULTI", "RAM.IMPORT WRITE", "INCR k", line,
+                                "EXEC")
+        self.assertEqual(self.write("INCR k", "SET k 5 NX"), [1, None])
 
     def test_nothing_expires_until_it_ends(self):
         self.start_ram()

@@ -97,8 +97,14 @@ int follow_source(const MigrationOptions& options) {
     return migration::report_cut_over(
         options, target, " after a pause of " + std::to_string(follower.pause().count()) + " ms");
   }
-  if (target.is_replaced()) return fail(kFailed, "load", "another ram load has taken over");
-  const bool is_fenced = !importer.position().min_replicas.empty();
+  const WriteSettings before{importer.position().min_replicas, importer.position().max_lag};
+  const bool is_fenced = !before.min_replicas.empty();
+  if (target.is_replaced()) {
+    // This process may have set the fence just after an abort had lifted it.
+    const std::string advice =
+        "; if that was --abort and the source still refuses writes, run " + before.command();
+    return fail(kFailed, "load", "another ram load has taken over" + (is_fenced ? advice : ""));
+  }
   (void)fail(kFailed, "load",
              stopped.message() + (is_fenced ? ". The source may be refusing writes" : "") +
                  ". To resume, run this command again; to undo: " + options.abort_command);
@@ -121,8 +127,7 @@ int abort_migration(const MigrationOptions& options) {
                 "was changed. To go back, copy the data with ram dump");
   }
   const WriteSettings before{position->min_replicas, position->max_lag};
-  Status lifted = before.min_replicas.empty() ? Status() : source.configure(before);
-  if (lifted.ok() && !before.min_replicas.empty()) lifted = source.configure_replicas(before);
+  const Status lifted = before.min_replicas.empty() ? Status() : source.lift_fence(before);
   Status ended = target.transact({{kImportPlaces, {"RAM.IMPORT", "END"}}}, "aborted");
   if (ended.ok()) ended = target.end();
   if (!ended.ok()) return fail("load", ended);

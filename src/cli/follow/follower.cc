@@ -83,6 +83,10 @@ Status Follower::synchronize(ReplicationReader& reader) {
   const ImportPosition& position = importer_.position();
   if (!reply.snapshot_offset) {
     if (position.id.empty()) return Status::invalid("the source sends no snapshot");
+    if (position.writes > 0 && !reply.id.empty() && reply.id != position.id) {
+      if (Status begun = start_over(); !begun.ok()) return begun;
+      return Status::unavailable("the new master may lack the transaction that was being loaded");
+    }
     note("load", "resuming at offset " + std::to_string(position.offset));
     return following::fatal(
         importer_.begin_stream(reply.id.empty() ? position.id : reply.id, position.offset));
@@ -92,12 +96,21 @@ Status Follower::synchronize(ReplicationReader& reader) {
          "starting over, because the source has restarted, or its repl-backlog-size is too small");
   }
   const uint64_t offset = *reply.snapshot_offset;
-  if (Status begun = importer_.begin_snapshot(); !begun.ok()) return following::fatal(begun);
+  if (Status begun = start_over(); !begun.ok()) return begun;
   Status loaded = reader.read_snapshot([this](const SourceCommand& command) {
     return following::fatal(importer_.take_from_snapshot(command));
   });
   if (!loaded.ok()) return loaded;
   return following::fatal(importer_.begin_stream(reply.id, offset));
+}
+
+Status Follower::start_over() {
+  if (Status begun = importer_.begin_snapshot(); !begun.ok()) return following::fatal(begun);
+  const WriteSettings before{importer_.position().min_replicas, importer_.position().max_lag};
+  if (before.min_replicas.empty() || options_.writers_stopped) return {};
+  // Writes must not wait for a whole copy.
+  fenced_at_.reset();
+  return source_.lift_fence(before);
 }
 
 // Everything that depends on time happens here, between two pieces of the input.

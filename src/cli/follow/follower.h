@@ -50,6 +50,7 @@ class Follower {
   // These fail with kUnavailable if a new connection to the source may help.
   Status follow_one_connection();
   Status synchronize(ReplicationReader& reader);
+  Status start_over();
   Result<size_t> next_bytes(ReplicaLink& link, std::span<char> to);
   Status commit();
   Status check_complete() const;

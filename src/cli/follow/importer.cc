@@ -93,6 +93,11 @@ Status Importer::take(const SourceCommand& command) {
   if (is_word(words[0], "FLUSHALL") || is_word(words[0], "FLUSHDB")) {
     return flush_tables(is_word(words[0], "FLUSHALL"));
   }
+  if (words.size() >= 3 && is_word(words[0], "FUNCTION") && is_word(words[1], "RESTORE") &&
+      !is_word(words.back(), "FLUSH")) {
+    // It is no part of a batch, so it may be sent twice.
+    return write(std::array<std::string_view, 4>{words[0], words[1], words[2], "REPLACE"});
+  }
   const std::optional<Translation> translation = translate_logged(words, /*is_snapshot=*/false);
   if (!translation) return write(words);
   if (!translation->left_out.empty()) {

@@ -113,6 +113,11 @@ Status SourceControl::configure(const WriteSettings& settings) {
       .status();
 }
 
+Status SourceControl::lift_fence(const WriteSettings& before) {
+  if (Status lifted = configure(before); !lifted.ok()) return lifted;
+  return configure_replicas(before);
+}
+
 Status SourceControl::configure_replicas(const WriteSettings& settings, int depth_left) {
   const Result<RespValue> info = call({"INFO", "replication"});
   if (!info.ok()) return info.status();

@@ -55,6 +55,7 @@ class SourceControl {
   Status configure(const WriteSettings& settings);
   // Also the replicas of replicas: any of them may be promoted.
   Status configure_replicas(const WriteSettings& settings, int depth_left = 4);
+  Status lift_fence(const WriteSettings& before);
 
  private:
   Result<RespValue> call(const std::vector<std::string_view>& words);
