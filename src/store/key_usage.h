@@ -116,7 +116,7 @@ class KeyUsage {
   alignas(kNoSharing) std::atomic<Mode> mode_{Mode::kOff};
   std::atomic<const Buckets*> published_{nullptr};  // current_
   std::atomic<uint64_t> stamp_{0};
-  std::vector<std::atomic<uint64_t>> queue_;  // sized before the first table is published
+  mutable std::vector<std::atomic<uint64_t>> queue_;  // sized before the first table is published
 
   alignas(kNoSharing) mutable std::atomic<size_t> queued_{0};
 
