@@ -261,6 +261,28 @@ TEST(ShortLease, AnUpgradedClusterKeepsItsLocalReads) {
   }
 }
 
+TEST(ShortLease, ABriefDelayDoesNotDecideTheRaise) {
+  Script s(1, with_an_old_node(with_round_trip(2ms)), "");
+  ASSERT_TRUE(found_and_upgrade(s));
+  const Cast cast(s);
+  // The first answer that the next leader gets from the member is late.
+  s.lose([&](size_t from, size_t, const node::Frame&) { return from == cast.member.number(); });
+  s.keep([&](size_t from, size_t to, const node::Frame& frame) {
+    return from == cast.member.number() && to == cast.next.number() &&
+           raft_message<consensus::AppendEntriesResult>(frame) != nullptr;
+  });
+  ASSERT_TRUE(move_leadership(s, cast.next));
+  cast.next.deliver(
+      [](node::NodeCore& core, Instant now) { core.raise(now, now + 5s, [](const Status&) {}); });
+  s.pass(100ms);
+  s.give();
+  s.pass(150ms);
+  s.lose(nullptr);
+  s.pass(2s);
+  ASSERT_EQ(cast.next.core().level(), kLevelThree);
+  EXPECT_LE(cast.next.gate().lease_end(), cast.next.clock().now() + 200ms);
+}
+
 TEST(ShortLease, SlowLinksAreReportedWithASettingThatCuresThem) {
   for (const Duration setting : {500ms, 1200ms}) {
     Swarm swarm = with_round_trip(120ms);
@@ -412,9 +434,10 @@ TEST(Ranks, AFalseElectionFailsNoCall) {
     for (size_t i = 0; i < 750; ++i) {
       writes.push_back(s.write(s.at(i % 3), "key", "value"));
       s.at(i % 3).deliver([succeeded](node::NodeCore& core, Instant now) {
-        core.fence(now, now + 1500ms, node::Trust::kQuorum, [succeeded](const Status& status) {
-          if (status.ok()) ++*succeeded;
-        });
+        core.fence(now, now + 1500ms, node::NodeCore::Trust::kQuorum,
+                   [succeeded](const Status& status) {
+                     if (status.ok()) ++*succeeded;
+                   });
       });
       s.pass(1ms);
     }

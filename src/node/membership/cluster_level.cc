@@ -51,7 +51,9 @@ void ClusterLevel::raise_to(Instant now, Level level) {
     return;
   const bool chooses_pace = level >= kLevelThree && node_.level_in_log() < kLevelThree;
   const auto is_unmeasured = [&](const consensus::Server& server) {
-    return server.id != node_.id() && !node_.round_trips().is_measured(server.id) &&
+    return server.id != node_.id() &&
+           !node_.round_trips().is_measured(node_.context(now), server.id,
+                                            node_.leases().times()) &&
            !membership_.admission().silent(now, server.id);
   };
   if (chooses_pace && std::ranges::any_of(node_.replica().latest().servers, is_unmeasured)) return;

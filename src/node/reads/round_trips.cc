@@ -34,8 +34,18 @@ void RoundTrips::measure(const Context& context, const lease::LeaderLease& leade
   }
 }
 
-bool RoundTrips::is_measured(NodeId member) const {
-  return lowest_.contains(member);
+bool RoundTrips::Lowest::allows_short_lease(const lease::Times& times) const {
+  return round_trip_with_margin(std::min(previous, current)) <= times.shortened().round_trip_max();
+}
+
+bool RoundTrips::is_measured(const Context& context, NodeId member,
+                             const lease::Times& times) const {
+  const auto found = lowest_.find(member);
+  if (found == lowest_.end()) return false;
+  const Lowest& lowest = found->second;
+  const Instant window_start = lowest.window_end - context.timeouts.round_trip_window;
+  return lowest.allows_short_lease(times) || lowest.previous != kUnknown ||
+         context.now - window_start >= context.timeouts.election_max;
 }
 
 Duration RoundTrips::lowest_of(NodeId member) const {
@@ -45,10 +55,8 @@ Duration RoundTrips::lowest_of(NodeId member) const {
 }
 
 bool RoundTrips::allow_short_lease(const lease::Times& times) const {
-  return std::ranges::all_of(lowest_, [&](const auto& entry) {
-    const Duration lowest = std::min(entry.second.previous, entry.second.current);
-    return round_trip_with_margin(lowest) <= times.shortened().round_trip_max();
-  });
+  return std::ranges::all_of(
+      lowest_, [&](const auto& entry) { return entry.second.allows_short_lease(times); });
 }
 
 void RoundTrips::report_slowest(const Context& context, Duration limit) {

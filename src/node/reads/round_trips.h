@@ -24,7 +24,8 @@ class RoundTrips {
 
   // Call it with each heartbeat.
   void measure(const Context& context, const lease::LeaderLease& leader);
-  bool is_measured(NodeId member) const;
+  // One fast round trip proves a link fast. Slow ones must last, because the member may be busy.
+  bool is_measured(const Context& context, NodeId member, const lease::Times& times) const;
   // Duration::max() if it is not measured.
   Duration lowest_of(NodeId member) const;
   // Whether the short lease suits all measured links, with a margin.
@@ -47,6 +48,8 @@ class RoundTrips {
     Duration previous = kUnknown;
     Duration current = kUnknown;
     Instant window_end{};
+
+    bool allows_short_lease(const lease::Times& times) const;
   };
 
   std::map<NodeId, Lowest> lowest_;
