@@ -20,6 +20,8 @@ struct FailoverPace {
   // The first ranked candidate asks for them after this much, and each further one a step later.
   Duration first_turn;
   Duration turn_step = 2 * heartbeat;
+  // The least time between two heartbeats, so that jitter skips none.
+  Duration heartbeat_gap_min = heartbeat / 2;
   // A longer gap between two passes of a node's loop is its own pause, not another's silence.
   Duration own_pause = 2 * heartbeat;
 };

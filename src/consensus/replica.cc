@@ -69,7 +69,7 @@ Instant Replica::next_deadline() const {
 }
 
 void Replica::rank_candidates(const FailoverPace& pace, std::vector<NodeId> marked) {
-  inside_->set_heartbeat(pace.heartbeat);
+  inside_->set_heartbeat(pace);
   inside_->turn.enable(pace);
   inside_->turn.set_marked(std::move(marked));
 }

@@ -165,9 +165,9 @@ void Replica::Inside::campaign() {
   take(engine.campaign(tick(now)), {});
 }
 
-void Replica::Inside::set_heartbeat(Duration heartbeat) {
-  engine.set_heartbeat(whole_ms(heartbeat));
-  flow_limits_.beat_every = heartbeat / 2;
+void Replica::Inside::set_heartbeat(const FailoverPace& pace) {
+  engine.set_heartbeat(whole_ms(pace.heartbeat));
+  flow_limits_.beat_every = pace.heartbeat_gap_min;
 }
 
 void Replica::Inside::hear_leader(NodeId from, Term of_term) {

@@ -64,7 +64,7 @@ class Replica::Inside {
   void lost(NodeId member);
   // Takes this node's turn.
   void campaign();
-  void set_heartbeat(Duration heartbeat);
+  void set_heartbeat(const FailoverPace& pace);
 
   bool leads() const { return engine.state() == Engine::State::kLeader; }
   bool may_submit() const { return leads() && !engine.transferee(); }

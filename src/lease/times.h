@@ -51,6 +51,7 @@ struct Times {
   }
   // The longest round trip r that leaves a lease no gaps: (D - r) / (1+epsilon) >= r + 2h.
   Duration round_trip_max() const {
+    // tidy: timeout: solves that inequality, and sets no timeout
     return (lease - stretched(2 * heartbeat)) * 1000 / (2000 + drift_permille);
   }
 };
