@@ -490,7 +490,7 @@ class Differential(unittest.TestCase):
         known = ours.call("COMMAND", "INFO", *names)
         missing = [name for name, info in zip(names, known, strict=True)
                    if info is None and not re.match(rb"client\|(track|caching|getredir)", name)]
-        self.assertGreater(len(missing), 50)
+        self.assertLessEqual({b"swapdb", b"client|pause", b"cluster|meet"}, set(missing))
         for name in missing:
             with self.subTest(name):
                 reply = self.ours.ask(*name.split(b"|"))

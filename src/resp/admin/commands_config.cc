@@ -252,6 +252,9 @@ std::string why_no_memory_limit(std::optional<uint64_t> bytes) {
 std::string choose_policy(const Front& front, std::string_view name, SharedSettings& shared) {
   const std::optional<size_t> policy = find_eviction_policy(name);
   if (!policy) {
+    if (is_word(name, "allkeys-random") || is_word(name, "volatile-random")) {
+      return "ram has no random eviction, because allkeys-lru and volatile-lru miss less often";
+    }
     std::string why = "argument(s) must be one of the following: ";
     for (const std::string_view each : kRedisEvictionPolicies) why.append(each).append(", ");
     return why.substr(0, why.size() - 2);
