@@ -18,12 +18,13 @@ from redis_files import FUTURE, TABLES
 from relay import Relay
 from support import nodes
 
-FLAGS = ("--request-timeout", "30s")
+FLAGS = ("--request-timeout", "30s", "--failover-after", "5s")
 SOURCE_OPTIONS = ("--repl-diskless-sync-delay", "0", "--repl-backlog-size", "256mb",
                   "--repl-ping-replica-period", "30")
 # A busy machine may never get below the default lag.
 CUT_OVER = ("--cut-over", "--max-lag", "1m")
 # a and b are among a few numbers, and n is new each time. Servers skip the commands that they lack.
+# Valkey does not replicate a consumer that an empty XREADGROUP has created.
 WRITES = """
     SET s{a} {n}; SET s{a} {n} PXAT {future}; APPEND s{a} 1; INCR n{a}; INCRBYFLOAT f{a} 0.25;
     SETRANGE s{a} {b} x; SETBIT s{a} {b} 1; BITOP XOR s{a} s{a} s{b}; MSET s{a} 1 s{b} 2;
@@ -38,7 +39,8 @@ WRITES = """
     ZUNIONSTORE z{a} 2 z{a} z{b} AGGREGATE MAX; GEOADD g{a} 13.{n} 52.{b} {n};
     GEOSEARCHSTORE near g{a} FROMLONLAT 13 52 BYRADIUS 50 km;
     XADD x{a} MAXLEN ~ 50 * n {n}; XGROUP CREATE x{a} g 0 MKSTREAM; XTRIM x{a} MAXLEN 2 ACKED;
-    XREADGROUP GROUP g c{b} COUNT 2 STREAMS x{a} >; XGROUP DELCONSUMER x{a} g c{b};
+    XGROUP CREATECONSUMER x{a} g c{b} & XREADGROUP GROUP g c{b} COUNT 2 STREAMS x{a} >;
+    XGROUP DELCONSUMER x{a} g c{b};
     RENAME h{a} h{b}; COPY z{a} z{b} DB 3 REPLACE; MOVE l{a} 15; UNLINK e{a}; EXPIRE l{a} 99999 NX;
     PUBLISH news {n}; EVAL redis.call('RPUSH',KEYS[1],redis.call('TIME')[2]) 1 l{a}""".split(";")
 
@@ -74,8 +76,9 @@ def write_until_fenced(port, stop):
         for done in itertools.count():
             raw.ask("SELECT", draw.choice(TABLES))
             for line in draw.sample(WRITES, 6):
-                raw.ask(*line.format(a=draw.randrange(2), b=draw.randrange(3), n=done,
-                                     future=FUTURE + done).split())
+                for command in line.format(a=draw.randrange(2), b=draw.randrange(3), n=done,
+                                           future=FUTURE + done).split("&"):
+                    raw.ask(*command.split())
             for line in ("MULTI", "SELECT 0", "INCR acknowledged", "INCR twin", "EXEC"):
                 reply = raw.ask(*line.split())
             if reply.startswith(b"-") or stop.wait(0.005):  # the wait only limits the rate
@@ -197,7 +200,7 @@ class UnderWrites(Case):
         try:
             nodes.wait_until(are_equal, "all keys are equal")
         finally:
-            self.assertEqual(differences, {})
+            self.assertFalse(differences)
         self.assertEqual(run(self.port, "SET open 1"), b"OK")
 
     def test_valkey_9_with_the_loader_and_the_leader_killed(self):
