@@ -152,19 +152,34 @@ class Alone(OneNode):
 
     def test_no_field_expires_before_the_end_of_a_log(self):
         self.start()
-        payload = run_lines(self.client, f"HSETEX h PXAT {FUTURE} FIELDS 1 f v; DUMP h")[1]
+        payload = run_lines(self.client, "MULTI; HSETEX h PX 1 FIELDS 2 f v dead v; DUMP h; EXEC")
+        payload = payload[-1][1]
+        nodes.wait_until(lambda: not self.client.call("EXISTS", "h"), "its deadlines have passed")
         log = self.file(b"".join(encode(*words) for words in (
             ("SELECT", 0),
             ("HSETEX", "h", "PXAT", 5, *pairs(["dead", "kept", "renewed", "PX"], 1)),
             ("HINCRBY", "h", "dead", 1), ("HINCRBY", "h", "kept", 1),
             ("HPERSIST", "h", *fields("kept")), ("HPEXPIREAT", "h", FUTURE, *fields("renewed")),
             ("RENAME", "h", "moved"), ("HSETEX", "large", *pairs(range(4100)), "PXAT", 5),
-            ("SET", "string", 1, "PXAT", 5), ("RESTORE", "restored", 0, payload))))
+            ("SET", "string", 1, "PXAT", 5), ("RESTORE", "restored", 0, payload),
+            ("HPEXPIREAT", "restored", FUTURE, *fields("f")))))
         expected = {(b"moved", b"kept"): [b"2", -1], (b"moved", b"renewed"): [b"1", FUTURE],
                     (b"restored", b"f"): [b"v", FUTURE]}
         self.assertEqual(self.load(log), expected)
         self.start("--found-from", str(log))
         self.assertEqual(hashes_of(self.client), expected)
+
+    def test_restores_more_expired_fields_than_fit_into_a_transaction(self):
+        self.start()
+        count = 180_000
+        self.client.call("HSETEX", "h", "PXAT", FUTURE, *pairs(["kept"]))
+        _, payload = self.client.call_all([
+            ("MULTI",), ("HSETEX", "h", "PX", 1, *pairs(range(count))), ("DUMP", "h"),
+            ("EXEC",)])[-1]
+        nodes.wait_until(lambda: self.client.call("HLEN", "h") == 1, "the others have expired")
+        self.client.call("RESTORE", "h", 0, payload, "REPLACE")
+        nodes.wait_until(lambda: self.client.call("HLEN", "h") == 1, "they have expired again")
+        self.assertEqual(hashes_of(self.client), {(b"h", b"kept"): [b"v", FUTURE]})
 
     def test_loads_the_types_of_the_release_candidates_of_redis_7_4(self):
         self.start()

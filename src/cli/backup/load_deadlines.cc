@@ -14,6 +14,9 @@
 #include "resp/data/expiry_args.h"
 #include "resp/protocol/dump_format.h"
 #include "resp/protocol/numbers.h"
+#include "resp/rdb/payload.h"
+#include "resp/rdb/payload_writer.h"
+#include "resp/rdb/rdb_format.h"
 #include "resp/registry/bootstrap.h"
 #include "resp/registry/command_table.h"
 #include "resp/registry/key_words.h"
@@ -28,6 +31,40 @@ constexpr int64_t kDeadlineOffsetMs = 5 * kPostponedMsMax;
 constexpr size_t kDeadlinesAtOnce = 1'000;
 constexpr size_t kRecentKeyBytesMax = size_t{1} << 20;
 constexpr size_t kSetNodeBytes = 64;
+
+// The payload of RESTORE with the offset in the deadlines of its hash fields. Empty: it has none.
+std::string with_postponed_fields(std::string_view payload) {
+  struct Fields final : resp::rdb::CommandSink {
+    void command(resp::Words words) override {
+      if (words[0] == "HSET") pairs.insert(pairs.end(), words.begin() + 2, words.end());
+      if (words[0] != "HPEXPIREAT") return;
+      const int64_t time = resp::parse_i64(words[2]).value_or(0);
+      for (const std::string_view field : words.subspan(5)) {
+        deadlines[std::string(field)] = time < kPostponedMsMax ? time + kDeadlineOffsetMs : time;
+      }
+    }
+    void left_out(std::string_view) override { is_whole = false; }
+
+    std::vector<std::string> pairs;
+    std::map<std::string, std::optional<int64_t>> deadlines;
+    bool is_whole = true;
+  } hash;
+  const auto type = static_cast<uint8_t>(payload.empty() ? 0 : payload[0]);
+  if (type < resp::rdb::kValkeyHashWithTtls || type > resp::rdb::kHashListpackWithTtls ||
+      !resp::rdb::read_payload(payload, "", hash).ok() || !hash.is_whole ||
+      hash.deadlines.empty()) {
+    return {};
+  }
+  resp::rdb::PayloadWriter writer;
+  writer.write_field_ttls_for_valkey();  // Redis' type has no room for the offset
+  for (size_t i = 0; i < hash.pairs.size(); i += 2) {
+    writer.hash_field_with_ttl(hash.pairs[i], hash.pairs[i + 1], hash.deadlines[hash.pairs[i]]);
+  }
+  writer.seal_some(SIZE_MAX);
+  std::string postponed;
+  for (const std::string& piece : writer.take_pieces()) postponed += piece;
+  return postponed;
+}
 
 // Empty if `stored` does not have the offset.
 std::optional<std::string> real_deadline(int64_t stored) {
@@ -117,7 +154,9 @@ resp::Words PostponedDeadlines::postpone(std::string_view table, resp::Words wor
   }
   // Zero and less keep their meaning: an error, no TTL, or deletion.
   const int64_t time = resp::parse_i64(words[argument->index]).value_or(0);
-  if (time <= 0 || time >= kPostponedMsMax / argument->unit_ms) return words;
+  const bool has_time = time > 0 && time < kPostponedMsMax / argument->unit_ms;
+  payload_ = command.name == "restore" ? with_postponed_fields(words[3]) : "";
+  if (!has_time && payload_.empty()) return words;
   std::vector<std::string_view> storage;
   const resp::Words keys = resp::keys_of(command, words, storage);
   if (!allowed_) {
@@ -130,10 +169,13 @@ resp::Words PostponedDeadlines::postpone(std::string_view table, resp::Words wor
   }
   if (!*allowed_) return words;
   for (const std::string_view key : keys) add(table, key);
-  has_fields_ |= command.group == resp::Group::kHash;
-  time_ = std::to_string(time + kDeadlineOffsetMs / argument->unit_ms);
+  has_fields_ |= command.group == resp::Group::kHash || !payload_.empty();
   words_.assign(words.begin(), words.end());
-  words_[argument->index] = time_;
+  if (!payload_.empty()) words_[3] = payload_;
+  if (has_time) {
+    time_ = std::to_string(time + kDeadlineOffsetMs / argument->unit_ms);
+    words_[argument->index] = time_;
+  }
   return words_;
 }
 

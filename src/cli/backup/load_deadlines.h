@@ -61,6 +61,7 @@ class PostponedDeadlines {
   resp::SpillBuffer earlier_;
   std::vector<std::string_view> words_;
   std::string time_;
+  std::string payload_;
 };
 
 }  // namespace ram::cli

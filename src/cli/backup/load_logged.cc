@@ -10,8 +10,6 @@
 #include "resp/data/streams.h"
 #include "resp/protocol/numbers.h"
 #include "resp/rdb/key_commands.h"
-#include "resp/rdb/payload.h"
-#include "resp/rdb/rdb_format.h"
 
 namespace ram::cli {
 namespace {
@@ -71,26 +69,6 @@ std::optional<Translation> edit_fields(Words words, size_t width) {
     part.insert(part.end(), fields.begin(), fields.end());
   }
   return translation;
-}
-
-// RESTORE of a hash with field TTLs becomes commands, whose deadlines can be postponed.
-std::optional<Translation> restore_fields(Words words) {
-  struct Collector final : resp::rdb::CommandSink {
-    void command(Words each) override { translation.commands.push_back(join({}, each)); }
-    void left_out(std::string_view) override { translation.left_out = resp::rdb::kTooLarge; }
-    Translation translation;
-  } restored;
-  const auto type = static_cast<uint8_t>(words.size() < 4 || words[3].empty() ? 0 : words[3][0]);
-  if (type < resp::rdb::kValkeyHashWithTtls || type > resp::rdb::kHashListpackWithTtls ||
-      !resp::rdb::read_payload(words[3], words[1], restored).ok()) {
-    return std::nullopt;
-  }
-  if (words[2] != "0") {
-    const bool is_wall = resp::has_word(words.subspan(4), "ABSTTL");
-    restored.translation.commands.push_back(
-        join({is_wall ? "PEXPIREAT" : "PEXPIRE"}, words.subspan(1, 2)));
-  }
-  return std::move(restored.translation);
 }
 
 // XADD and XTRIM, whose options follow the key in any order.
@@ -193,9 +171,6 @@ std::optional<Translation> translate_logged(resp::Words words, bool is_snapshot)
   if (is("XGROUP") || is("XCLAIM")) {
     const std::string_view option = is("XGROUP") ? "ENTRIESREAD" : "RETRYCOUNT";
     return logged::if_changed(words, logged::with_capped_counter(words, 5, option));
-  }
-  if (is("RESTORE") || is("RESTORE-ASKING")) {
-    if (auto translation = logged::restore_fields(words)) return translation;
   }
   if (is("RESTORE-ASKING")) {
     return Translation{.commands = {logged::join({"RESTORE"}, words.subspan(1))}};

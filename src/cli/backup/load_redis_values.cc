@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/ascii.h"
 #include "cli/common/wall_clock.h"
 #include "resp/protocol/dump_format.h"
 #include "resp/protocol/numbers.h"
@@ -146,8 +147,13 @@ Status RedisValues::fetch_field_deadlines(std::span<Page> pages) {
   if (!replies.ok()) return replies.status();
   for (size_t i = 0; i < asked.size(); ++i) {
     const RespValue& reply = (*replies)[i];
-    if (reply.text.starts_with("ERR")) has_field_ttls_ = false;
-    if (reply.text.starts_with("NOPERM")) commands_.left_out(unreadable_because(reply));
+    const std::string error = to_lower(reply.text);
+    // A proxy may call the command unsupported instead.
+    if (error.find("unknown") != std::string::npos || error.find("support") != std::string::npos) {
+      has_field_ttls_ = false;
+    } else if (reply.kind == RespValue::Kind::kError) {
+      commands_.left_out(unreadable_because(reply));
+    }
     asked[i]->field_deadlines = reply.items;
   }
   return {};
