@@ -91,7 +91,8 @@ class OneNode(unittest.TestCase):
                  "EVAL return(redis.call('GET',KEYS[1])) 1 #")
         always = ("TOUCH #", "MULTI;SET other 1;TOUCH #;EXEC", "INCR #")
         never = ("EXISTS #", "TYPE #", "TTL #", "OBJECT ENCODING #", "MEMORY USAGE #", "SCAN 0",
-                 "WATCH #;UNWATCH", "SELECT 1;SET # 1;GET #;SELECT 0")
+                 "WATCH #;UNWATCH", "MULTI;SET other 1;TYPE #;EXEC",
+                 "SELECT 1;SET # 1;GET #;SELECT 0")
         for no_touch in "OFF", "ON":
             client.call("CLIENT", "NO-TOUCH", no_touch)
             for number, lines in enumerate(reads + always + never):

@@ -137,7 +137,8 @@ std::vector<PeerMessage> all_kinds() {
           ProgressAnswer{Term(3), Instant(Duration(9)), ProgressAnswer::Counts::kLog, 300, true},
           ImpairmentReport{
               Term(3), {{Impairment::Kind::kSlow, NodeId(2), "n1"}}, {{"n1", 250ms, Duration(5)}}},
-          RelayLoss{NodeId(2)}};
+          RelayLoss{NodeId(2)},
+          KeyTouches{{{0x01020304, 5}, {6, 255}}}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {
@@ -205,7 +206,7 @@ TEST(PeerMessage, GoldenBytes) {
 
 // The kinds since 0.3.0, with their bodies. ReadsBackWhatItWrote decodes the same bytes.
 TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
-  static_assert(std::variant_size_v<PeerMessage> == 47, "a new kind needs golden bytes");
+  static_assert(std::variant_size_v<PeerMessage> == 48, "a new kind needs golden bytes");
   std::vector<std::string> written;
   for (const PeerMessage& message : all_kinds()) {
     if (message.index() + 1 < 33) continue;
@@ -227,7 +228,8 @@ TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
       "2c 03 0900000000000000",
       "2d 03 0900000000000000 01 ac02 01",
       "2e 03 01 01 0200000000000000 026e31 01 026e31 80e59a77 05",
-      "2f 0200000000000000"};
+      "2f 0200000000000000",
+      "30 02 04030201 05 06000000 ff"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
 }

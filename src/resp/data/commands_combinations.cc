@@ -46,7 +46,7 @@ Kind kind_of(const ReadCall& call, std::string_view key) {
   return call.peek(key).kind();
 }
 Kind kind_of(const UpdateCall& call, std::string_view key) {
-  return call.attempt.find(call.table, key).kind();
+  return call.attempt.peek(call.table, key).kind();
 }
 
 struct Request {

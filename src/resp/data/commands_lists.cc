@@ -116,7 +116,7 @@ void ltrim(WriteCall& call, Reply& error) {
 // again once its earlier writes are answered, so an overestimate of those costs one round trip.
 bool is_long_search(const WriteCall& call, std::string_view wanted) {
   const auto is_long_in = [&](const Moment& now) {
-    const View list = now.find(call.table, call.words[1]);
+    const View list = now.peek(call.table, call.words[1]);
     const uint64_t size = (list.kind() == Kind::kList ? list.size() : 0) +
                           (call.list_growth != nullptr ? *call.list_growth : 0);
     return size * std::max(value::Work::kElementBytes, wanted.size()) > kTransactionBytesMax / 2;

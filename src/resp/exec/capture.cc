@@ -50,7 +50,7 @@ bool is_readable(const BatchResult& step) {
   const Moment now = node.moment();
   bool has_many = false;
   for_each_key(read.command(), read.words(), [&](std::string_view key) {
-    const View hash = now.find(read.table(), key);
+    const View hash = now.peek(read.table(), key);
     if (hash.kind() != Kind::kHash || hash.size() <= kExpiredPerRecordMax) return;
     const ElapsedMs time{Detail::cluster_time_ms(now)};
     has_many |= value::due_ranks(hash, time, kExpiredPerRecordMax).size() == kExpiredPerRecordMax;

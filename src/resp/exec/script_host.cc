@@ -126,7 +126,7 @@ void ScriptHost::call(Words words, int version, std::string& reply) {
     return to.error("ERR tables are looked through elsewhere");  // where it runs next
   }
   if (shares_revision_ && command->has(kReadsRevision)) {
-    const View found = outer_->attempt.find(table_, words[1]);
+    const View found = outer_->attempt.peek(table_, words[1]);
     if (found.exists() && found.revision() == 0) {
       wants_to_be_alone_ = true;
       return to.error("ERR the revision is told elsewhere");  // as above
