@@ -99,7 +99,8 @@ class OneNode(unittest.TestCase):
                 key = f"{no_touch}{number}"
                 client.call("SET", key, 1)
                 before = client.call("OBJECT", "FREQ", key)
-                client.call_all([line.split() for line in lines.replace("#", key).split(";")])
+                # Five uses still show if the counter is halved meanwhile.
+                client.call_all([line.split() for line in lines.replace("#", key).split(";")] * 5)
                 self.assertEqual(client.call("OBJECT", "FREQ", key) > before,
                                  lines in always or (lines in reads and no_touch == "OFF"),
                                  (lines, no_touch))
