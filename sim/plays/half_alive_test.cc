@@ -122,6 +122,7 @@ TEST(HalfAlive, ALeaderWhoseEntriesDoNotArriveIsReplacedInOneTerm) {
   EXPECT_LT(cluster.time_of_write(cluster.follower()) / 1ms, 650);
   EXPECT_NE(&cluster.leader(), &old);
   EXPECT_EQ(Script::term(cluster.leader()), term.next());
+  EXPECT_TRUE(cluster.pass_until([&] { return names(old, old, "cannot send its writes"); }, 4s));
 }
 
 TEST(HalfAlive, ADeafLeaderIsReplaced) {
@@ -308,9 +309,9 @@ TEST(HalfAlive, TheBackoffOutlastsRestartsAndElections) {
   EXPECT_LE(pauses, 2);
 }
 
-TEST(HalfAlive, WritesAreSlowedOnlyForAJoinerThatGetsAVote) {
+TEST(HalfAlive, WritesAreSlowedOnlyForAJoinerThatRestoresAVoter) {
   for (const bool is_needed : {false, true}) {
-    Swarm swarm = is_needed ? defaults(3, 1) : with_non_voter();
+    Swarm swarm = defaults(3, 1);
     swarm.parameters.voters_max = 5;
     for (node::CoreLimits& limits : swarm.limits) {
       limits.log_bytes = 256 << 10;
@@ -322,6 +323,8 @@ TEST(HalfAlive, WritesAreSlowedOnlyForAJoinerThatGetsAVote) {
     Place& joiner = cluster.at(3);
     for (int i = 0; i < 100; ++i) cluster.write(leader, std::to_string(i), std::string(4'000, 'x'));
     for (size_t from = 0; from < 3; ++from) cluster.network().limit(from, 3, 200);
+    if (is_needed) cluster.follower().crash();
+    cluster.pass(1s);
     joiner.start();
     bool was_named = false;
     bool was_told = false;

@@ -22,6 +22,7 @@
 #include "node/progress/member_progress.h"
 #include "node/progress/recent_delay.h"
 #include "node/snapshots/backpressure.h"
+#include "node/writes/own_records.h"
 
 namespace ram::node {
 
@@ -63,6 +64,9 @@ class Availability {
 
   // ---- reports ----
 
+  // With each heartbeat. Only this node can see that its records do not reach the leader.
+  // `may_wait`: they are held for another reason.
+  void watch_own_writes(const OwnRecords& own, bool may_wait);
   bool is_stalled(Instant now, NodeId member) const;
   // Adds the impairments to an otherwise complete status.
   void report(Instant now, NodeStatus& status) const;
@@ -147,6 +151,10 @@ class Availability {
   Duration own_delay_sum_{};
   Duration hand_over_wait_{};
   Instant next_hand_over_ = Instant::min();
+
+  Sequence own_applied_;
+  Duration own_writes_waited_{};
+  bool are_own_writes_stuck_ = false;
 
   std::vector<Impairment> impairments_;  // the leader's
   Instant impairments_until_ = Instant::min();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/slowest_link.h"
 #include "node/progress/availability.h"
 
 namespace ram::node {
@@ -80,6 +81,16 @@ void Availability::on_message(Instant now, const Peer& from, const Heading& head
   impairments_until_ = now + node_.timeouts().election_max;
 }
 
+void Availability::watch_own_writes(const OwnRecords& own, bool may_wait) {
+  const bool has_moved = std::exchange(own_applied_, own.floor()) != own.floor();
+  const bool is_current = node_.applied() >= node_.leader_watch().told_commit();
+  const bool waits = own.in_flight() > 0 && !has_moved && !may_wait && !node_.leads();
+  if (is_current) own_writes_waited_ += node_.timeouts().heartbeat;
+  if (!waits) own_writes_waited_ = {};
+  const size_t bytes = own.in_flight_bytes() * node_.replica().latest().servers.size();
+  are_own_writes_stuck_ = own_writes_waited_ >= node_.timeouts().no_quorum + carried_in(bytes);
+}
+
 bool Availability::is_stalled(Instant now, NodeId member) const {
   return now < impairments_until_ && std::ranges::any_of(impairments_, [&](const Impairment& one) {
            return one.kind == Impairment::Kind::kStalled && one.node == member;
@@ -87,6 +98,8 @@ bool Availability::is_stalled(Instant now, NodeId member) const {
 }
 
 void Availability::report(Instant now, NodeStatus& status) const {
+  if (are_own_writes_stuck_)
+    status.impairments.push_back(status.name + " cannot send its writes to the leader");
   if (now >= impairments_until_) return;
   if (status.state == NodeState::kOk && is_stalled(now, node_.id())) {
     status.state = NodeState::kJoining;

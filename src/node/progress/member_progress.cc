@@ -11,7 +11,12 @@ void MemberProgress::on_answer(const ProgressAnswer& answer) {
   // The first count of a connection includes its handshake, and is only the baseline.
   if (answer.counts != before.counts || before.bytes == 0) return;
   if (answer.counts == ProgressAnswer::Counts::kSnapshot) {
-    has_new_bytes_ |= answer.bytes > before.bytes;
+    // A stuck receiver tries one source after the other, and their handshakes are no progress.
+    constexpr uint64_t kStepBytes = 8 << 10;
+    snapshot_bytes_ = std::min(snapshot_bytes_, answer.bytes);
+    if (answer.bytes - snapshot_bytes_ < kStepBytes) return;
+    snapshot_bytes_ = answer.bytes;
+    has_new_bytes_ = true;
   } else if (answer.bytes >= before.bytes) {
     has_new_bytes_ |= answer.bytes > std::max(before.bytes, furthest_bytes_);
   } else if (std::exchange(has_reconnected_, true)) {

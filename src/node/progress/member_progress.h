@@ -54,6 +54,7 @@ class MemberProgress {
   // replacement carried before it broke too. A link that keeps breaking must get further each time.
   bool has_reconnected_ = false;
   uint64_t furthest_bytes_ = 0;
+  uint64_t snapshot_bytes_ = UINT64_MAX;  // the lowest count since the last step of a snapshot
 };
 
 }  // namespace ram::node

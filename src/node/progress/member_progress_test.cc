@@ -36,6 +36,14 @@ TEST_F(WaitingMember, AConnectionThatKeepsBreakingMustGetFurther) {
   EXPECT_TRUE(progresses(701));
 }
 
+TEST_F(WaitingMember, HandshakesOfSnapshotSourcesAreNoProgress) {
+  constexpr auto kSnapshot = ProgressAnswer::Counts::kSnapshot;
+  EXPECT_TRUE(progresses(500, kSnapshot));
+  for (const uint64_t bytes : {1'000U, 1'500U, 500U, 1'000U})
+    EXPECT_FALSE(progresses(bytes, kSnapshot));
+  EXPECT_TRUE(progresses(20'000, kSnapshot));
+}
+
 TEST_F(WaitingMember, WithoutACountItGetsTheTimeOfTheSlowestLink) {
   for (int i = 0; i < 3; ++i) EXPECT_TRUE(progresses(0, ProgressAnswer::Counts::kNothing));
   EXPECT_FALSE(progresses(0, ProgressAnswer::Counts::kNothing));
