@@ -145,9 +145,15 @@ bool Availability::restores_a_voter(Instant now, NodeId receiver) const {
            (server.id == node_.id() || !membership_.admission().stalled(now, server.id));
   };
   const auto working = std::ranges::count_if(node_.replica().latest().servers, is_working_voter);
+  // A voter that is down may have lost its vote already.
+  const auto is_missing = [&](const consensus::Server& server) {
+    return server.id != receiver && server.id != node_.id() &&
+           membership_.admission().stalled(now, server.id) && may_vote(server.description);
+  };
   // A complete, odd set of voters tolerates no further failure with one more.
   const bool is_complete = working >= 3 && working % 2 == 1 &&
-                           std::cmp_equal(working, node_.replica().latest().voters());
+                           std::cmp_equal(working, node_.replica().latest().voters()) &&
+                           std::ranges::none_of(node_.replica().latest().servers, is_missing);
   return !is_complete && may_vote(description_of(receiver)) &&
          std::cmp_less(working, node_.machine().parameters().voters_max);
 }
