@@ -5,7 +5,7 @@ import unittest
 
 import nodes
 
-FLAGS = ("--failover-after", "300ms", "--request-timeout", "20s")
+FLAGS = ("--failover-after", "600ms", "--request-timeout", "20s")
 GIB = 1 << 30
 
 
