@@ -60,7 +60,7 @@ Edits& fill(Edits& edits, std::string_view table, std::string_view key, size_t c
   value::ArgumentWriter elements;
   for (size_t i = 0; i < count; ++i) elements.add(std::string(kElementBytes, 'e'));
   return edits.operation(
-      elements.in({.kind = value::fill_operation(Kind::kList), .table = table, .key = key}));
+      elements.in({.kind = value::fill_operation(ram::Kind::kList), .table = table, .key = key}));
 }
 
 // 0 if the key is absent.
