@@ -30,8 +30,9 @@ void Availability::sample(Instant now) {
   Duration elapsed = std::exchange(led_.term, node_.replica().term()) ? gap : Duration();
   if (elapsed > node_.pace().own_pause && !node_.options().mistakes.pause_counts_as_delay) {
     led_.wait.since = std::min(led_.wait.since + gap, now);
-    node_.leases().leader().skip_pause(now, gap);
+    // A part counts, or a leader under a CPU quota would renew a stalled member's lease for ever.
     elapsed = node_.pace().heartbeat;
+    node_.leases().leader().skip_pause(now, gap - elapsed);
   }
   follow_members();
   observe_members(now, elapsed);
@@ -112,6 +113,7 @@ void Availability::fall_silent(Instant now) {
   if (node_.options().mistakes.stuck_leader_steps_down) {
     consensus::AppendEntriesResult from_later_term;
     from_later_term.term = led_.term.next();
+    from_later_term.version = 2;  // libraft's; any other is dropped
     node_.replica().receive(now, led_.members.begin()->first, from_later_term);
     return;
   }
