@@ -108,7 +108,8 @@ catch_injected_bugs() {
 
 # These take minutes each under the address sanitizer. CI runs them on the release build, and the
 # step asan-slow runs them sanitized.
-slow_under_asan='^(store.StoreSteps|consensus.ReplicaSim|node.NodeCoreStates|sim.(Run|Teeth))$'
+slow_under_asan='^(store.StoreSteps|consensus.ReplicaSim|node.NodeCoreStates|'
+slow_under_asan+='sim.(Run|Teeth|HalfAlive))$'
 
 step_asan() {
   local nodes

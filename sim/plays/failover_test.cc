@@ -135,7 +135,10 @@ TEST(Marks, KeepALeaderFromBeingReady) {
     s.lose(nullptr);
     return s.written(cast.next, "key", "value");
   };
-  expect_caught("markleader", play, with_long_leases());
+  // The barrier must travel without the record that clears the mark.
+  Swarm swarm = with_long_leases();
+  for (node::CoreLimits& limits : swarm.limits) limits.replication_bytes = 32;
+  expect_caught("markleader", play, swarm);
 }
 
 TEST(Marks, CountBeforeTheRaiseIsApplied) {
@@ -166,7 +169,7 @@ TEST(Marks, AreNotClearedByAnEarlierRecord) {
       return to == cast.next.number() && has_entries(frame);
     });
     if (!s.pass_until([&] { return cast.member.core().applied() == record; })) return false;
-    s.pass(150ms);
+    s.pass(250ms);  // its back-off ends
     s.isolate(cast.member);
     s.lose(nullptr);
     return s.pass_until([&] { return cast.next.core().applied() > record; }) &&
@@ -338,8 +341,8 @@ TEST(Ranks, AShortLogPassesTheTurnOn) {
     Script s(1, with_round_trip(2ms, voters), "");
     ASSERT_TRUE(s.found());
     const std::vector<Place*> ranks = by_rank(s);
-    s.lose([&](size_t, size_t to, const node::Frame& frame) {
-      return to == ranks[0]->number() && has_entries(frame);
+    s.lose([&, old = s.leader().number()](size_t from, size_t to, const node::Frame& frame) {
+      return from == old && to == ranks[0]->number() && has_entries(frame);
     });
     s.write(s.leader(), "key", "value");
     s.pass(5ms);
@@ -393,7 +396,7 @@ TEST(Ranks, NodesUnderACpuQuotaReachTheirTurn) {
   EXPECT_EQ(Script::term(cast.next), term);
   s.isolate(cast.old);
   const auto write = s.write(cast.next, "key", "value");
-  throttle(4);
+  throttle(5);  // each period counts as 50 ms of the 225 ms of silence
   EXPECT_TRUE(write->has_value());
 }
 

@@ -291,6 +291,14 @@ TEST(HalfAlive, LeadershipStaysWhenAllAreStarved) {
   EXPECT_TRUE(names(cluster.follower(), leader, "is starved"));
 }
 
+TEST(HalfAlive, AStalledMemberLosesItsLeaseWhenAllAreStarved) {
+  Cluster cluster;
+  for (size_t i = 0; i < 3; ++i) cluster.at(i).throttle(90ms, 10ms, 100);
+  cluster.narrow_to(cluster.follower());
+  cluster.write_large(cluster.leader());
+  EXPECT_LT(cluster.time_of_write(cluster.leader()) / 1ms, 1'000);
+}
+
 TEST(HalfAlive, TheBackoffOutlastsRestartsAndElections) {
   Cluster cluster(with_non_voter());
   Place& client = cluster.at(0);
@@ -341,6 +349,17 @@ TEST(HalfAlive, WritesAreSlowedOnlyForAJoinerThatRestoresAVoter) {
 
 // ---- pairs ----
 
+// A leader cannot see that forwarded writes do not reach it. Their origin reports that, and the
+// operator moves the leadership.
+void transfer_when_reported(Cluster& cluster, Place& client) {
+  EXPECT_TRUE(
+      cluster.pass_until([&] { return names(client, client, "cannot send its writes"); }, 4s));
+  client.deliver([&](node::NodeCore& core, Instant now) {
+    core.transfer(now, client.name(), now + 1s, [](const Status&) {});
+  });
+  EXPECT_LT(cluster.time_of_write(client) / 1ms, 500);
+}
+
 TEST(HalfAlive, FiveVotersServeAtFullSpeedBesideAnyTwoFaults) {
   using Fault = void (*)(Cluster&, Place&);
   const std::map<std::string, Fault> faults = {
@@ -358,10 +377,17 @@ TEST(HalfAlive, FiveVotersServeAtFullSpeedBesideAnyTwoFaults) {
         Cluster cluster(defaults(5));
         Place& client = cluster.follower(3);
         Place& successor = cluster.follower();
-        first(cluster, hits_leader ? cluster.leader() : cluster.follower(1));
+        Place& victim = hits_leader ? cluster.leader() : cluster.follower(1);
+        first(cluster, victim);
         second(cluster, successor);
         cluster.write_large(client);
-        EXPECT_LT(cluster.time_of_write(client) / 1ms, 1'800);
+        const auto write = cluster.write(client, "k", "v");
+        if (!cluster.pass_until([&] { return write->has_value(); }, 1'800ms)) {
+          EXPECT_TRUE((Script::leads(victim) && first_name == "receives little") ||
+                      (Script::leads(successor) && second_name == "receives little"));
+          transfer_when_reported(cluster, client);
+        }
+        ASSERT_TRUE(write->value_or(Status::invalid("waits")).ok());
         cluster.time_lost(client, 5s);
         EXPECT_EQ(cluster.time_lost(client, 1s) / 1ms, 0);
       }
