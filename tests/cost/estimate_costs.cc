@@ -21,6 +21,7 @@
 #include "value/strings/hyperloglog.h"
 #include "value/strings/patch.h"
 #include "value/strings/value_condition.h"
+#include "value/tables/import_mode.h"
 #include "value/tables/ordered_tables.h"
 
 namespace ram::value {
@@ -62,6 +63,7 @@ class Scene {
       measure({.kind = kind, .revision = machine_.revision()});
     }
     measure({.kind = kIfAbsent});
+    measure({.kind = kImport});
     measure({.kind = kAdd, .delta = 1});
     fresh();
     measure({.kind = kCapture});
