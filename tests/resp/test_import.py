@@ -273,7 +273,7 @@ class Import(unittest.TestCase):
         self.run_in_ram("SET", "k", "stays")
         field = string(b"f") + string(b"v")
         for data, why in ((b"\4\0", "Bad data format"), (b"\4\2" + field, "Bad data format"),
-                          (b"\x18" + struct.pack("<q", FUTURE) + b"\1\1" + field, "HPERSIST"),
+                          (b"\x18" + struct.pack("<q", FUTURE) + b"\2\1" + field, "Bad data"),
                           (b"\x1c\0\0", "of type array")):
             with self.assertRaisesRegex(redis.ResponseError, why):
                 self.run_in_ram("RESTORE", "k", 0, sealed(data), "REPLACE")
