@@ -44,6 +44,11 @@ class Bench(unittest.TestCase):
         self.assertEqual(len(keys), 300)
         self.assertEqual([len(value) for value in self.node.ask("HVALS", keys[0])], [100] * 10)
 
+    def test_a_run_that_ends_before_its_threads_start_fills_each_pipeline_once(self):
+        found = self.bench("get", self.addresses[0], "--duration", "1ns", "--records", "10",
+                           "--connections", "4", "--threads", "2", "--pipeline", "3")
+        self.assertEqual(found["answers"], 12)
+
     def test_records_that_come_meanwhile_are_there(self):
         self.node.ask("FLUSHALL")
         found = self.bench("ycsb-d", self.addresses[1], "--requests", "4000", "--records", "1000")

@@ -127,8 +127,11 @@ int LoadWorker::timeout_ms_until(BenchTime due, BenchTime now) {
 // ---- sending ----
 
 bool LoadWorker::next_due(BenchTime now, BenchTime& due) {
-  if (load_.stop || load_.left <= 0 || now >= load_.end + kOvertime) return false;
+  if (load_.stop || load_.left <= 0) return false;
   due = now;
+  // A thread that starts after the end of a short run still fills its pipelines once.
+  if (load_.rate <= 0 && sent_ < clients_.size() * load_.pipeline) return true;
+  if (now >= load_.end + kOvertime) return false;
   if (load_.rate > 0) {
     // The threads take turns.
     const double number = static_cast<double>(sent_ * load_.threads + number_);
