@@ -20,7 +20,6 @@ foreach(target IN ITEMS
     peer_message:node
     place:changes
     rdb:resp:api
-    replication:cli
     resp_parser:resp:api
     script:script
     secrets:tls
