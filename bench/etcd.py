@@ -46,6 +46,7 @@ class Etcd(System):
 
         nodes.wait_until(lambda: sum(map(leads, ports)) == 1, "the members of etcd have a leader")
         self.ports = sorted(ports, key=leads)  # the leader's is the last
+        self.processes = [self.processes[ports.index(port)] for port in self.ports]
         self._urls = [_url(port) for port in self.ports]
 
     def can(self, load: Load) -> bool:

@@ -193,9 +193,6 @@ endfunction()
 # Compiles each header alone, twice included, with the flags of the layer. ram_layer calls it for
 # the headers of its directory. A header with a source of its name beside it stands alone already:
 # it is what that source includes first, and scripts/tidy.py sees to it.
-if(RAM_HEADER_CHECK)
-  add_custom_target(header_checks)
-endif()
 function(ram_header_check layer)
   if(NOT RAM_HEADER_CHECK OR NOT ARGN)
     return()
@@ -224,7 +221,6 @@ function(ram_header_check layer)
   endif()
   add_library(ram_${layer}_headers OBJECT ${sources})
   target_compile_options(ram_${layer}_headers PRIVATE -O0 -g0)
-  add_dependencies(header_checks ram_${layer}_headers)
   ram_target_basics(ram_${layer}_headers)
   if(TARGET ram_${layer})
     # The layer's flags, without waiting for its library.

@@ -20,6 +20,7 @@ foreach(target IN ITEMS
     peer_message:node
     place:changes
     rdb:resp:api
+    replication:cli
     resp_parser:resp:api
     script:script
     secrets:tls

@@ -1765,6 +1765,33 @@ static void E9() {
     elect(1, {2});
     settle({1, 2, 3});
     beat(1, {1, 2, 3});
+    const raft_term t = raft_current_term(&N(2).r);
+    auto force = [](raft_id i) {
+      now_ms += 2;
+      raft_set_election_timeout(&N(i).r, 1);
+      N(i).timeout();
+      raft_set_election_timeout(&N(i).r, 1000);
+    };
+    force(2);
+    Wire w;
+    const bool asks = take(2, 1, RAFT_REQUEST_VOTE, w) && N(2).r.candidate_state.in_pre_vote;
+    pass(asks && raft_current_term(&N(2).r) == t && raft_timeout(&N(2).r) >= now_ms + 1000, "E9",
+         "a TIMEOUT under an election timeout of 1 ms makes a follower ask for pre-votes; it "
+         "keeps its term, and the usual timer runs again");
+    force(3);
+    deliver(2, 3, RAFT_REQUEST_VOTE);
+    deliver(3, 2, RAFT_REQUEST_VOTE_RESULT);
+    const bool real = raft_current_term(&N(2).r) == t + 1;
+    force(2);
+    pass(real && raft_current_term(&N(2).r) == t + 2, "E9",
+         "forcing a candidate that has passed its pre-vote starts a new term");
+  }
+  {
+    cluster(3);
+    for (raft_id i : {1, 2, 3}) raft_set_pre_vote(&N(i).r, true);
+    elect(1, {2});
+    settle({1, 2, 3});
+    beat(1, {1, 2, 3});
     raft_term t = raft_current_term(&N(1).r), t3 = raft_current_term(&N(3).r);
     for (int k = 0; k < 30; k++) {
       fire(3);

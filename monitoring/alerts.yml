@@ -71,7 +71,7 @@ groups:
           summary: "If {{ $labels.job }} loses one more voter, it loses its quorum"
           description: "Bring the unreachable voter back, or start a node in its place."
 
-      # The two reasons for the health `degraded` that last.
+      # Two reasons for the health `degraded` that last.
       - alert: RamVoterUnreachable
         expr: >-
           max by (job) (ram_unreachable_voters

@@ -74,6 +74,7 @@ FOLDERS = {
     "cli/common": set(),
     "cli/client": {"common"},
     "cli/backup": {"client", "common"},
+    "cli/follow": {"backup", "client", "common"},
     "cli/serve": {"backup", "client", "common"},
     "cli/admin": {"client", "common"},
     "cli/bench": {"client", "common"},

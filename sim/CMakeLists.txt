@@ -6,7 +6,9 @@ ram_layer(NAME sim
           checkers/collection_model.cc checkers/deliveries.cc checkers/held_records.cc
           checkers/linearizable.cc checkers/model.cc
           checkers/revision_order.cc checkers/serializable.cc checkers/votes.cc
+          workloads/field_ttls.cc
           workloads/attempts.cc workloads/calls.cc workloads/deadlines.cc workloads/expiry.cc
+          workloads/imports.cc
           workloads/history.cc workloads/invariants.cc workloads/messages.cc workloads/owners.cc
           workloads/collection_calls.cc workloads/collections.cc workloads/queues.cc
           workloads/patches.cc
@@ -18,7 +20,11 @@ ram_test(NAME sim
   SOURCES run_test.cc sim_clock_test.cc sim_transport_test.cc
           checkers/linearizable_test.cc checkers/revision_order_test.cc
           checkers/serializable_test.cc
+          plays/crash_notices_test.cc
+          plays/large_writes_test.cc
           plays/elections_test.cc plays/leases_test.cc plays/members_test.cc plays/memory_test.cc
-          plays/reads_test.cc plays/recovery_test.cc plays/votes_test.cc
+          plays/failover_test.cc
+          plays/half_alive_test.cc
+          plays/reads_test.cc plays/recovery_test.cc plays/votes_test.cc plays/cache_test.cc
           workloads/history_test.cc
   DEPENDS sim)

@@ -148,10 +148,15 @@ class Describe {
   void operator()(const ReservationGrant& m) {
     out_ << "reservation grant " << m.id.value << " index " << m.index.value;
   }
+  void operator()(const ProgressQuery&) { out_ << "progress?"; }
+  void operator()(const ProgressAnswer& m) { out_ << "progress! bytes " << m.bytes; }
   void operator()(const ReservationRenewal& m) { out_ << "reservation renewal " << m.id.value; }
+  void operator()(const SlowLink& m) { out_ << "slow link to " << m.member.value; }
   void operator()(const ReservationRelease& m) {
     out_ << "reservation release " << m.id.value << " last " << m.last.value;
   }
+  void operator()(const node::DescriptionRequest&) { out_ << "description request"; }
+  void operator()(const node::CrashNotice&) { out_ << "crash notice"; }
 
   // Of a kind that came later.
   template <class Other>
@@ -202,8 +207,8 @@ Level level_of_frame(const SharedBytes& bytes) {
 }
 
 size_t frame_kind(const SharedBytes& bytes) {
-  // The four kinds for reservations count as records, so that kept seeds replay the same frames.
-  constexpr size_t kPeerKinds = std::variant_size_v<PeerMessage> - 4;
+  // Later kinds count as records, so that kept seeds replay the same frames.
+  constexpr size_t kPeerKinds = 36;
   static_assert(kPeerKinds + std::variant_size_v<consensus::Message> <= kFrameKinds);
   const auto frame = decode_frame(bytes);
   if (!frame) return 0;

@@ -85,7 +85,7 @@ void Faults::strike() {
       if (swarm_.partitions) isolate_leader();
       break;
     case 2:
-      if (swarm_.one_way_cuts) cut_one_way();
+      if (swarm_.one_way_cuts) random_.one_in(3) ? narrow_links() : cut_one_way();
       break;
     case 3:
       if (swarm_.flaky) weather();
@@ -229,6 +229,20 @@ void Faults::cut_one_way() {
   if (random_.one_in(2)) network_.break_streams(from, to);
 }
 
+// Large frames to or from one node block their lanes.
+void Faults::narrow_links() {
+  const Place* place = random_.one_in(2) ? leader() : &any_place();
+  if (place == nullptr) return;
+  ++counters_.one_way_cuts;
+  const bool is_outbound = random_.one_in(2);
+  const size_t bytes = random_.between(150, 600);
+  world_.line("only ", bytes, " bytes pass ", is_outbound ? "from " : "to ", place->name());
+  for (size_t other = 0; other < places_.size(); ++other) {
+    network_.narrow(is_outbound ? place->number() : other, is_outbound ? other : place->number(),
+                    bytes);
+  }
+}
+
 // One follower at a time hears the leader and is not heard by it. The leader falls back to what it
 // knows that follower to have, which the follower may have forgotten when it is heard again (F2).
 void Faults::mute_followers() {
@@ -330,6 +344,10 @@ void Faults::pause() {
   ++counters_.pauses;
   const Duration span = random_.one_in(2) ? draw(milliseconds(10), milliseconds(300))
                                           : draw(milliseconds(300), seconds(3));
+  if (span < milliseconds(120)) {
+    world_.line("throttle ", place->name());
+    return place->throttle(span, milliseconds(10), 40);
+  }
   // Not drawn, so that older seeds play what they did.
   const bool machine_sleeps = span.count() % 2 == 0;
   world_.line(machine_sleeps ? "sleep " : "pause ", place->name(), " for ",

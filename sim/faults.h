@@ -77,6 +77,7 @@ class Faults {
   void look_for_the_hopeless();
   void isolate_leader();
   void cut_one_way();
+  void narrow_links();
   void mute_followers();
   void operate();
   void evict();

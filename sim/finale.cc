@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 
+#include "sim/checkers/votes.h"
 #include "store/reading.h"
 #include "value/transaction_codec.h"
 
@@ -325,6 +326,43 @@ void Finale::last_takeover() {
   get_well();
 }
 
+// Two of five voters die and stay away. Soon no subset of the voters tolerates more failures.
+void Finale::last_demotions() {
+  Random random = world_.stream("last demotions");
+  if (world_.failed() || swarm_.founders < 3 || !random.one_in(3)) return;
+  const auto living_voters = [this](const consensus::Configuration& members) {
+    std::vector<Place*> found;
+    for (const auto& place : places_) {
+      const consensus::Server* server = place->lives() ? members.find(place->id()) : nullptr;
+      if (server != nullptr && server->role == consensus::Role::kVoter)
+        found.push_back(place.get());
+    }
+    return found;
+  };
+  const consensus::Configuration before = places_[0]->core().replica()->committed();
+  if (living_voters(before).size() < 5) return;
+  for (int i = 0; i < 2; ++i) {
+    const std::vector<Place*> voters = living_voters(before);
+    Place& victim = *voters[random.below(voters.size())];
+    world_.line("CRASH ", victim.name(), ", one of two voters that stay away");
+    victim.crash();
+  }
+  const auto is_unsettled = [&](const auto& place) {
+    if (!place->lives() || place->core().replica() == nullptr) return false;
+    const consensus::Configuration& members = place->core().replica()->committed();
+    return has_useless_votes(members.voters(), living_voters(members).size());
+  };
+  // An election that needs every survivor may take several rounds.
+  const WorldTime give_up = world_.now() + 2 * kTakeoverMax;
+  while (!world_.failed() && std::ranges::any_of(places_, is_unsettled)) {
+    if (world_.now() > give_up) {
+      world_.fail("fewer voters would tolerate more failures" + describe_nodes());
+    }
+    advance(milliseconds(20));
+  }
+  get_well();
+}
+
 // Whatever its outcome.
 void Finale::submit_and_wait(Place& place, const std::string& transaction) {
   const auto ended = std::make_shared<bool>(false);
@@ -388,6 +426,8 @@ void Finale::last_ends() {
     if (const size_t left = place->slot().current().ending(); left != 0) {
       world_.fail(std::to_string(left) + " keys are still at " + place->name() +
                   ", though their time is over");
+    } else if (place->slot().current().has_deadlines()) {
+      world_.fail("hash fields are still at " + place->name() + ", though their time is over");
     }
   }
 }

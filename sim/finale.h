@@ -45,6 +45,7 @@ class Finale {
   void last_acts();
   void last_upgrades();
   void last_takeover();
+  void last_demotions();
   void last_owner();
   void last_ends();
   void last_looks();

@@ -2,6 +2,10 @@
 
 #include <utility>
 
+#include "base/hex.h"
+#include "node/peer/member_description.h"
+#include "node/peer/peer_message.h"
+
 namespace ram::sim {
 
 namespace {
@@ -10,6 +14,11 @@ constexpr std::string_view kLevels[] = {"debug", "info", "warning", "error"};
 
 Duration random_delay(Random& random, Duration most) {
   return Duration(static_cast<int64_t>(random.below(static_cast<uint64_t>(most.count()) + 1)));
+}
+
+// Stands in for SHA-256: no simulated node tries to invert it.
+std::string plain_hash(std::string_view token) {
+  return hex_of(token);
 }
 
 }  // namespace
@@ -28,7 +37,9 @@ class Place::Lines final : public Log {
 };
 
 Place::Process::Process(NodeId own, uint64_t hash_seed)
-    : id(own), slot(std::make_unique<store::Store>(hash_seed)) {}
+    : id(own), slot(std::make_unique<store::Store>(hash_seed)) {
+  gate.set_revoked_flag(revoked);
+}
 
 Place::Place(World& world, SimNetwork& network, const Swarm& swarm, const node::Mistakes& mistakes,
              Setup setup, Listener turned, Listener dying)
@@ -93,6 +104,8 @@ void Place::live() {
                             .mistakes = mistakes_,
                             .legacy_recovery = level_ < kLevelTwo,
                             .lease_times = swarm_.lease_times};
+  options.hash_token = plain_hash;
+  if (swarm_.watchdogs.contains(number())) options.token_hash = plain_hash(token());
   if (!setup_.name_of_all.empty()) options.names = {setup_.name_of_all};
   world_.line(setup_.name, " starts as ", process_->id.value, ", of level ",
               static_cast<unsigned>(level_));
@@ -127,13 +140,42 @@ void Place::end_owners() {
   });
 }
 
+std::string Place::token() const {
+  return "watchdog's token" + hex_of(id().value);
+}
+
+// The notices travel as frames, so they too are lost, late and repeated.
+void Place::revoke() {
+  if (!swarm_.watchdogs.contains(number()) || core().level() < kLevelThree) return;
+  if (mistakes_.lease.noteearly) {
+    world_.after(std::chrono::milliseconds(100), [this, life = life_] {
+      if (life == life_ && lives()) process_->revoked = true;
+    });
+  } else {
+    process_->revoked = true;
+  }
+  const Duration handshake = 2 * network_.weather().delay_max;
+  for (const consensus::Server& server : core().replica()->latest().servers) {
+    const auto member = node::decode_description(server.description);
+    if (!member || server.id == id()) continue;
+    const node::Heading heading{core().cluster(), id(), server.id};
+    world_.after(handshake,
+                 [this, heading, to = member->address, notice = node::CrashNotice{token()}] {
+                   network_.send(number(), heading.source, to, Lane::kControl,
+                                 node::encode_frame(heading, notice));
+                 });
+  }
+}
+
 void Place::crash() {
   dying_(*this);
+  revoke();
   process_->owners->close();
   network_.on_crash(setup_.number);
   process_.reset();
   backlog_.clear();
   loop_backlog_.clear();
+  pauses_left_ = 0;
   paused_until_ = stalled_until_ = resumed_at_ = world_.now();
   asleep_since_.reset();
   turn_waits_ = false;
@@ -147,6 +189,13 @@ void Place::pause(Duration span) {
   world_.at(paused_until_, [this, life = life_, until = paused_until_] {
     if (life == life_ && until == paused_until_) end_pause();
   });
+}
+
+void Place::throttle(Duration stopped, Duration running, int times) {
+  pauses_left_ = times;
+  if (times <= 0) return;
+  pause(stopped);
+  world_.after(stopped + running, [=, this] { throttle(stopped, running, pauses_left_ - 1); });
 }
 
 void Place::suspend(Duration span) {
@@ -171,6 +220,7 @@ void Place::end_stall() {
 }
 
 void Place::wake() {
+  pauses_left_ = 0;
   stalled_until_ = world_.now();
   end_pause();
 }

@@ -6,6 +6,7 @@
 // lacks some addresses at first.
 #pragma once
 
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -48,6 +49,10 @@ class Place {
   // A process, as it is started by its flags.
   void start();
   void crash();
+  // Its watchdog, if it has one, reports a crash, but the process keeps running.
+  void revoke();
+  // Requires: lives().
+  std::string token() const;
   void pause(Duration span);
   // So does its machine, whose elapsed time stands still.
   void suspend(Duration span);
@@ -55,6 +60,8 @@ class Place {
   void stall(Duration span);
   // Ends both.
   void wake();
+  // A CPU quota: `times` pauses of `stopped`, with `running` between them.
+  void throttle(Duration stopped, Duration running, int times);
   // The next process that is started understands all that we do.
   void upgrade() { next_level_ = kLevelOfThis; }
   // At once, and the new one is told of all members that this one knew, as operators would.
@@ -100,6 +107,7 @@ class Place {
     Process(NodeId own, uint64_t hash_seed);
     NodeId id;
     store::StoreSlot slot;
+    std::atomic<bool> revoked = false;
     node::ReadGate gate;
     std::shared_ptr<channels::Subscriptions> audience = std::make_shared<channels::Subscriptions>();
     // So small that some who were away come too late.
@@ -140,6 +148,7 @@ class Place {
   node::Former former_;            // the same
   uint64_t life_ = 0;
   Level next_level_, level_;
+  int pauses_left_ = 0;  // of a CPU quota
   WorldTime paused_until_{};
   std::optional<WorldTime> asleep_since_;
   WorldTime resumed_at_{};

@@ -19,6 +19,7 @@
 #include "sim/stage.h"
 #include "sim/swarm.h"
 #include "sim/workloads/calls.h"
+#include "sim/workloads/imports.h"
 #include "sim/workloads/workload.h"
 #include "sim/world.h"
 
@@ -93,6 +94,7 @@ class Run {
     finale_.last_detour();
     finale_.last_upgrades();
     finale_.last_takeover();
+    finale_.last_demotions();
     finale_.last_acts();
     finale_.last_owner();
     finale_.last_ends();
@@ -128,6 +130,8 @@ class Run {
     dedicated_.push_back(make_queues(scene_));
     dedicated_.push_back(make_patches(scene_));
     dedicated_.push_back(make_ranges(scene_));
+    dedicated_.push_back(make_field_ttls(scene_));
+    dedicated_.push_back(make_imports(scene_));
   }
 
   Duration draw(Duration low, Duration high) {

@@ -62,7 +62,7 @@ Swarm Script::swarm(size_t founders, size_t joiners) {
   swarm.timer_late = Duration(1);
   swarm.limits.resize(swarm.places());
   lease::Times times = swarm.times();
-  times.lease = 6 * times.election;
+  times.lease = times.short_lease = 6 * times.election;
   swarm.lease_times = times;
   return swarm;
 }

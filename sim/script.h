@@ -64,6 +64,7 @@ class Script {
 
   // ---- links ----
 
+  SimNetwork& network() { return stage_.network(); }
   void cut(const Place& a, const Place& b);
   void cut_one_way(const Place& from, const Place& to);
   void mend(const Place& a, const Place& b);

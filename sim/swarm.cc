@@ -43,6 +43,7 @@ std::optional<lease::Times> draw_lease_times(Random random, const machine::Param
       lease::times_of(cluster.leases, cluster.failover_after, cluster.clock_drift_permille);
   times.lease = random.one_in(2) ? draw(random, cluster.failover_after, 2 * cluster.failover_after)
                                  : draw(random, cluster.failover_after, 6 * cluster.failover_after);
+  times.short_lease = times.lease;
   // Who lagged gets its lease back soon, often.
   if (!random.one_in(3)) {
     times.backoff_min = draw(random, times.heartbeat, times.election);
@@ -213,6 +214,12 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
       const Level old = has_oldest && !releases.one_in(4) ? kLevelZero : release;
       swarm.levels.push_back(levels.one_in(3) ? kLevelOfThis : old);
     }
+    if (swarm.lease_times) swarm.lease_times->short_lease = swarm.lease_times->lease / 2;
+  }
+  Random watchdogs = world.stream("watchdogs");
+  const bool has_watchdogs = watchdogs.one_in(2);
+  for (size_t i = 0; has_watchdogs && i < swarm.places(); ++i) {
+    if (!watchdogs.one_in(4)) swarm.watchdogs.insert(i);
   }
   Random votes = world.stream("votes");
   for (size_t i = swarm.founders; i < swarm.places(); ++i) {
@@ -254,8 +261,8 @@ std::string describe(const Swarm& swarm) {
        << (swarm.wall_jumps ? " wall-jumps" : "") << (swarm.ambushes ? " ambushes" : "")
        << (swarm.operations ? " operations" : "") << (swarm.reservations ? " reservations" : "")
        << (swarm.losses ? " losses" : "") << (swarm.orphans ? " orphans" : "")
-       << (swarm.levels.empty() ? "" : " upgrades") << "; failover "
-       << ms(swarm.parameters.failover_after) << ", leases "
+       << (swarm.watchdogs.empty() ? "" : " watchdogs") << (swarm.levels.empty() ? "" : " upgrades")
+       << "; failover " << ms(swarm.parameters.failover_after) << ", leases "
        << (swarm.parameters.leases ? ms(swarm.times().lease) : "off") << " at drift "
        << swarm.parameters.clock_drift_permille << ", voters " << swarm.parameters.voters_max
        << ", passes of " << ms(swarm.pass_max) << ", clients " << swarm.clients << " thinking "

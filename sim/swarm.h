@@ -37,6 +37,7 @@ struct Swarm {
   bool flaky = false;  // loss, repeats, delays
   bool crashes = false;
   bool founding_crashes = false;
+  std::set<size_t> watchdogs;  // the places whose crashes are reported
   bool pauses = false;
   bool drift = false;
   bool wall_jumps = false;

@@ -137,7 +137,9 @@ Term start(ErlNifEnv* env, const Term* arguments) {
   map.read("leases", options.leases, {"false", "true"});
   map.read("non_voting", options.non_voting, {"false", "true"});
   map.read("reads", options.reads, {"local", "leader", "quorum"});
-  map.read("when_full", options.when_full, {"refuse", "expire_first", "evict_oldest"});
+  map.read("when_full", options.when_full,
+           {"refuse", "expire_first", "evict_oldest", "allkeys_lru", "allkeys_lfu", "volatile_lru",
+            "volatile_lfu"});
   map.read("log_level", options.log_from, {"debug", "info", "warning", "error"});
   options.wait_for_join = true;
   options.log = send_log_line;

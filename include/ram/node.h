@@ -143,6 +143,9 @@ struct NodeStatus {
   uint64_t reservations = 0;
   uint64_t reservations_expired = 0;
   uint64_t reserved_ms = 0;
+  // One line for each member that is reachable, but stops or slows writes or lacks a read lease.
+  // Any makes the cluster's health degraded.
+  std::vector<std::string> impairments;
 };
 
 enum class MemberState : uint8_t {

@@ -39,6 +39,12 @@ enum class WhenFull : uint8_t {
   // Evicts the least recently written keys, with or without a TTL, chosen by sampling. Reads do not
   // count, so this is not LRU. Keys that have an Owner are never evicted.
   kEvictOldest,
+  // As in Redis: evict the least recently or least frequently used keys, among all keys or among
+  // those with a TTL. Reads on every node count. Keys that have an Owner are never evicted.
+  kAllKeysLru,
+  kAllKeysLfu,
+  kVolatileLru,
+  kVolatileLfu,
 };
 
 // What the server around a node reports to the other members, for display (Member::server).

@@ -81,8 +81,9 @@ catch_injected_bugs() {
     expect_caught "$bug" 100 --seconds 10
   done
   expect_caught blocking-taken-back 100 --seconds 10 --collections
+  expect_caught field-deleted 50 --seconds 10 --collections
   expect_caught paged-no-undo 20 --seconds 10 --collections
-  for bug in range-phantom range-ungated; do
+  for bug in range-phantom range-ungated import-expires import-writable; do
     expect_caught "$bug" 50 --seconds 10 --collections
   done
   # Pub/sub, watches and recovery (src/node/node_core.h).
@@ -107,7 +108,8 @@ catch_injected_bugs() {
 
 # These take minutes each under the address sanitizer. CI runs them on the release build, and the
 # step asan-slow runs them sanitized.
-slow_under_asan='^(store.StoreSteps|consensus.ReplicaSim|node.NodeCoreStates|sim.(Run|Teeth))$'
+slow_under_asan='^(store.StoreSteps|consensus.ReplicaSim|node.NodeCoreStates|'
+slow_under_asan+='sim.(Run|Teeth|HalfAlive))$'
 
 step_asan() {
   local nodes
@@ -157,12 +159,13 @@ step_package() {
 }
 
 step_lint() {
-  # This also writes the compile commands that the scripts read.
-  if build_preset plain header_checks; then
+  # This also writes the compile commands that the scripts read. The long step plain compiles the
+  # internal headers alone, too, and checks the names in the test programs.
+  if build_preset plain ram_public_headers; then
     run_command scripts/lint.py --self-test
     run_command scripts/lint.py
     run_command scripts/check_unity.py --self-test
-    run_command scripts/check_unity.py
+    run_command scripts/check_unity.py --no-tests
   fi
   end checks
 }

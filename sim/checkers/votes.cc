@@ -2,6 +2,11 @@
 
 namespace ram::sim {
 
+bool has_useless_votes(size_t voters, size_t living) {
+  // The best subset is that of the living. It tolerates more if its quorum is smaller.
+  return living / 2 < voters / 2;
+}
+
 std::string Votes::look(const Place& place) {
   const consensus::Replica* replica = place.core().replica();
   if (replica == nullptr || !swarm_.non_voting.contains(place.number())) return {};

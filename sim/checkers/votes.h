@@ -2,6 +2,7 @@
 // recovered the cluster. The finale checks that it gives that vote up again.
 #pragma once
 
+#include <cstddef>
 #include <map>
 #include <string>
 
@@ -10,6 +11,10 @@
 #include "sim/swarm.h"
 
 namespace ram::sim {
+
+// Whether a subset of the voters would tolerate more failures than all of them do, of which only
+// `living` are alive.
+bool has_useless_votes(size_t voters, size_t living);
 
 class Votes {
  public:

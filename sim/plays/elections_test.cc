@@ -52,7 +52,8 @@ bool pre_voter(Script& s) {
   Place& third = s.other(1, {&old});
   s.lose([&](size_t from, size_t to, const node::Frame& frame) {
     const auto* asks = raft_message<consensus::RequestVote>(frame);
-    if (to == third.number()) return asks == nullptr || !asks->pre_vote;
+    // The old leader votes only after it has stepped down, and the first election must succeed.
+    if (to == third.number()) return asks == nullptr || !asks->pre_vote || Script::leads(old);
     if (from == third.number()) return raft_message<consensus::RequestVoteResult>(frame) == nullptr;
     return from == old.number() && leader_news(frame) != nullptr;
   });

@@ -16,8 +16,8 @@ using namespace std::chrono_literals;
 bool late_grant(Script& s) {
   if (!s.found()) return false;
   Place& old = s.leader();
-  Place& voter = s.other(0, {&old});
-  Place& next = s.other(1, {&old});
+  Place& next = s.other(0, {&old});  // the first ranked candidate
+  Place& voter = s.other(1, {&old});
   s.keep([&](size_t from, size_t to, const node::Frame& frame) {
     return from == old.number() && to == voter.number() && grants(frame);
   });

@@ -119,7 +119,7 @@ bool removed_holder(Script& s) {
 TEST(Members, AGrantBeforeTheBarrierIsCommitted) {
   Swarm swarm = Script::swarm(3, 1);
   swarm.parameters.voters_max = 3;
-  expect_caught("barrieracked", removed_holder, swarm);
+  expect_caught("barrieracked", removed_holder, without_silence_marks(swarm));
 }
 
 // Who leads alone grants leases; then there are three, two of which can go on without the third.
@@ -208,6 +208,8 @@ TEST(Members, AChangeOfMembersBeforeTheBarrierIsCommitted) {
   Swarm swarm = Script::swarm(4);
   swarm.parameters.leases = false;
   swarm.lease_times.reset();
+  // From level 3 on, a leader without progress falls silent before it would make the change.
+  swarm.levels.assign(swarm.places(), kLevelTwo);
   expect_caught("earlycfg", crossing_changes, swarm);
 }
 

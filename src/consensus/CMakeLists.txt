@@ -1,6 +1,6 @@
 ram_layer(NAME consensus
-          SOURCES configuration_codec.cc engine.cc engine_values.cc entry_log.cc flow.cc
-                  message_codec.cc replica.cc replica_inside.cc safeguards.cc
+          SOURCES configuration_codec.cc election_turn.cc engine.cc engine_values.cc entry_log.cc
+                  flow.cc message_codec.cc replica.cc replica_inside.cc safeguards.cc
           DEPENDS base PRIVATE_THIRD_PARTY ram::libraft)
 
 ram_test(NAME consensus

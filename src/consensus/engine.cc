@@ -173,6 +173,19 @@ EngineStep& Engine::timeout(EngineTime now) {
   return step(event);
 }
 
+EngineStep& Engine::campaign(EngineTime now) {
+  // Each call of the setter draws a timeout from once to twice its argument. 0 divides by zero.
+  const unsigned usual = raft_->election_timeout;
+  raft_set_election_timeout(raft_.get(), 1);
+  EngineStep& out = timeout(now);
+  raft_set_election_timeout(raft_.get(), usual);
+  return out;
+}
+
+void Engine::set_heartbeat(uint32_t heartbeat_ms) {
+  raft_set_heartbeat_timeout(raft_.get(), heartbeat_ms);
+}
+
 EngineStep& Engine::append(EngineTime now, NodeId from, const AppendPiece& piece) {
   raft_message message = append_message(from);
   raft_append_entries& args = message.append_entries;

@@ -86,6 +86,10 @@ class Engine {
 
   // Requires: now >= deadline().
   EngineStep& timeout(EngineTime now);
+  // Acts as if the election timer had expired. Requires: not the leader, and no step in the last
+  // kCampaignAfter.
+  static constexpr EngineTime kCampaignAfter = 2;
+  EngineStep& campaign(EngineTime now);
   // Requires: what F15 checks; a kChange is the first of the piece.
   EngineStep& append(EngineTime now, NodeId from, const AppendPiece& piece);
   // Any message but an AppendEntries. Requires: what F15 checks. `as_voter`: judge a vote as if we
@@ -104,6 +108,8 @@ class Engine {
   EngineStep& installed(EngineTime now, const SnapshotToken& token);
   // Requires: `to` matches last().
   EngineStep& transfer(EngineTime now, NodeId to);
+
+  void set_heartbeat(uint32_t heartbeat_ms);
 
   EngineTime deadline() const;
   State state() const;

@@ -52,14 +52,32 @@ void Replica::receive(Instant now, NodeId from, Message message) {
 void Replica::on_time(Instant now) {
   Inside& in = *inside_;
   // An early one makes a leader think ill of followers that had no time to answer.
-  if (in.tick(now) >= in.engine.deadline()) in.take(in.engine.timeout(in.time), {});
+  if (in.tick(now) >= in.engine.deadline()) {
+    in.turn.end();
+    in.take(in.engine.timeout(in.time), {});
+  } else if (in.turn.take(in.now)) {
+    in.campaign();
+  }
   in.finish();
 }
 
 Instant Replica::next_deadline() const {
   const Inside& in = *inside_;
   if (!in.started) return kNever;
-  return in.start + std::chrono::milliseconds(in.engine.deadline() - 1);
+  return std::min(in.start + std::chrono::milliseconds(in.engine.deadline() - 1),
+                  in.turn.deadline());
+}
+
+void Replica::rank_candidates(const FailoverPace& pace, std::vector<NodeId> marked) {
+  inside_->set_heartbeat(pace);
+  inside_->turn.enable(pace);
+  inside_->turn.set_marked(std::move(marked));
+}
+
+void Replica::presume_leader_dead(Instant now) {
+  Inside& in = *inside_;
+  in.tick(now);
+  in.turn.on_leader_dead(in.now);
 }
 
 void Replica::lost(Instant now, NodeId member) {

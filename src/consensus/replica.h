@@ -16,10 +16,12 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/ids.h"
 #include "base/limits.h"
+#include "base/timeouts.h"
 #include "consensus/configuration.h"
 #include "consensus/message.h"
 
@@ -50,6 +52,8 @@ struct SafeguardSet {
   bool f1 = true, f2 = true, f3 = true, f4 = true, f5 = true, f6 = true, f7 = true, f8 = true,
        f9 = true, f10 = true, f11 = true, f12 = true, f13 = true, f15 = true;
   bool f10_changes = true;  // of F10, that changes of members wait for the barrier
+  // Of election_turn.h: one turn for each silence; a node's own pause is no silence.
+  bool one_turn = true, own_pause = true;
 };
 
 class Replica {
@@ -71,6 +75,12 @@ class Replica {
   // Call when next_deadline() is reached; harmless when early.
   void on_time(Instant now);
   Instant next_deadline() const;
+  // From now on, heartbeats and elections follow `pace` (election_turn.h). The `marked` members are
+  // the last to stand. May be called at any time, also from a port.
+  void rank_candidates(const FailoverPace& pace, std::vector<NodeId> marked);
+  // The leader of this term is known to be dead: its silence counts as long enough for an election.
+  // A further message from it undoes that. It has no effect before rank_candidates().
+  void presume_leader_dead(Instant now);
   // What is on its way to `member` is lost: the stream that carried it broke.
   void lost(Instant now, NodeId member);
   // Once at the end of each pass of the loop, after its submits and receives: what was appended

@@ -31,6 +31,7 @@ Replica::Inside::Inside(NodeId own_id, const ReplicaOptions& own_options, uint32
       options(own_options),
       safeguards(on, counters),
       engine(own_id, settings_of(own_options), seed),
+      on_(on),
       flow_limits_{.bytes_max = own_options.inflight_bytes_max,
                    .entries_max = own_options.message_entries_max,
                    .message_bytes = own_options.message_bytes_max,
@@ -48,12 +49,14 @@ void Replica::Inside::begin(Instant at) {
   RAM_CHECK(!started);
   started = true;
   start = now = leader_heard = at;
+  turn.start(at);
   configuration_moved = true;
 }
 
 EngineTime Replica::Inside::tick(Instant at) {
   RAM_CHECK(started);
   if (at - now > options.own_pause) start += at - now - options.own_pause;
+  if (on_.own_pause) turn.on_gap(at, at - now);
   now = std::max(now, at);
   time = static_cast<EngineTime>(std::chrono::floor<milliseconds>(now - start).count()) + 1;
   return time;
@@ -78,7 +81,8 @@ Situation Replica::Inside::situation(NodeId sender) const {
           .base = base,
           .base_term = term_at(base),
           .leader = leads() ? id : leader,
-          .leader_silent = now - leader_heard >= options.election_timeout,
+          .leader_silent = turn.is_enabled() ? turn.is_leader_silent(now)
+                                             : now - leader_heard >= options.election_timeout,
           .sender_match = engine.match(sender),
           .log = log,
           .latest = latest};
@@ -129,11 +133,49 @@ void Replica::Inside::pass(NodeId from, InstallSnapshot& m, const Verdict& verdi
   verify(m.term, m.token.index, m.token.term);
 }
 
+void Replica::Inside::pass(NodeId from, RequestVote& m, const Verdict& verdict) {
+  EngineStep& step = engine.receive(time, from, m, verdict.as_voter);
+  if (m.pre_vote && turn.is_enabled() && !step.messages.empty()) {
+    const auto* answer = std::get_if<RequestVoteResult>(&step.messages.back().message);
+    const bool is_shorter =
+        std::pair(m.last_term, m.last) < std::pair(term_at(log.last()), log.last());
+    if (answer != nullptr && answer->granted) {
+      turn.on_pre_vote_granted(now, from);
+    } else if (is_shorter && turn.is_leader_silent(now)) {
+      turn.on_shorter_candidate(now);
+    }
+  }
+  take(step, {});
+}
+
+void Replica::Inside::pass(NodeId from, RequestVoteResult& m, const Verdict& verdict) {
+  if (m.pre_vote && m.granted && turn.has_yielded()) return;
+  take(engine.receive(time, from, m, verdict.as_voter), {});
+}
+
+void Replica::Inside::campaign() {
+  if (leads()) return;
+  if (!on_.one_turn) {
+    turn.repeat(now);
+  } else if (engine.state() != Engine::State::kFollower) {
+    return;  // a leadership transfer has made it a candidate
+  }
+  // After a crash notice, the leader may have been heard in this very millisecond.
+  start -= milliseconds(Engine::kCampaignAfter);
+  take(engine.campaign(tick(now)), {});
+}
+
+void Replica::Inside::set_heartbeat(const FailoverPace& pace) {
+  engine.set_heartbeat(whole_ms(pace.heartbeat));
+  flow_limits_.beat_every = pace.heartbeat_gap_min;
+}
+
 void Replica::Inside::hear_leader(NodeId from, Term of_term) {
   note_term();
   if (of_term != term) return;
   leader = from;
   leader_heard = now;
+  turn.on_leader_heard(now, from);
 }
 
 // docs/internals/read-leases.md R2, for a message of `of_term` which said that entry `index` has
@@ -267,6 +309,7 @@ void Replica::Inside::note_term() {
     term = engine.term();
     verified = LogIndex();
     leader = NodeId();
+    if (on_.one_turn) turn.end();
     flows.clear();
   }
   if (!leads()) {

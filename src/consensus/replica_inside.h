@@ -14,6 +14,7 @@
 #include "base/clock.h"
 #include "base/ids.h"
 #include "consensus/configuration.h"
+#include "consensus/election_turn.h"
 #include "consensus/engine.h"
 #include "consensus/entry_log.h"
 #include "consensus/flow.h"
@@ -46,6 +47,8 @@ class Replica::Inside {
   void pass(NodeId from, AppendEntries& m, const Verdict& verdict);
   void pass(NodeId from, AppendEntriesResult& m, const Verdict& verdict);
   void pass(NodeId from, InstallSnapshot& m, const Verdict& verdict);
+  void pass(NodeId from, RequestVote& m, const Verdict& verdict);
+  void pass(NodeId from, RequestVoteResult& m, const Verdict& verdict);
   template <class Other>
   void pass(NodeId from, Other& m, const Verdict& verdict) {
     take(engine.receive(time, from, m, verdict.as_voter), {});
@@ -59,6 +62,9 @@ class Replica::Inside {
   // What is in the log counts.
   void persist();
   void lost(NodeId member);
+  // Takes this node's turn.
+  void campaign();
+  void set_heartbeat(const FailoverPace& pace);
 
   bool leads() const { return engine.state() == Engine::State::kLeader; }
   bool may_submit() const { return leads() && !engine.transferee(); }
@@ -91,6 +97,8 @@ class Replica::Inside {
   std::optional<Replica::Members> before_last_change;  // what was committed, as far as it was here
   bool configuration_moved = false;                    // those two are to be read anew
 
+  ElectionTurn turn{id, latest};
+
   std::map<NodeId, Flow> flows;  // leader: to the others
   std::vector<std::pair<NodeId, Message>> outbox;
 
@@ -108,6 +116,7 @@ class Replica::Inside {
   void commit_change(LogIndex index);
   void settle();
 
+  const SafeguardSet on_;
   FlowLimits flow_limits_;
   Transport& transport_;
   StateMachine& machine_;

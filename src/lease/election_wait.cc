@@ -17,21 +17,28 @@ void ElectionWait::on_vote(Instant now, Term term, NodeId voter, bool granted, D
   if (!granted) return;
   vote.granted = true;
   vote.end =
-      std::max(vote.end, now - times_.shrunk(std::max(quiet, Duration::zero())) + full_wait());
+      std::max(vote.end, now - times_.shrunk(std::max(quiet, Duration::zero())) + full_wait(now));
 }
 
-Duration ElectionWait::full_wait() const {
-  return faults_.wdrift ? times_.lease : times_.stretched(times_.lease);
+Duration ElectionWait::full_wait(Instant now) const {
+  const Duration lease = now < long_leases_end_ ? times_.lease : times_.shortened().lease;
+  return faults_.wdrift ? lease : times_.stretched(lease);
+}
+
+void ElectionWait::on_short_pace(Instant now) {
+  if (long_leases_end_ != kNever) return;
+  long_leases_end_ = faults_.shortwait ? now : now + times_.stretched(times_.lease);
 }
 
 void ElectionWait::doubt_clock(Instant now) {
+  long_leases_end_ = std::max(long_leases_end_, now + times_.stretched(times_.lease));
   for (auto& [_, vote] : votes_) vote.end = now + times_.stretched(times_.lease);
 }
 
 Instant ElectionWait::end(Instant now, Term term, NodeId self, const Quiet& own,
                           std::span<const NodeId> voters) const {
   if (!times_.on || faults_.nowait) return now;
-  const Duration wait = full_wait();
+  const Duration wait = full_wait(now);
   if (term != term_ && voters.size() > 1) return now + wait;
   size_t counted = 0;
   Instant end = now;

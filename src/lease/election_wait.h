@@ -40,6 +40,9 @@ class ElectionWait {
   void on_vote(Instant now, Term term, NodeId voter, bool granted, Duration quiet);
   // Our clock may have jumped: what it showed before `now` says nothing.
   void doubt_clock(Instant now);
+  // The short pace is committed, so no long lease rests on an echo after `now` (A4). Only the first
+  // call counts.
+  void on_short_pace(Instant now);
 
   // When the wait of a leader of `term` is over, who learnt of its election at `now`. `voters` are
   // those of its latest configuration, itself (`self`) perhaps among them.
@@ -55,10 +58,11 @@ class ElectionWait {
   };
 
   // From the moment at which the last lease may have begun.
-  Duration full_wait() const;
+  Duration full_wait(Instant now) const;
 
   Times times_;
   Faults faults_;
+  Instant long_leases_end_ = kNever;
   Term term_;
   std::map<NodeId, Vote> votes_;  // of term_
 };

@@ -280,6 +280,7 @@ const char* StateLoader::read_end() {
   if (machine.sessions_.size() != sessions_) return "sessions are missing";
   if (machine.tables_.entries() != entries_) return "entries are missing";
   if (!machine.tables_.restore_orders()) return "a key order does not fit its table";
+  machine.tables_.pause_expiry_of_imports();
   machine.revision_ = revision_;
   // At level 0 it has no marks, and what readers saw before may have changed.
   if (version_ == kStateVersionOfLevelZero) machine.tables_.mark_all(revision_);

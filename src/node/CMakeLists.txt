@@ -8,15 +8,20 @@ ram_layer(NAME node
           listeners/listeners.cc listeners/paged_history.cc listeners/subscriber_counts.cc
           membership/admin_requests.cc membership/administration.cc membership/admission.cc
           membership/cluster_level.cc membership/founding.cc membership/founding_report.cc
+          membership/crash_notices.cc membership/description_changes.cc
+          membership/failover.cc
           membership/hand_over.cc membership/joining.cc membership/levels.cc
           membership/membership.cc membership/membership_changes.cc membership/membership_leaving.cc
           membership/other_clusters.cc membership/quorum_recovery.cc membership/recovery.cc
           memory/growth.cc memory/memory_budget.cc memory/memory_gate.cc memory/memory_limit.cc
-          memory/oldest_keys.cc
+          memory/oldest_keys.cc memory/usage_sharing.cc
           peer/member_description.cc peer/membership_codec.cc peer/peer_message.cc peer/peers.cc
           peer/status_report.cc peer/wire_fields.cc
+          peer/progress_messages.cc
+          progress/availability.cc progress/availability_delay.cc progress/availability_report.cc
+          progress/lease_backoffs.cc progress/member_progress.cc
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc
-          reads/touched_keys.cc reads/waiting_reads.cc
+          reads/round_trips.cc reads/touched_keys.cc reads/waiting_reads.cc
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc
           report/reporter.cc report/text.cc
           snapshots/backpressure.cc snapshots/log_claims.cc snapshots/remains.cc
@@ -38,6 +43,7 @@ ram_test(NAME node
           membership/admin_requests_test.cc membership/admission_test.cc membership/recovery_test.cc
           memory/memory_gate_test.cc
           peer/peer_message_test.cc
+          progress/member_progress_test.cc
           reads/fences_test.cc reads/read_gate_test.cc
           report/event_watch_test.cc report/memory_pressure_test.cc report/state_times_test.cc
           snapshots/log_claims_test.cc snapshots/remains_test.cc snapshots/state_transfer_test.cc

@@ -9,6 +9,7 @@
 #pragma once
 
 #include <chrono>
+#include <map>
 #include <set>
 #include <string>
 #include <string_view>
@@ -24,13 +25,17 @@
 #include "node/local_node.h"
 #include "node/membership/administration.h"
 #include "node/membership/cluster_level.h"
+#include "node/membership/crash_notices.h"
+#include "node/membership/failover.h"
 #include "node/membership/membership.h"
 #include "node/membership/quorum_recovery.h"
 #include "node/membership/silence_marks.h"
 #include "node/memory/memory_budget.h"
+#include "node/memory/usage_sharing.h"
 #include "node/node_core.h"
 #include "node/outbox.h"
 #include "node/peer/peer_message.h"
+#include "node/progress/availability.h"
 #include "node/reads/fences.h"
 #include "node/reads/touched_keys.h"
 #include "node/reads/waiting_reads.h"
@@ -59,6 +64,7 @@ class NodeCore::Inside final : public consensus::Transport,
   const Reporter& reporter() const { return reporter_; }
   const MemoryBudget& memory() const { return memory_; }
   Membership& membership() { return membership_; }
+  CrashNotices& crashes() { return crashes_; }
   Waiters& waiters() { return waiters_; }
   QuorumRecovery& recovery() { return recovery_; }
 
@@ -124,6 +130,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void turn_ephemeral(Instant now);
   void turn_leases(Instant now);
   void send_messages(Instant now);
+  bool is_long_apply_due();
   void send_before_applying(Instant now);
   void apply_visible();
   void apply_up_to(LogIndex visible);
@@ -147,12 +154,16 @@ class NodeCore::Inside final : public consensus::Transport,
   void on_message(Instant now, const Peer& from, const Heading& heading, const Ping& ping);
   void on_message(Instant now, const Peer& from, const Heading& heading, const Pong& pong);
   void on_message(Instant now, const Peer& from, const Heading& heading, RecordForward&& forward);
+  // Whether the leader's log has the writes of `origin` up to `last` already.
+  bool is_copy(NodeId origin, Sequence last);
   void on_message(Instant now, const Peer& from, const Heading& heading, const FenceRequest& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const FenceAnswer& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const CopiesRequest& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, const CopiesAnswer& m);
   void on_message(Instant now, const Peer& from, const Heading& heading, Relay&& relay);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const RelayLoss& loss);
   void on_message(Instant now, const Peer& from, const Heading& heading, const ClusterTime& told);
+  void on_message(Instant now, const Peer& from, const Heading& heading, const SlowLink& link);
   void on_message(Instant now, const Peer& from, const Heading& heading, Subscribers&& told);
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const SubscribersQuestion& question);
@@ -203,12 +214,14 @@ class NodeCore::Inside final : public consensus::Transport,
   ReadGate& gate_;
   Remains remains_;
   MemoryBudget memory_;
+  UsageSharing usage_sharing_{node_, memory_};
 
   // Writes and reads.
   TouchedKeys touched_;
   LogIndex claimed_;  // for the mistake earlyapplied
   OwnRecords own_;
   WorkEstimator estimator_;
+  WorkEstimator apply_estimator_;  // for the writes of all nodes, just before they are applied
   // The replies of a record that has messages wait until those are delivered. Otherwise a
   // subscriber could unsubscribe after the publisher has its reply, and miss the message.
   std::vector<std::pair<Sequence, value::Reply>> held_replies_;
@@ -218,7 +231,8 @@ class NodeCore::Inside final : public consensus::Transport,
   WaitingReads reads_;
   FenceRounds rounds_;  // that others' reads wait for, too
   ReplicationWaits replication_waits_;
-  std::set<NodeId> closing_;  // sessions whose end was submitted
+  std::map<NodeId, Sequence> forwarded_;  // by origin: no later write is in this leader's log
+  std::set<NodeId> closing_;              // sessions whose end was submitted
   Outbox outbox_;
   Waiters waiters_{*this};
 
@@ -226,12 +240,15 @@ class NodeCore::Inside final : public consensus::Transport,
   ClusterClock cluster_clock_;
   Expiry expiry_;
   SilenceMarks silence_marks_;
+  Failover failover_{node_, silence_marks_};
   EphemeralKeys ephemeral_;
   Listeners listeners_;
   SubscriberCounts subscriber_counts_;
 
   SnapshotTransfer snapshots_;
   Membership membership_;
+  CrashNotices crashes_{node_, membership_, grants_};
+  Availability availability_;
   ClusterLevel level_;
   Administration admin_;
   QuorumRecovery recovery_;

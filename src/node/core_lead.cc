@@ -15,8 +15,10 @@ void NodeCore::Inside::heartbeat(Instant now) {
   if (!node_.has_replica()) return;
   node_.slot().current().seal_if_idle();
   ephemeral_.beat();
+  failover_.beat(now);
   reporter_.look_at_members(now);
   memory_.look(node_.replica().latest(), node_.slot().current(), node_.log());
+  usage_sharing_.beat();
   snapshots_.keep_sending(now);
   reads_.asker().ask_again(now - node_.timeouts().resend_message);
   // Long ones take their time: to the leader, and from there to all others, perhaps on one link.
@@ -28,6 +30,8 @@ void NodeCore::Inside::heartbeat(Instant now) {
       sent != kNever && now - sent >= carried) {
     own_.doubt();
   }
+  availability_.watch_own_writes(
+      own_, now < writes_wait_until() || node_.silence(now) >= node_.timeouts().silence);
   replication_waits_.ask(node_.context(now));
   recovery_.beat(now);
   admin_.ask_leader(now);
@@ -38,6 +42,9 @@ void NodeCore::Inside::heartbeat(Instant now) {
   if (!node_.leader_watch().leads(node_.replica())) return level_.watch_level(now);
   rounds_.keep(node_.replica().latest());
   outbox_.keep(node_.replica().latest());
+  std::erase_if(forwarded_, [&](const auto& origin) {
+    return node_.replica().latest().find(origin.first) == nullptr;
+  });
   membership_.beat_changes(now, [&](SharedBytes& record) { submit_record(now, record); });
   level_.watch_level(now);
   tell_time();

@@ -19,7 +19,8 @@ EphemeralKeys::Rules NodeCore::Inside::ephemeral_rules() const {
       .lease = node_.options().mistakes.owners_never_know ? timeout * 1'000 : lease,
       .ask_every = node_.timeouts().heartbeat,
       .ignores_mark = node_.options().mistakes.ignores_silence_mark,
-      .ignores_losses = node_.options().mistakes.ignores_lost_keys};
+      .ignores_losses = node_.options().mistakes.ignores_lost_keys,
+      .counts_stalls = node_.options().mistakes.stall_ends_owners};
 }
 
 // Requires: the slot holds the state's store.
@@ -27,6 +28,7 @@ void NodeCore::Inside::become_member(const machine::Parameters& parameters) {
   node_.enter(parameters, *this, *this, gate_);
   membership_.enter(parameters);
   snapshots_.enter();
+  failover_.restart();
   cluster_clock_ = {};  // terms of another log mean nothing here
   ephemeral_.enter(ephemeral_rules());
   node_.slot().run_time_by(node_.clock(), node_.timeouts().time_extrapolation);
@@ -66,6 +68,7 @@ void NodeCore::Inside::install_snapshot(Instant now) {
   if (node_.has_replica()) {
     ephemeral_.losses().on_snapshot(node_.slot(), revision_before);
     if (node_.machine().level() >= kLevelTwo) silence_marks_.on_snapshot(node_.id(), now);
+    failover_.restart();
   }
   // All that it has beyond the token is of the same term: SnapshotTransfer::freeze().
   node_.set_applied(node_.machine().applied(), token.term);

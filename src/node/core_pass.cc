@@ -46,21 +46,25 @@ void NodeCore::Inside::turn(Instant now) {
     if (snapshots_.has_arrived()) install_snapshot(now);
     recovery_.turn(now);
     follow_leadership(now);
+    availability_.turn(now);
     membership_.turn_changes(now);
     if (node_.leads() && !node_.options().mistakes.forgets_transfers) {
       const auto silent = [&](NodeId receiver) {
         return membership_.admission().silent(now, receiver);
       };
-      snapshots_.backpressure().turn(node_.context(now), {node_.state_bytes(), silent});
+      snapshots_.backpressure().turn(node_.context(now),
+                                     {node_.state_bytes(), silent, &availability_.outpaced()});
     }
     turn_ephemeral(now);
     own_reservations_.expire(now);
     send_own_records(now);
+    usage_sharing_.turn();
     turn_own_reservations(now);
     turn_grants(now);
     node_.replica().flush(now);
     membership_.turn_hand_over(now, [&](SharedBytes& record) { submit_record(now, record); });
     turn_leases(now);
+    availability_.watch_wait(now);
     if (node_.applied() < node_.stable()) send_before_applying(now);
     apply_visible();
     node_.wake_if(own_.note_log(node_.applied(), node_.replica().last()));
@@ -119,8 +123,10 @@ void NodeCore::Inside::follow_leadership(Instant now) {
     // All that is stable is in the log of who is elected, unless somebody told it more.
     node_.set_stable(std::min(node_.stable(), node_.log_end().last));
     level_.on_elected(now);
+    failover_.on_elected(now);
     expiry_.restart();
     closing_.clear();
+    forwarded_.clear();
     outbox_.restart();
   }
   if (!node_.leads() && node_.leader() && node_.leader() != node_.leader_watch().leader()) {
@@ -129,6 +135,7 @@ void NodeCore::Inside::follow_leadership(Instant now) {
   }
   rounds_.restart();
   membership_.on_leader_change(now, begins);
+  availability_.on_leader_change();
   node_.leader_watch().note(node_.replica());
   reporter_.look_at_members(now);
   // What was sent to the one before may be lost.
@@ -187,8 +194,11 @@ void NodeCore::Inside::send_own_records(Instant now) {
     const MemoryGate gate =
         memory_.gate(node_.replica().latest(), node_.slot().current(), node_.log());
     const bool has_waiters = !waiters_.empty() && !node_.options().mistakes.overtakes_waiters;
-    own_.pack(now, window, carry, &gate, has_waiters ? &waiters_ : nullptr);
-    node_.wake_if(gate.has_deferred());
+    const bool trickles = window == 0 && node_.machine().level() >= kLevelThree &&
+                          own_.has_room(1) && snapshots_.backpressure().may_trickle(now);
+    own_.pack(now, trickles ? 1 : window, carry, &gate, has_waiters ? &waiters_ : nullptr);
+    if (trickles) snapshots_.backpressure().on_trickle(node_.context(now), own_.in_flight_bytes());
+    node_.wake_if(own_.has_deferred_dry_run());
   }
   if (has_room && !is_paused) remove_due(now, carry);
 }
@@ -240,6 +250,7 @@ void NodeCore::Inside::submit_record(Instant now, SharedBytes& record) {
 
 void NodeCore::Inside::turn_leases(Instant now) {
   node_.leases().follow(now, node_.replica());
+  crashes_.turn(now);
   node_.set_stable(node_.leases().turn(now, node_.replica(), node_.stable()));
 }
 
@@ -247,16 +258,35 @@ void NodeCore::Inside::send_messages(Instant now) {
   ReadGate::barrier();
   outbox_.send(node_.context(now),
                {node_.stable(), rounds_.latest(), node_.leases(), snapshots_.backpressure(),
-                node_.options().limits.stable_delay_scale});
+                node_.options().limits.stable_delay_scale, availability_.is_silent()});
+}
+
+// A short entry can be much work, such as a search through a long list.
+bool NodeCore::Inside::is_long_apply_due() {
+  const consensus::EntryLog& log = node_.replica().log();
+  const store::Store& store = node_.slot().current();
+  apply_estimator_.note_progress(Sequence(), Sequence());  // all earlier writes are applied
+  size_t bytes = 0;
+  size_t work = 0;
+  for (LogIndex index = node_.applied().next(); index <= node_.stable(); ++index) {
+    const LogEntry& entry = log.at(index);
+    if (entry.kind != EntryKind::kRecord) continue;
+    bytes += entry.payload.size();
+    if (bytes >= kLongApplyBytes) return true;
+    machine::RecordReader record(entry.payload.view());
+    for (std::string_view transaction; record.next(transaction);) {
+      work += apply_estimator_.survey(store, transaction).work;
+      if (work >= kRecordWorkWanted) return true;
+    }
+  }
+  return false;
 }
 
 // Writers wait for a follower's acknowledgement, and that does not depend on its store. The leader
 // announces a long apply, so that all nodes pause together and none takes another for silent.
 void NodeCore::Inside::send_before_applying(Instant now) {
   if (node_.leads()) {
-    const consensus::EntryLog& log = node_.replica().log();
-    if (log.bytes_after(node_.applied()) - log.bytes_after(node_.stable()) < kLongApplyBytes)
-      return;
+    if (node_.replica().latest().servers.size() == 1 || !is_long_apply_due()) return;
     for (const consensus::Server& server : node_.replica().latest().servers) {
       outbox_.expedite(server.id);
     }
@@ -304,6 +334,7 @@ void NodeCore::Inside::apply_up_to(LogIndex visible) {
       if (!keeps_marks || header.kind == machine::RecordKind::kSilence) {
         silence_marks_.on_applied(header, node_.clock());
       }
+      failover_.on_applied(index, header);
     } else {
       node_.machine().apply_barrier(index);
     }

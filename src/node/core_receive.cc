@@ -46,12 +46,18 @@ void NodeCore::Inside::route(Instant now, const Peer& from, const Heading& headi
     membership_.on_message(now, from, heading, message);
   } else if constexpr (Handles<SnapshotTransfer, Message>) {
     snapshots_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<CrashNotices, Message>) {
+    crashes_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<UsageSharing, Message>) {
+    usage_sharing_.on_message(now, from, heading, message);
   } else if constexpr (Handles<ClusterLevel, Message>) {
     level_.on_message(now, from, heading, message);
   } else if constexpr (Handles<Administration, Message>) {
     admin_.on_message(now, from, heading, message);
   } else if constexpr (Handles<QuorumRecovery, Message>) {
     recovery_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<Availability, Message>) {
+    availability_.on_message(now, from, heading, message);
   } else if constexpr (Handles<Reporter, Message>) {
     reporter_.on_message(now, from, heading, message);
   } else if constexpr (!std::is_same_v<Message, Deferral>) {  // which only older versions need
@@ -63,7 +69,7 @@ void NodeCore::Inside::receive(Instant now, const Peer& from, SharedBytes bytes)
   if (membership_.spent()) return;
   std::optional<Frame> frame = decode_frame(bytes);
   bytes = {};  // what the message has of them it has alone then
-  if (!frame || frame->heading.source != from.id) return;
+  if (!frame || frame->heading.source != from.id || crashes_.has_crashed(from.id)) return;
   recovery_.meet(now, from, *frame);  // also what is for somebody who lived here before
   if (frame->heading.destination && frame->heading.destination != node_.id()) return;
   node_.peers().on_message(now, from, frame->message);
@@ -71,9 +77,8 @@ void NodeCore::Inside::receive(Instant now, const Peer& from, SharedBytes bytes)
 }
 
 void NodeCore::Inside::take(Instant now, const Peer& from, Frame&& frame) {
-  // A new owner counts on its write being heard (ephemeral/owner_lease.h).
   if (node_.leads() && node_.replica().latest().find(from.id) != nullptr &&
-      (answers_leader(frame.message) || std::holds_alternative<RecordForward>(frame.message))) {
+      answers_leader(frame.message)) {
     membership_.heard(now, from.id);
   }
   if (node_.has_replica() && frame.heading.cluster == node_.cluster()) {
@@ -97,6 +102,11 @@ void NodeCore::Inside::link_up(Instant now, const std::string& address) {
     for (const consensus::Server& server : members.servers) resend_if_affected(server.id);
   }
   recovery_.on_link_up(now, address);
+  crashes_.on_reconnect(address);
+  availability_.on_link_up();
+  if (node_.has_replica() && node_.machine().level() >= kLevelThree) {
+    node_.peers().report_relay_losses(address);
+  }
   if (node_.has_replica() && !node_.leads() && node_.leader()) resend_if_affected(node_.leader());
 }
 
@@ -122,8 +132,16 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   }
   if (!node_.accepts(heading)) return;
   const std::optional<Peer> source = node_.peers().on_carried(now, from, *frame, std::move(relay));
-  if (!source) return;
+  if (!source || crashes_.has_crashed(source->id)) return;
   take(now, *source, std::move(*frame));
+}
+
+void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const RelayLoss& loss) {
+  if (!node_.accepts_from_member(from, heading)) return;
+  if (node_.peers().is_routed_via(loss.destination, node_.peers().address_of(from.id))) {
+    resend_to(now, loss.destination);
+  }
 }
 
 void NodeCore::Inside::hear_leader(Instant now, NodeId from, Term term, const LeaderNews& news) {
@@ -204,6 +222,10 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   if (node_.replica().latest().find(from.id) == nullptr) return;  // its session may be over
   if (!may_submit(forward.record.view(), from.id)) return;
   const machine::RecordHeader header = machine::RecordReader(forward.record.view()).header();
+  // A node that can send but not receive repeats its records for ever.
+  if (node_.machine().level() >= kLevelThree && is_copy(from.id, header.last())) return;
+  // A new owner counts on its write being heard (ephemeral/owner_lease.h).
+  membership_.heard(now, from.id);
   // Who packed it had applied what says so, which is in our log then.
   if (header.level > node_.machine().level() && header.level > node_.level_in_log()) return;
   // It came again, and would go to everybody again. Where it is short, that costs less than to
@@ -211,6 +233,14 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   const bool is_long = forward.record.size() > kBytesBeforeHeartbeatMax;
   if (is_long && header.last() <= logged(from.id)) return;
   submit_writes(now, from.id, forward.record);
+}
+
+bool NodeCore::Inside::is_copy(NodeId origin, Sequence last) {
+  const auto [known, is_first] = forwarded_.try_emplace(origin);
+  if (is_first) known->second = logged(origin);
+  if (last <= known->second) return last <= logged(origin);
+  known->second = last;
+  return false;
 }
 
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
@@ -236,6 +266,12 @@ void NodeCore::Inside::on_message(Instant, const Peer& from, const Heading& head
 void NodeCore::Inside::on_message(Instant, const Peer& /*from*/, const Heading& heading,
                                   const CopiesAnswer& answer) {
   if (node_.accepts(heading)) replication_waits_.on_answer(answer);
+}
+
+void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
+                                  const SlowLink& link) {
+  if (!node_.accepts(heading) || from.id != node_.leader()) return;
+  node_.round_trips().on_report(node_.context(now), link);
 }
 
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,

@@ -55,7 +55,7 @@ ElapsedMs NodeCore::Inside::time_known() const {
 // With each heartbeat, so that whoever leads next goes on from there. Nodes of level 0 would drop
 // it. Requires: we lead.
 void NodeCore::Inside::tell_time() {
-  if (node_.slot().current().ending() == 0) return;
+  if (!node_.slot().current().has_deadlines()) return;
   const ClusterTime told{node_.replica().term(), count_time()};
   cluster_clock_.hear(told.term, told.time);
   for (const consensus::Server& server : node_.replica().latest().servers) {
@@ -66,7 +66,7 @@ void NodeCore::Inside::tell_time() {
 // Sees to it that the log is no further behind cluster time, while that matters. The record raises
 // the level to what it is: it changes nothing, and needs no session. Requires: we lead.
 void NodeCore::Inside::log_time(Instant now, milliseconds lag_max) {
-  if (node_.slot().current().ending() == 0 || membership_.is_handing_over()) return;
+  if (!node_.slot().current().has_deadlines() || membership_.is_handing_over()) return;
   const int64_t lag = static_cast<int64_t>(count_time()) - static_cast<int64_t>(stamp_in_log());
   if (lag <= lag_max.count()) return;
   SharedBytes record(machine::encode_raise(node_.id(), node_.machine().level(),
@@ -79,11 +79,13 @@ void NodeCore::Inside::remove_overdue(std::string_view transaction, const WriteG
                                       bool is_reserved) {
   if (node_.options().mistakes.writes_see_overdue) return;
   OverdueKeys overdue(node_.slot());
+  overdue.deletes_fields = node_.options().mistakes.deletes_overdue_fields;
   overdue.check_transaction(transaction);
   for (std::string& removal : overdue.take_removals()) {
+    const WriteSurvey survey = estimator_.survey(node_.slot().current(), removal);
     own_.add(
         std::move(removal), group.deadline, [](const Status&, const value::Reply*) {},
-        /*allow_oom=*/false, is_reserved, group.queueing);
+        /*allow_oom=*/false, is_reserved, group.queueing, survey);
   }
 }
 
@@ -95,8 +97,9 @@ void NodeCore::Inside::remove_due(Instant now, const OwnRecords::Send& carry) {
     expiry_.ended();
     node_.wake_if(status.ok());  // else the next pass comes soon enough
   };
-  for (std::string& removal : expiry_.next_round(
-           node_.slot().current(), node_.machine().expired_keys(), now, count_time())) {
+  for (std::string& removal :
+       expiry_.next_round(node_.slot().current(), node_.machine().expired_keys(),
+                          node_.machine().field_ttls_set(), now, count_time())) {
     own_.send_first(now, std::move(removal), done, carry);
   }
 }

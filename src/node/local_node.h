@@ -21,6 +21,7 @@
 #include "node/peer/peers.h"
 #include "node/reads/freshness.h"
 #include "node/reads/leases.h"
+#include "node/reads/round_trips.h"
 
 namespace ram::node {
 
@@ -58,6 +59,11 @@ class LocalNode {
   ClusterId cluster() const { return cluster_; }
   // The cluster's timeouts, or those of this node's option before it has a cluster.
   const Timeouts& timeouts() const { return timeouts_; }
+  // Which of their two sets applies now. It changes when the raise to level 3 is applied.
+  const FailoverPace& pace() const {
+    const bool is_short = machine_ && machine_->parameters().has_short_pace();
+    return is_short ? timeouts_.short_pace : timeouts_.long_pace;
+  }
   bool leads() const { return replica_ && replica_->is_leader(); }
   NodeId leader() const { return replica_ ? replica_->leader() : NodeId(); }
   // The committed configuration has this node.
@@ -79,6 +85,7 @@ class LocalNode {
   LeaderWatch& leader_watch() { return leader_watch_; }
   const LeaderWatch& leader_watch() const { return leader_watch_; }
   Freshness& freshness() { return freshness_; }
+  RoundTrips& round_trips() { return round_trips_; }
 
   // ---- these require has_replica() ----
 
@@ -134,6 +141,7 @@ class LocalNode {
   LogIndex applied_;
   Term applied_term_;
   Freshness freshness_;
+  RoundTrips round_trips_;
 };
 
 }  // namespace ram::node

@@ -39,11 +39,13 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
            .is_about_to_exit = [this] { return membership_.how_far_gone() == Leaving::kNow; },
            .on_seen = [this](const std::string& address) { membership_.on_member_seen(address); }}),
       membership_(node_, snapshots_, rounds_, silence_marks_, gate, own_, memory_),
+      availability_(node_, membership_, snapshots_.backpressure(), network),
       level_(node_, membership_,
              [this](Instant now, SharedBytes& record) { submit_record(now, record); }),
       admin_(node_, membership_, level_),
       recovery_(node_, membership_, [this](Instant now) { found_anew(now); }),
-      reporter_(node_, membership_, snapshots_, level_, gate, reads_, own_, grants_, memory_) {
+      reporter_(node_, membership_, availability_, snapshots_, level_, gate, reads_, own_, grants_,
+                memory_) {
   RAM_CHECK(node_.id() && !node_.options().name.empty());
 }
 
@@ -154,10 +156,12 @@ void NodeCore::Inside::look_at_clocks(const ClockReading& reading) {
 // ---- ports ----
 
 void NodeCore::Inside::send(NodeId to, consensus::Message message) {
+  if (availability_.is_silent() && availability_.withholds(to, message)) return;
   outbox_.add(to, std::move(message));
 }
 
 void NodeCore::Inside::on_log_changed(LogIndex from) {
+  failover_.on_log_changed(from);
   if (node_.options().mistakes.lease.latestage) {
     touched_.put_off(from);
     return;
@@ -225,9 +229,10 @@ Instant NodeCore::Inside::next_deadline() const {
   if (membership_.founding().phase() != Phase::kMember)
     next = std::min(next, membership_.founding().next_deadline());
   if (node_.has_replica()) {
-    next = std::min({next, node_.replica().next_deadline(), node_.leases().next_deadline(),
-                     ephemeral_.next_deadline(), own_reservations_.next_deadline(),
-                     grants_.next_deadline(), outbox_.next_deadline()});
+    next =
+        std::min({next, node_.replica().next_deadline(), node_.leases().next_deadline(),
+                  ephemeral_.next_deadline(), own_reservations_.next_deadline(),
+                  grants_.next_deadline(), outbox_.next_deadline(), availability_.next_deadline()});
   }
   return next;
 }
@@ -258,6 +263,9 @@ void NodeCore::receive(Instant now, const Peer& from, SharedBytes frame) {
 }
 void NodeCore::link_up(Instant now, const std::string& address) {
   inside_->link_up(now, address);
+}
+void NodeCore::on_crash_notice(Instant now, std::string_view token) {
+  inside_->crashes().on_notice(now, token);
 }
 void NodeCore::resolved(Instant now, const std::string& name, std::vector<std::string> addresses) {
   inside_->membership().resolved(now, name, std::move(addresses));

@@ -19,6 +19,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -83,6 +84,8 @@ struct Mistakes {
   bool reads_ask_the_time = false;  // who reads takes what is due for gone
   bool counts_from_uptime = false;  // a leader counts as its machine does
   bool writes_see_overdue = false;  // a write does not have its overdue keys removed first
+  // Of hash fields:
+  bool deletes_overdue_fields = false;  // even if they were written again
   // Of messages:
   bool tells_early = false;        // before what was written with them is visible
   bool tells_no_gaps = false;      // a state takes the place of entries, and subscribers never know
@@ -104,6 +107,10 @@ struct Mistakes {
   bool promotes_non_voting = false;
   bool keeps_dead_voters = false;     // no standby takes over the vote of an unreachable voter
   bool retries_skip_barrier = false;  // RetryPolicy trusts any snapshot of a read-only attempt
+  // Of progress and delay:
+  bool stuck_leader_steps_down = false;
+  bool stall_ends_owners = false;      // the owner timeout counts from the last progress
+  bool pause_counts_as_delay = false;  // the leader blames the members for its own pause
   // Of reservations:
   bool leader_ignores_reservation = false;  // it submits its own writes meanwhile
   bool holder_ignores_reservation = false;  // the holder's node sends its other writes meanwhile
@@ -114,6 +121,7 @@ struct Mistakes {
   // Of groups of writes:
   bool withdraws_whole_groups = false;  // at the deadline, the part that was sent, too
   bool swaps_group_replies = false;     // of the writes after its first
+  bool ignores_progress = false;        // their timeouts never restart
   // Of blocking calls:
   bool overtakes_waiters = false;  // no write waits for their pops
   MemoryFaults memory;
@@ -151,12 +159,17 @@ struct CoreOptions {
   uint64_t hash_seed = 1;
   std::shared_ptr<owners::Owners> owners;       // of keys, at this node; null: there never are any
   std::function<ServerStatus()> server_status;  // as in NodeOptions
+  std::function<Duration()> cpu_time;           // of the core's thread; null: passes take none
   CoreLimits limits;
   Mistakes mistakes;
   // For the simulator: like a version before 0.3.0, neither delegate a recovery nor accept one.
   bool legacy_recovery = false;
   // For tests, the same on all nodes: leases as no parameter of a cluster makes them.
   std::optional<lease::Times> lease_times;
+  // The hash of the token of this process's watchdog; empty: it has none.
+  std::string token_hash = {};
+  // Computes such hashes. Null: crash notices are ignored.
+  std::string (*hash_token)(std::string_view token) = nullptr;
 };
 
 // Who sent a frame: authenticated by the link it came on.
@@ -195,6 +208,8 @@ class NodeCore {
   void receive(Instant now, const Peer& from, SharedBytes frame);
   // The stream to `address` was made anew: what was sent before may be lost.
   void link_up(Instant now, const std::string& address);
+  // A crash notice has arrived, from anybody (membership/crash_notices.h).
+  void on_crash_notice(Instant now, std::string_view token);
 
   // `name`, one of CoreOptions::names, stands for these addresses; to be said again while this node
   // is no member (Founding::on_resolved).

@@ -4,6 +4,7 @@
 #include <array>
 #include <cstdint>
 
+#include "base/eviction_policy.h"
 #include "base/limits.h"
 #include "base/output_buffer_limits.h"
 #include "base/timeouts.h"
@@ -26,7 +27,6 @@ constexpr std::array<std::string_view, 4> kSeverities = {"debug", "info", "warni
 constexpr std::array<std::string_view, 2> kLogFormats = {"text", "json"};
 constexpr std::array<std::string_view, 3> kReads = {"local", "leader", "quorum"};
 constexpr std::array<std::string_view, 2> kLeases = {"on", "off"};
-constexpr std::array<std::string_view, 3> kWhenFull = {"refuse", "expire-first", "evict-oldest"};
 constexpr std::array<std::string_view, 2> kRedisRoles = {"master", "leader"};
 constexpr std::array<std::string_view, 2> kRequired = {"optional", "required"};
 
@@ -293,10 +293,12 @@ constexpr OptionRow kRows[] = {
      "snapshot transfer. The lowest limit among the nodes\n"
      "applies. The default is lower on a small machine",
      "at least 1MiB"},
-    {"when-full", kLimits, choice<&NodeOptions::when_full>(kWhenFull), "HOW",
+    {"when-full", kLimits, choice<&NodeOptions::when_full>(kEvictionPolicies), "HOW",
      "refuse: writes fail (OOM). expire-first: evict keys with a\n"
      "TTL, soonest expiry first. evict-oldest: evict the least\n"
-     "recently written keys. Use the same value on all nodes",
+     "recently written keys. allkeys-lru, allkeys-lfu,\n"
+     "volatile-lru, volatile-lfu: as in Redis. Use the same\n"
+     "value on all nodes",
      ""},
     {"watch-history", kLimits, SizeField{&NodeOptions::watch_history_bytes}, "",
      "Memory for recent changes, so that a watch (RAM.WATCH) can\n"

@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "base/named_thread.h"
 #include "base/timeouts.h"
+#include "base/watchdog.h"
 #include "net/address.h"
 #include "net/clock_boot.h"
 #include "net/loop.h"
@@ -26,6 +27,7 @@
 #include "runtime/peer_links.h"
 #include "runtime/runtime_log.h"
 #include "store/store.h"
+#include "tls/sha256.h"
 
 namespace ram::node {
 namespace {
@@ -119,7 +121,9 @@ Runtime::Runtime(NodeOptions options, ReadClocks read_clocks)
       slot_(std::make_unique<store::Store>(hash_seed_)),
       watches_(std::make_shared<changes::Watches>(options_.watch_history_bytes)),
       owners_(std::make_shared<owners::Owners>([] { return net::BootClock().now(); },
-                                               [this] { loop_->wake(); }, entropy() >> 1)) {}
+                                               [this] { loop_->wake(); }, entropy() >> 1)) {
+  if (const std::atomic<bool>* flag = watchdog::revoked()) gate_.set_revoked_flag(*flag);
+}
 
 Runtime::~Runtime() {
   (void)stop();
@@ -134,12 +138,17 @@ Status Runtime::listen() {
     news_ = true;
     core_->link_up(loop_->now(), address);
   };
+  const auto on_crash_notice = [this](std::string_view token) {
+    news_ = true;
+    core_->on_crash_notice(loop_->now(), token);
+  };
   Result<std::unique_ptr<net::PeerSecurity>> security =
       net::PeerSecurity::open(*loop_, *log_, security_of(options_));
   if (!security.ok()) return security.status();
-  links_ = std::make_unique<PeerLinks>(
-      *loop_, *log_, entropy(), Timeouts(options_.failover_after).silence,
-      PeerLinks::Events{on_frame, on_link_up}, PeerLinks::kUnusedMax, std::move(*security));
+  links_ = std::make_unique<PeerLinks>(*loop_, *log_, entropy(),
+                                       Timeouts(options_.failover_after).silence,
+                                       PeerLinks::Events{on_frame, on_link_up, on_crash_notice},
+                                       PeerLinks::kUnusedMax, std::move(*security));
   const Result<net::Address> listen = net::Address::parse(options_.cluster_listen);
   RAM_CHECK(listen.ok());  // check_options
   if (Status status = links_->listen(*listen); !status.ok()) return status;
@@ -251,9 +260,12 @@ void Runtime::make_core() {
       std::clamp(options_.memory_bytes_max, kRecordBytesMax, kTransferLogBytesMax);
   core.owners = owners_;
   core.server_status = options_.server_status;
+  core.cpu_time = net::thread_cpu_time;
   core.clock_trusted = clock_trusted_;
   core.seed = entropy();
   core.hash_seed = hash_seed_;
+  core.hash_token = tls::sha256_hex;
+  if (watchdog::revoked() != nullptr) core.token_hash = core.hash_token(watchdog::token());
   links_->become(core.id, address_, name_);
   core_ = std::make_unique<NodeCore>(std::move(core), slot_, gate_, *audience_, *watches_,
                                      loop_->clock(), *links_, *log_);
@@ -299,6 +311,7 @@ void Runtime::pass() {
   }
   if (!std::exchange(news_, false) && !audience_->has_waiters()) return;
   core_->turn(now);
+  watchdog_.turn(now, *core_, *links_, *log_);
   if (core_->cluster()) directory_.reset();
   if (core_->spent()) {
     log_->info("this node restarts as a new incarnation");

@@ -35,6 +35,7 @@
 #include "ram/options.h"
 #include "ram/status.h"
 #include "runtime/mailbox.h"
+#include "runtime/watchdog_contact.h"
 #include "store/store_slot.h"
 
 namespace ram::net {
@@ -252,6 +253,7 @@ class Runtime {
   std::unique_ptr<NodeCore> core_;
   std::unique_ptr<Directory> directory_;  // until the core is a member
   std::unique_ptr<net::Timer> timer_;
+  WatchdogContact watchdog_;
   std::vector<Call> taken_;
   std::vector<OkWait> ok_waits_;
   std::vector<Alarm> alarms_;

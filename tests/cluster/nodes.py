@@ -24,6 +24,9 @@ ENVIRONMENT = {name: value for name, value in os.environ.items()
 # Before a test gives up on a busy machine.
 PATIENCE = 90.0
 
+# For tests that rely on who leads. With the default, a stall of 225 ms causes an election.
+STEADY = ("--failover-after", "1500ms")
+
 
 def wait_until(holds, what, patience=PATIENCE):
     """Polls until `holds()` is true; returns its value."""

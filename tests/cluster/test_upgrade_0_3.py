@@ -9,11 +9,12 @@ from unittest import mock
 
 import nodes
 import released
-from rolling import FLAGS
+from rolling import FLAGS, refusal
 from upgrading import LIBRARY, RollingUpgrade
 
 # A collection of 3 elements is stored inline, and one of 300 as a tree.
 SIZES = (3, 300)
+LOAD_FOR_VALKEY = ("FUNCTION", "LOAD", "REPLACE", LIBRARY.replace("redis.", "server."))
 
 
 def writes_of_every_type(suffix, size):
@@ -130,9 +131,11 @@ class Upgrade(RollingUpgrade, unittest.TestCase):
 
     def check_before_raise(self, node):
         self.assertEqual(self.consumers_after_empty_read(node), 1)
+        self.assertIn("needs ram 0.4 on all nodes", refusal(node, *LOAD_FOR_VALKEY))
 
     def check_after_raise(self, cluster):
         self.assertEqual(self.consumers_after_empty_read(cluster[0]), 2)
+        self.assertEqual(cluster[0].ask(*LOAD_FOR_VALKEY), b"l")
 
     def consumers_after_empty_read(self, node):
         suffix = f"{node.name}:{self.script_calls}"

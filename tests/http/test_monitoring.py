@@ -145,7 +145,7 @@ class Monitoring(unittest.TestCase):
                         "-keyout", place / "key.pem", "-out", place / "certificate.pem"],
                        check=True, capture_output=True)
         self.cluster = self.nodes.cluster(3, (
-            *support.FLAGS, "--tls-cert", str(place / "certificate.pem"),
+            *support.FLAGS, *nodes.STEADY, "--tls-cert", str(place / "certificate.pem"),
             "--tls-key", str(place / "key.pem")))
         self.leader = nodes.leader_of(self.cluster)
         settings = {

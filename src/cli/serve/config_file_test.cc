@@ -128,7 +128,9 @@ TEST(ConfigFile, TranslatesTheLinesOfRedisConf) {
       {"maxmemory 1GB", R"(write max-memory = "1gb")"},  // a power of 1024 in Redis
       {"maxmemory 0", "it cannot be 0; leave it out"},
       {"maxmemory-policy volatile-ttl", R"(write when-full = "volatile-ttl")"},
-      {"maxmemory-policy allkeys-lru", "write refuse or expire-first or evict-oldest"},
+      {"maxmemory-policy allkeys-random",
+       "write refuse or expire-first or evict-oldest or allkeys-lru or allkeys-lfu or "
+       "volatile-lru or volatile-lfu"},
       {"port 6380", R"(write listen = "127.0.0.1:6380")"},
       {"bind 127.0.0.1 -::1", R"(write listen = "HOST:PORT")"},
       {"requirepass hunter2", R"(write password-file = "FILE")"},

@@ -18,6 +18,8 @@
 #include "base/log_format.h"
 #include "base/memory_room.h"
 #include "base/stderr_log.h"
+#include "base/timeouts.h"
+#include "base/watchdog.h"
 #include "cli/client/client_address.h"
 #include "cli/common/verb.h"
 #include "cli/serve/allocator.h"
@@ -196,6 +198,8 @@ int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& fil
   (void)notify_systemd("STOPPING=1");
   front.redirect_clients();
   const Status left = node.stop();
+  // The others still count on the lease of a node that has not left, until they get its notice.
+  if (outcome_of_leaving(left, options).ok()) watchdog::dismiss();
   founding.reset();
   leave_requests.answer(outcome_of_leaving(left, options));
   // This sends these answers. The web server stays until the process ends, to report the departure.
@@ -211,11 +215,19 @@ int run_serve(const OptionSources& sources, const std::vector<std::string>& unkn
   if (Status small = check_address_space(room); !small.ok()) {
     return fail(kFailed, "serve", small.message());
   }
+  // Before the allocator starts the first thread.
+  const Status watched =
+      watchdog::start(Timeouts(sources.options().failover_after).short_pace.lease);
   const std::string allocator = settle_allocator();
   let_orphans_go();
   set_log_level(sources.options().log_from);
   StopSignals signals(log_to_stderr());
   const ServeOptions options = fit_to_machine(sources, room);
+  if (!watched.ok()) {
+    options.log(Severity::kWarning,
+                "cannot start the watchdog process (" + watched.message() +
+                    "): if this node crashes, writes pause until its lease ends");
+  }
   const Result<BootstrapFile> dump = check_found_from(options);
   if (!dump.ok()) return fail_to_start(dump.status(), sources);
   Result<server::Plan> plan = plan_of(options, allocator);
@@ -241,7 +253,9 @@ int run_with_all_options(OptionSources& sources) {
   if (sources.is_set("log-format")) set_log_format(sources.options().log_format);
   if (!status.ok()) return fail(kWrongUsage, "serve", status.message());
   if (Status bad = check(sources.options()); !bad.ok()) return fail_to_start(bad, sources);
-  return run_serve(sources, unknown);
+  const int code = run_serve(sources, unknown);
+  watchdog::dismiss();
+  return code;
 }
 
 }  // namespace

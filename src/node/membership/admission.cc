@@ -59,6 +59,7 @@ Configuration with_role(const Configuration& configuration, NodeId id, Role role
 void Admission::restart(Instant now) {
   since_ = now;
   heard_.clear();
+  stalled_for_.clear();
   joiners_.clear();
   evicted_.clear();
   newcomers_.clear();
@@ -68,6 +69,12 @@ void Admission::restart(Instant now) {
 Instant Admission::last_heard(NodeId member) const {
   const auto found = heard_.find(member);
   return found == heard_.end() ? since_ : std::max(since_, found->second);
+}
+
+Duration Admission::stalled_for(Instant now, NodeId member) const {
+  const auto found = stalled_for_.find(member);
+  return std::max(now - last_heard(member),
+                  found == stalled_for_.end() ? Duration() : found->second);
 }
 
 void Admission::leave(Instant now, NodeId node, Leaving when) {
@@ -88,7 +95,7 @@ std::string Admission::evict(Instant now, NodeId member, const Replica& replica)
   if (member == replica.id()) {
     return name + " leads the cluster; `ram leave` at that node removes it";
   }
-  if (!silent(now, member)) {
+  if (!stalled(now, member)) {
     // Who leads since a moment ago does not know yet; it is asked again.
     if (!heard_.contains(member)) return {};
     return name + " is alive, heard " + milliseconds_text(now - last_heard(member)) +
@@ -185,7 +192,7 @@ std::string Admission::source_for(Instant now, NodeId id, Joiner& joiner,
   // Not the leader if another will do, and another each time, in case one cannot.
   std::vector<std::string> sources;
   for (const Server& server : replica.committed().servers) {
-    if (server.id == replica.id() || silent(now, server.id) || leaving(server.id)) continue;
+    if (server.id == replica.id() || stalled(now, server.id) || leaving(server.id)) continue;
     if (replica.match(server.id) < replica.barrier()) continue;
     sources.push_back(described_address(server.description));
   }
@@ -224,9 +231,10 @@ void Admission::beat(Instant now, const Replica& replica) {
   std::erase_if(joiners_, [&](const auto& joiner) {
     return stale(joiner.second.asked) || !gone(joiner.first);
   });
+  std::erase_if(stalled_for_, [&](const auto& member) { return gone(member.first); });
   std::erase_if(leaving_, [&](const auto& leaver) { return stale(leaver.second.asked); });
   std::erase_if(evicted_, [&](const auto& evicted) {
-    return stale(evicted.second) || gone(evicted.first) || !silent(now, evicted.first);
+    return stale(evicted.second) || gone(evicted.first) || !stalled(now, evicted.first);
   });
 }
 
@@ -255,17 +263,16 @@ std::optional<Configuration> Admission::without(Instant now, NodeId member,
 
 bool Admission::has_live_majority(Instant now, const Configuration& members, NodeId leader) const {
   const auto there = std::ranges::count_if(members.servers, [&](const Server& s) {
-    const auto heard = heard_.find(s.id);
     return s.role == Role::kVoter &&
            (s.id == leader ||
-            (heard != heard_.end() && now - heard->second <= rules_.timeouts.missed_heartbeats));
+            (was_heard(s.id) && stalled_for(now, s.id) <= rules_.timeouts.missed_heartbeats));
   });
   return static_cast<size_t>(there) >= members.majority();
 }
 
 // A standby that gets a vote when one is free and it has caught up.
 bool Admission::could_vote(Instant now, const Server& server) const {
-  return server.role == Role::kStandby && !silent(now, server.id) && !leaving(server.id) &&
+  return server.role == Role::kStandby && !stalled(now, server.id) && !leaving(server.id) &&
          (may_vote(server.description) || rules_.promotes_non_voting);
 }
 
@@ -303,9 +310,9 @@ std::optional<Configuration> Admission::let_go(Instant now, const Replica& repli
 }
 
 bool Admission::is_given_up(Instant now, const Server& server, const Replica& replica) const {
-  if (server.id == replica.id() || !silent(now, server.id)) return false;
+  if (server.id == replica.id() || !stalled(now, server.id)) return false;
   if (evicted_.contains(server.id)) return true;
-  const Duration silence = now - last_heard(server.id);
+  const Duration silence = stalled_for(now, server.id);
   if (silence >= rules_.evict_after) return true;
   return newcomers_.contains(server.id) && silence >= rules_.timeouts.lost_joiner;
 }
@@ -361,15 +368,28 @@ std::optional<Configuration> Admission::promote(Instant now, const Replica& repl
 
 // An unreachable voter loses its vote before a standby gets it. In this order no step needs an
 // answer from more of the reachable nodes than before: three voters and then two both need two,
-// whereas four would need three. Without a standby, only an even number of voters gains by it.
+// whereas four would need three. Without a standby, an odd number of voters gains only if two of
+// them lose their votes: five with two dead tolerate no failure, and three tolerate one.
 std::optional<Configuration> Admission::demote(Instant now, const Replica& replica) const {
   if (level_ < kLevelTwo) return {};
   const Configuration& members = replica.latest();
+  // A voter that is leaving may have to wait for this, and has little time.
+  const bool is_urgent = std::ranges::any_of(leaving_, [&](const auto& leaver) {
+    const Server* server = members.find(leaver.first);
+    return leaver.second.when == Leaving::kNow && server != nullptr && server->role == Role::kVoter;
+  });
+  const auto is_dead_voter = [&](const Server& server) {
+    return server.role == Role::kVoter && server.id != replica.id() &&
+           (stalled_for(now, server.id) >= rules_.demote_after ||
+            (is_urgent && stalled(now, server.id)));
+  };
+  const bool gains = members.voters() % 2 == 0 ||
+                     std::ranges::count_if(members.servers, is_dead_voter) >= 2 ||
+                     !current_standbys(now, replica).empty();
   for (const Server& server : members.servers) {
     if (server.role != Role::kVoter || server.id == replica.id()) continue;
     if (may_vote(server.description) || rules_.promotes_non_voting) {
-      if (now - last_heard(server.id) < rules_.demote_after || members.voters() < 3) continue;
-      if (members.voters() % 2 == 1 && current_standbys(now, replica).empty()) continue;
+      if (!is_dead_voter(server) || members.voters() < 3 || !gains) continue;
     }
     Configuration next = with_role(members, server.id, Role::kStandby);
     if (has_live_majority(now, next, replica.id())) return next;

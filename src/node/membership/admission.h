@@ -49,6 +49,7 @@ class Admission {
     level_ = level;
     memory_bytes_ = memory_bytes;
   }
+  bool has_crashed(NodeId member) const { return crashed_.contains(member); }
   // Something came from `member`.
   void heard(Instant now, NodeId member) { heard_[member] = now; }
   // Also of who was one, for as long as its owners may have keys.
@@ -56,7 +57,18 @@ class Admission {
   // Since this node leads.
   bool was_heard(NodeId member) const { return heard_.contains(member); }
   bool silent(Instant now, NodeId member) const {
-    return now - last_heard(member) >= rules_.timeouts.silence;
+    return now - last_heard(member) >= rules_.timeouts.silence || crashed_.contains(member);
+  }
+  // One of `members` has crashed, and counts as silent in every term. last_heard() stays as it is.
+  void on_crash(NodeId member, const consensus::Configuration& members) {
+    std::erase_if(crashed_, [&](NodeId earlier) { return members.find(earlier) == nullptr; });
+    crashed_.insert(member);
+  }
+  // For how long `member` has made no progress (progress/member_progress.h). Silence counts too.
+  void set_stalled_for(NodeId member, Duration time) { stalled_for_[member] = time; }
+  Duration stalled_for(Instant now, NodeId member) const;
+  bool stalled(Instant now, NodeId member) const {
+    return silent(now, member) || stalled_for(now, member) >= rules_.timeouts.silence;
   }
 
   // `node` wants to go, and says so again until it has gone; or it wants in no more. It is not let
@@ -129,8 +141,10 @@ class Admission {
   size_t memory_bytes_ = 0;
   Instant since_{};
   std::map<NodeId, Instant> heard_;
+  std::map<NodeId, Duration> stalled_for_;
   std::map<NodeId, Joiner> joiners_;
   std::map<NodeId, Leaver> leaving_;
+  std::set<NodeId> crashed_;
   std::set<NodeId> newcomers_;  // members that joined under this leader, and were never current
   std::map<NodeId, Instant> evicted_;  // by operators; when that was last asked for
   // Our last index at the previous two heartbeats: a standby that has reached the older one follows

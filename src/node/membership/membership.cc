@@ -77,6 +77,7 @@ void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {
   if (!node_.has_replica() && joining_.may_complain(now, node_.timeouts()))
     node_.log().info("waiting: " + waiting_for());
   seek_word(now);
+  descriptions_.ask();
 }
 
 // The proposal that we accepted runs: join in with the next pass. What came is sent again.

@@ -14,6 +14,7 @@
 #include "node/local_node.h"
 #include "node/membership/admission.h"
 #include "node/membership/departure.h"
+#include "node/membership/description_changes.h"
 #include "node/membership/founding.h"
 #include "node/membership/hand_over.h"
 #include "node/membership/joining.h"
@@ -76,6 +77,9 @@ class Membership {
   // The leader or the term has changed. `begins`: this node is the new leader.
   void on_leader_change(Instant now, bool begins);
   void heard(Instant now, NodeId node) { admission_.heard(now, node); }
+  // Also on a follower, which may lead next.
+  void on_crash(NodeId member) { admission_.on_crash(member, node_.replica().latest()); }
+  void set_stalled_for(NodeId member, Duration time) { admission_.set_stalled_for(member, time); }
   // A member has echoed a round, which a removal may be waiting for.
   void on_echo() { removal_.on_answer(); }
   // With each heartbeat, and in each pass: makes the next membership change, if one is due.
@@ -103,6 +107,8 @@ class Membership {
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const MembershipQuery& query);
   void on_message(Instant now, const Peer& from, const Heading& heading, const Removed& removed);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const DescriptionRequest& request);
 
  private:
   Founding::Self founding_self() const;
@@ -140,6 +146,7 @@ class Membership {
   Departure departure_;
   Admission admission_;
   Removal removal_;
+  DescriptionChanges descriptions_{node_};
   HandOver hand_over_;
   ClusterId accepts_non_voting_;  // the cluster whose leader has told this node so
 };

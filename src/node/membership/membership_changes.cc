@@ -33,6 +33,12 @@ std::string Membership::evict(Instant now, NodeId member) {
   return refused;
 }
 
+void Membership::on_message(Instant, const Peer& from, const Heading& heading,
+                            const DescriptionRequest& request) {
+  if (node_.accepts_from_member(from, heading))
+    descriptions_.on_request(from.id, request.description);
+}
+
 // What it takes to be let in.
 void Membership::set_entry_terms() {
   admission_.expect(node_.level_in_log(), std::min(node_.state_bytes(), memory_.limit().bytes));
@@ -47,6 +53,7 @@ void Membership::manage(Instant now) {
   }
   set_entry_terms();
   auto next = admission_.next_change(now, node_.replica());
+  if (!next) next = descriptions_.take_change();
   NodeId removed;
   NodeId demoted;
   for (const consensus::Server& server : node_.replica().latest().servers) {
@@ -83,6 +90,9 @@ std::string Membership::what_changes(Instant now, const consensus::Configuration
       return who(server) + " becomes a standby, because it is " +
              (may_vote(server.description) ? "unreachable" : "non-voting");
     }
+    if (then != nullptr && then->description != server.description) {
+      return who(server) + " registers its watchdog";
+    }
     if (then != nullptr) continue;
     if (admission_.leaving(server.id)) return who(server) + " leaves";
     return who(server) + " is removed, unreachable for " +
@@ -109,7 +119,7 @@ void Membership::mark_silent_nodes(Instant now, Submit submit) {
     submit(record);
   };
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (admission_.silent(now, server.id)) mark(server.id);
+    if (admission_.stalled(now, server.id)) mark(server.id);
   }
   // A node with ephemeral keys is marked sooner, as this wait adds to the owner timeout.
   const Duration patience = node_.timeouts().missed_heartbeats;
@@ -144,6 +154,7 @@ std::string Membership::transfer_to(Instant now, NodeId member) {
     if (admission_.silent(now, member)) {
       return name + " is unreachable: it has not answered for an election timeout";
     }
+    if (admission_.stalled(now, member)) return name + " receives no log entries";
     if (admission_.leaving(member)) return name + " is leaving";
     if (!may_lead(now, *server)) return name + " has a clock that misbehaved, as the leader's did";
   } else if (node_.replica().latest().voters() == 1) {
@@ -158,7 +169,7 @@ bool Membership::may_lead(Instant now, const Server& server) const {
   const bool trusts_its_clock = departure_.begun() || node_.leases().clock_trusted() ||
                                 node_.leases().leader().wants_lease(server.id);
   return server.role == Role::kVoter && server.id != node_.id() && trusts_its_clock &&
-         !admission_.silent(now, server.id) && !admission_.leaving(server.id) &&
+         !admission_.stalled(now, server.id) && !admission_.leaving(server.id) &&
          may_vote(server.description);
 }
 

@@ -12,6 +12,7 @@ namespace {
 
 constexpr char kSeparator = '\x1f';
 constexpr size_t kVersionBytesMax = 64;
+constexpr size_t kTokenHashDigits = 64;
 constexpr std::string_view kLevelMark = "+level.", kHoldMark = "+hold.", kMemoryMark = ".memory.";
 constexpr std::string_view kNonVotingMark = "+non-voting";
 
@@ -68,24 +69,29 @@ std::string encode_description(const MemberDescription& description) {
     bytes += kSeparator;
     bytes += *field;
   }
+  if (!description.token_hash.empty()) bytes += kSeparator + description.token_hash;
   return bytes;
 }
 
 std::optional<MemberDescription> decode_description(std::string_view bytes) {
-  std::string_view fields[4];
-  for (size_t i = 0; i < 4; ++i) {
-    const size_t end = bytes.find(kSeparator);
-    if ((end == std::string_view::npos) != (i == 3)) return std::nullopt;
-    fields[i] = bytes.substr(0, end);
-    bytes.remove_prefix(i == 3 ? bytes.size() : end + 1);
+  std::string_view fields[5];
+  size_t found = 0;
+  for (size_t end = 0; end != std::string_view::npos; ++found) {
+    if (found == 5) return std::nullopt;
+    end = bytes.find(kSeparator);
+    fields[found] = bytes.substr(0, end);
+    if (end != std::string_view::npos) bytes.remove_prefix(end + 1);
   }
-  const auto [name, address, client, version] = fields;
+  const auto [name, address, client, version, token_hash] = fields;
+  if (found != 4 && token_hash.size() != kTokenHashDigits) return std::nullopt;
+  if (!valid_text(token_hash, kTokenHashDigits)) return std::nullopt;
   if (name.empty() || !valid_text(name, kNodeNameBytesMax)) return std::nullopt;
   if (address.empty() || !valid_text(address, kAddressBytesMax)) return std::nullopt;
   if (!valid_text(client, kAddressBytesMax)) return std::nullopt;
   if (!valid_text(version, kVersionBytesMax)) return std::nullopt;
   MemberDescription description{std::string(name), std::string(address), std::string(client),
                                 std::string(version)};
+  description.token_hash = token_hash;
   split_version(description);
   description.non_voting = description.version.ends_with(kNonVotingMark);
   if (description.non_voting) {

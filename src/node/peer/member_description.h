@@ -27,6 +27,9 @@ struct MemberDescription {
   bool holds = false;           // it would understand more
   size_t memory_bytes_max = 0;  // of data; 0: it did not say, or has no limit
   bool non_voting = false;
+  // The SHA-256 of its watchdog's token, in hexadecimal; empty: none. It is a fifth field, which
+  // only nodes of level 3 parse (membership/description_changes.h).
+  std::string token_hash = {};
 
   bool operator==(const MemberDescription&) const = default;
 };
@@ -34,7 +37,8 @@ struct MemberDescription {
 // The fields, separated by the ASCII unit separator.
 // Requires: none of them contains it (valid_text).
 std::string encode_description(const MemberDescription& description);
-// Total: nothing unless there are four fields within their limits and a name and an address.
+// Total: nothing unless there are four or five fields within their limits and a name and an
+// address.
 std::optional<MemberDescription> decode_description(std::string_view bytes);
 
 // False for the description of a non-voting node.

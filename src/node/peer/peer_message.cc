@@ -1,6 +1,7 @@
 #include "node/peer/peer_message.h"
 
 #include "base/codec.h"
+#include "base/crash_notice.h"
 #include "base/limits.h"
 #include "consensus/message_codec.h"
 #include "node/peer/membership_codec.h"
@@ -100,6 +101,21 @@ Subscribers read_subscribers(Reader& in) {
   return {std::move(news)};
 }
 
+void write(Writer& out, const KeyTouches& message) {
+  out.varint(message.touches.size());
+  for (const store::KeyUsage::Touch& touch : message.touches) {
+    out.u32(touch.id);
+    out.u8(touch.count);
+  }
+}
+KeyTouches read_key_touches(Reader& in) {
+  KeyTouches message;
+  for (size_t left = count(in, store::KeyUsage::kQueuedMax); left > 0 && in.ok(); --left) {
+    message.touches.push_back({in.u32(), in.u8()});
+  }
+  return message;
+}
+
 void write_body(PieceWriter& frame, const PeerMessage& message) {
   Writer out = frame.end();
   std::visit(Overloaded{
@@ -185,6 +201,7 @@ void write_body(PieceWriter& frame, const PeerMessage& message) {
                    out.varint(m.term.value);
                    out.varint(m.stable.value);
                  },
+                 [&](const KeyTouches& m) { write(out, m); },
                  [&](const Subscribers& m) { write(out, m.news); },
                  [&](const SubscribersQuestion& m) { out.varint(m.after); },
                  [&](const Deferral& m) {
@@ -201,10 +218,16 @@ void write_body(PieceWriter& frame, const PeerMessage& message) {
                    out.varint(m.index.value);
                  },
                  [&](const ReservationRenewal& m) { out.varint(m.id.value); },
+                 [&](const SlowLink& m) {
+                   out.u64(m.member.value);
+                   out.u32(static_cast<uint32_t>(m.round_trip / std::chrono::microseconds(1)));
+                 },
                  [&](const ReservationRelease& m) {
                    out.varint(m.id.value);
                    out.varint(m.last.value);
                  },
+                 [&](const DescriptionRequest& m) { out.bytes(m.description); },
+                 [&](const CrashNotice& m) { out.bytes(m.token); },
                  [&](const auto& membership) { write(out, membership); },
              },
              message);
@@ -323,6 +346,22 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
       return ReservationRelease{Nonce(in.varint()), Sequence(in.varint())};
     case 40:
       return ReservationRenewal{Nonce(in.varint())};
+    case 41:
+      return DescriptionRequest{wire::description(in)};
+    case 42:
+      return CrashNotice{text(in, kCrashTokenBytes)};
+    case 43:
+      return SlowLink{NodeId(in.u64()), std::chrono::microseconds(in.u32())};
+    case 44:
+      return ProgressQuery{Term(in.varint()), read_instant(in)};
+    case 45:
+      return wire::read_progress_answer(in);
+    case 46:
+      return wire::read_impairment_report(in);
+    case 47:
+      return RelayLoss{NodeId(in.u64())};
+    case 48:
+      return read_key_touches(in);
     default:
       return read_membership(kind, in);
   }
@@ -335,7 +374,10 @@ Lane lane_of(const PeerMessage& message) {
       std::holds_alternative<StateRefusal>(message)) {
     return Lane::kBulk;
   }
-  if (std::holds_alternative<RecordForward>(message)) return Lane::kLog;
+  if (std::holds_alternative<RecordForward>(message) ||
+      std::holds_alternative<KeyTouches>(message)) {
+    return Lane::kLog;
+  }
   if (const auto* relay = std::get_if<Relay>(&message)) {
     return bytes_of(relay->frame) > kBytesBeforeHeartbeatMax / 4 ? Lane::kLog : Lane::kControl;
   }

@@ -27,7 +27,9 @@
 #include "lease/leader_lease.h"
 #include "node/membership/admin_kind.h"
 #include "node/network.h"
+#include "node/peer/progress_messages.h"
 #include "node/peer/status_report.h"
+#include "store/key_usage.h"
 
 namespace ram::node {
 
@@ -393,13 +395,42 @@ struct ReservationRenewal {
   Nonce id;
 };
 
-using PeerMessage = std::variant<
-    RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing, FoundingNote,
-    JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal, CopiesRequest, CopiesAnswer,
-    MembershipQuery, Removed, AdminRequest, AdminRefusal, Relay, RecoveryQuestion, RecoveryAnswer,
-    Refounded, TransferReport, Pace, StateComing, ClusterTime, OwnOrder, StableOnceTold,
-    Subscribers, SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
-    StatusReport, ReservationRequest, ReservationGrant, ReservationRelease, ReservationRenewal>;
+// 41 Asks the leader to change the sender's description. Repeated until the log has the change.
+//    From level 3 on. body := description:text
+struct DescriptionRequest {
+  std::string description;
+};
+
+// 42 Forwards the token of a member that has crashed. From level 3 on. body := token:text
+struct CrashNotice {
+  std::string token;
+};
+
+// 43 From the leader to all members: its round trip to `member` is too long for a lease without
+//    gaps. From level 3 on. body := member:u64 microseconds:u32
+struct SlowLink {
+  NodeId member;
+  Duration round_trip{};
+};
+
+// 44 to 47: progress_messages.h.
+
+// 48 Keys that were read at the sender, for LRU and LFU. From level 3 on.
+//    body := count (id:u32 uses:u8)*
+struct KeyTouches {
+  std::vector<store::KeyUsage::Touch> touches;
+};
+
+using PeerMessage =
+    std::variant<RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing,
+                 FoundingNote, JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal,
+                 CopiesRequest, CopiesAnswer, MembershipQuery, Removed, AdminRequest, AdminRefusal,
+                 Relay, RecoveryQuestion, RecoveryAnswer, Refounded, TransferReport, Pace,
+                 StateComing, ClusterTime, OwnOrder, StableOnceTold, Subscribers,
+                 SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
+                 StatusReport, ReservationRequest, ReservationGrant, ReservationRelease,
+                 ReservationRenewal, DescriptionRequest, CrashNotice, SlowLink, ProgressQuery,
+                 ProgressAnswer, ImpairmentReport, RelayLoss, KeyTouches>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

@@ -129,7 +129,16 @@ std::vector<PeerMessage> all_kinds() {
           ReservationRequest{Nonce(7), 250ms},
           ReservationGrant{Nonce(7), LogIndex(9)},
           ReservationRelease{Nonce(7), Sequence(300)},
-          ReservationRenewal{Nonce(7)}};
+          ReservationRenewal{Nonce(7)},
+          DescriptionRequest{encode_description({"a", "h:1", "", "1"})},
+          CrashNotice{"token"},
+          SlowLink{NodeId(3), std::chrono::milliseconds(120)},
+          ProgressQuery{Term(3), Instant(Duration(9))},
+          ProgressAnswer{Term(3), Instant(Duration(9)), ProgressAnswer::Counts::kLog, 300, true},
+          ImpairmentReport{
+              Term(3), {{Impairment::Kind::kSlow, NodeId(2), "n1"}}, {{"n1", 250ms, Duration(5)}}},
+          RelayLoss{NodeId(2)},
+          KeyTouches{{{0x01020304, 5}, {6, 255}}}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {
@@ -196,8 +205,8 @@ TEST(PeerMessage, GoldenBytes) {
 }
 
 // The kinds since 0.3.0, with their bodies. ReadsBackWhatItWrote decodes the same bytes.
-TEST(PeerMessage, GoldenBytesOfKinds33To40) {
-  static_assert(std::variant_size_v<PeerMessage> == 40, "a new kind needs golden bytes");
+TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
+  static_assert(std::variant_size_v<PeerMessage> == 48, "a new kind needs golden bytes");
   std::vector<std::string> written;
   for (const PeerMessage& message : all_kinds()) {
     if (message.index() + 1 < 33) continue;
@@ -212,7 +221,15 @@ TEST(PeerMessage, GoldenBytesOfKinds33To40) {
       "25 07 80e59a77",
       "26 07 09",
       "27 07 ac02",
-      "28 07"};
+      "28 07",
+      "29 08 611f683a311f1f31",
+      "2a 05 746f6b656e",
+      "2b 0300000000000000 c0d40100",
+      "2c 03 0900000000000000",
+      "2d 03 0900000000000000 01 ac02 01",
+      "2e 03 01 01 0200000000000000 026e31 01 026e31 80e59a77 05",
+      "2f 0200000000000000",
+      "30 02 04030201 05 06000000 ff"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
 }
@@ -294,6 +311,17 @@ TEST(MemberDescription, ANonVotingNodeSaysSoBeforeItsLevel) {
             "0.3.0+non-voting+level.2.memory.5");
   EXPECT_EQ(decode_description(bytes), described);
   EXPECT_FALSE(may_vote(bytes));
+}
+
+TEST(MemberDescription, TheTokenHashIsAFifthField) {
+  MemberDescription described{"a", "h:1", "", "0.4.0", kLevelThree};
+  const std::string without = encode_description(described);
+  described.token_hash = std::string(64, 'f');
+  const std::string bytes = encode_description(described);
+  EXPECT_EQ(bytes, without + '\x1f' + described.token_hash);
+  EXPECT_EQ(decode_description(bytes), described);
+  EXPECT_FALSE(decode_description(bytes + 'f'));
+  EXPECT_FALSE(decode_description(bytes + '\x1f'));
 }
 
 TEST(MemberDescription, WhatIsNoLevelIsText) {

@@ -77,6 +77,7 @@ std::optional<Peer> Peers::on_carried(Instant now, const Peer& by, const Frame& 
     const bool to_stranger =
         is_said_to_strangers(frame.message) && strangers_.contains(destination);
     if (source == by.id && (is_member(destination) || to_stranger)) {
+      relayed_.emplace(source, destination);
       post(address_of(destination), destination, std::move(relay));
     }
     return std::nullopt;
@@ -105,6 +106,9 @@ std::vector<NodeId> Peers::beat(Instant now, bool leads) {
   std::erase_if(heard_, is_stranger);
   std::erase_if(straight_, is_stranger);
   std::erase_if(decoded_, is_stranger);
+  std::erase_if(relayed_, [&](const auto& ends) {
+    return !is_member(ends.first) || !is_member(ends.second);
+  });
   std::erase_if(carried_, [&](const auto& entry) { return now - entry.second.at >= silence_; });
   for (const auto& [source, carried] : carried_) answer_through(now, source, carried.by);
   std::vector<NodeId> near, far;
@@ -175,10 +179,30 @@ bool Peers::relay(NodeId node, const PeerMessage& message, Pieces frame) {
   return true;
 }
 
+void Peers::report_relay_losses(const std::string& address) {
+  std::erase_if(relayed_, [&](const auto& ends) {
+    if (address_of(ends.second) != address) return false;
+    post_to(ends.first, RelayLoss{ends.second});
+    return true;
+  });
+}
+
 void Peers::carry_to_leader(NodeId source, const PeerMessage& message) {
   const NodeId leader = replica_->leader();
   if (replica_->is_leader() || !leader) return;
   post_to(leader, Relay{encode_frame({cluster_, source, leader}, message)});
+}
+
+void Peers::connect_voters() {
+  const Server* const self = replica_->latest().find(self_);
+  if (self == nullptr || self->role != consensus::Role::kVoter) return;
+  for (const Server& server : replica_->latest().servers) {
+    if (server.id == self_ || server.role != consensus::Role::kVoter) continue;
+    const std::string& address = address_in(server);
+    if (address.empty()) continue;
+    network_.connect(address, Lane::kControl);
+    network_.connect(address, Lane::kLog);
+  }
 }
 
 // ---- what is known ----

@@ -17,7 +17,9 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/clock.h"
@@ -59,8 +61,12 @@ class Peers {
   void post_to(NodeId node, const PeerMessage& message);
   // See Network::flush().
   void flush() { network_.flush(); }
+  // The connection to `address` is new: tells the members for which this node has relayed there.
+  void report_relay_losses(const std::string& address);
   // What `source`, which may not reach the leader, says to it.
   void carry_to_leader(NodeId source, const PeerMessage& message);
+  // Opens the links that this node would need after an election, so that no handshake delays it.
+  void connect_voters();
 
   // ---- what is known ----
 
@@ -108,12 +114,13 @@ class Peers {
   ClusterId cluster_;
   const consensus::Replica* replica_ = nullptr;  // null: no member yet
   Duration silence_{};
-  std::map<NodeId, Stranger> strangers_;  // senders that our configuration does not have
-  std::map<NodeId, Instant> heard_;       // of members, when last, straight
-  std::map<NodeId, Instant> straight_;    // the same, by what shows that the way is open
-  std::map<NodeId, Carried> carried_;     // by source: what came through another
-  std::map<NodeId, Way> ways_;            // by destination
-  std::map<NodeId, NodeId> carriers_;     // of members with a relay, at the last heartbeat
+  std::map<NodeId, Stranger> strangers_;         // senders that our configuration does not have
+  std::map<NodeId, Instant> heard_;              // of members, when last, straight
+  std::map<NodeId, Instant> straight_;           // the same, by what shows that the way is open
+  std::map<NodeId, Carried> carried_;            // by source: what came through another
+  std::map<NodeId, Way> ways_;                   // by destination
+  std::map<NodeId, NodeId> carriers_;            // of members with a relay, at the last heartbeat
+  std::set<std::pair<NodeId, NodeId>> relayed_;  // sources and destinations, by this node
   uint64_t turn_ = 0;
   mutable std::map<NodeId, Decoded> decoded_;
 };

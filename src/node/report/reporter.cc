@@ -63,6 +63,7 @@ NodeStatus Reporter::status(Instant now) const {
                            "`ram recover` there first (docs/operating/quorum-loss.md)";
     }
     if (snapshots_.is_fetching()) status.waiting_for = snapshots_.describe_fetch();
+    availability_.report(now, status);
     return status;
   }
   status.cluster = text_of(node_.cluster());
@@ -141,10 +142,12 @@ NodeStatus Reporter::status(Instant now) const {
                          " entries of the log";
   } else {
     status.state = NodeState::kOk;
+    status.waiting_for = node_.round_trips().advice(now, members, node_.leases().times());
     if (members.voters() == 2) {
       status.waiting_for = "a third voter: with two, the loss of either stops the cluster";
     }
   }
+  availability_.report(now, status);
   return status;
 }
 
@@ -228,6 +231,7 @@ MemberState Reporter::state_of(Instant now, const consensus::Server& member) con
     return applies ? reported->state : MemberState::kUp;
   }
   if (membership_.admission().leaving(member.id)) return MemberState::kLeaving;
+  if (availability_.is_stalled(now, member.id)) return MemberState::kCatchingUp;
   const bool has_all = node_.replica().match(member.id) >= node_.replica().barrier();
   return has_all && !promotion_is_near(member) ? MemberState::kUp : MemberState::kCatchingUp;
 }
@@ -291,12 +295,12 @@ Instant Reporter::last_heard(NodeId member) const {
 void Reporter::look_at_members(Instant now) {
   view_.update(node_.context(now), node_.silence(now), node_.no_quorum(now));
   memory_pressure_.update(now, {data_bytes(node_.slot().current()), memory_.limit().bytes},
-                          node_.options().when_full != WhenFull::kRefuse,
-                          own_.refused_for_memory());
+                          memory_.policy() != WhenFull::kRefuse, own_.refused_for_memory());
   const consensus::Server* self = node_.replica().latest().find(node_.id());
   has_its_role_ = self != nullptr && (has_its_role_ || !promotion_is_near(*self));
   std::map<NodeId, MemberState> states;
   for (const consensus::Server& server : node_.replica().latest().servers) {
+    if (membership_.admission().has_crashed(server.id)) view_.on_crash(now, server.id);
     states.emplace(server.id, state_of(now, server));
   }
   const bool changed = state_times_.look(now, states);

@@ -58,6 +58,7 @@ constexpr ProtocolError kProtocolErrors[] = {
     {"NOPERM",
      "the user lacks the [right](../operating/users.md) to the command, table, key or channel"},
     {"NOPROTO", "`HELLO` named a protocol version other than 2 or 3"},
+    {"READONLY", "the table is in [import mode](../operating/migrate-from-redis.md#import-mode)"},
     {"NOQUORUM", "`SENTINEL CKQUORUM` found that this node cannot reach a majority"},
     {"NOSCRIPT",
      "the script of an `EVALSHA` is not [cached](limits.md#scripts); send it with `EVAL`"},

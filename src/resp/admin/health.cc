@@ -78,6 +78,7 @@ std::string cluster_health_reason(const NodeStatus& status) {
     line.append(line.empty() ? "" : "; ").append(reason);
   };
   if (!status.unreachable_voters.empty()) add(unreachable_reason(status.unreachable_voters));
+  for (const std::string& impairment : status.impairments) add(impairment);
   if (status.memory_full) add(kMemoryIsFull);
   return line;
 }

@@ -252,7 +252,7 @@ constexpr Metric kMetrics[] = {
      .measure = Measure::kText, .help = "The eviction policy (`--when-full`).",
      .of_server =
          [](const MetricSource& source) -> Value {
-           return std::string(policy_of(source.front.options()));
+           return std::string(policy_of(source.front));
          }},
     {.section = Section::kMemory, .redis = "mem_fragmentation_ratio",
      .measure = Measure::kText, .help = "Resident memory divided by used memory.",
@@ -278,6 +278,9 @@ constexpr Metric kMetrics[] = {
      .help = "Why this node holds no lease: off, clock, joining, installing, no-leader, not-ready, "
              "no-majority, not-granted.",
      .of_node = field<&NodeStatus::lease_reason>},
+    {.name = "impairments",
+     .help = "Problems of members or links that slow or stop writes. The health reasons name them.",
+     .of_node = [](const NodeStatus& node) -> Value { return uint64_t{node.impairments.size()}; }},
     {.name = "delayed_by", .measure = Measure::kText,
      .help = "On the leader: the member whose read lease delays writes now, or the address of a "
              "node whose snapshot transfer causes backpressure.",

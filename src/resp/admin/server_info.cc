@@ -10,6 +10,7 @@
 #include <variant>
 
 #include "base/ascii.h"
+#include "base/eviction_policy.h"
 #include "base/text.h"
 #include "resp/admin/health.h"
 #include "resp/admin/metrics.h"
@@ -17,6 +18,7 @@
 #include "resp/protocol/words.h"
 #include "resp/session/front.h"
 #include "resp/stats/command_stats.h"
+#include "value/keys/key_events.h"
 
 namespace ram::resp {
 namespace {
@@ -252,9 +254,12 @@ bool is_wanted(const Part& part, std::span<const std::string> names) {
 
 }  // namespace
 
-std::string_view policy_of(const FrontOptions& options) {
-  if (options.when_full == WhenFull::kEvictOldest) return "allkeys-lrm";
-  return options.when_full == WhenFull::kRefuse ? "noeviction" : "volatile-ttl";
+std::string_view policy_of(const Front& front) {
+  const Moment now = front.node().moment();
+  const std::optional<Found> set = now.get(value::kSettingsTable, kEvictionPolicySetting);
+  const auto started_with = static_cast<size_t>(front.options().when_full);
+  return kRedisEvictionPolicies.at(
+      find_eviction_policy(set ? set->value : "").value_or(started_with));
 }
 
 std::string human_bytes(uint64_t bytes) {

@@ -246,6 +246,12 @@ bool Login::may_listen() {
                       Words(words).first(watch.first.is_prefix ? 3 : 2), watch.first.table)
                .denial == access::Denial::kNone;
   };
+  if (client_.is_monitor) {
+    const std::string_view words[] = {"monitor"};
+    const access::Verdict verdict =
+        acl_.request().check(user->rights, *find_command(words[0]), words, client_.table);
+    if (verdict.denial != access::Denial::kNone) return false;
+  }
   if (!std::ranges::all_of(client_.topics, is_allowed)) return false;
   if (!std::ranges::all_of(client_.watches, may_watch)) return false;
   session_.may_listen_as_of = session_.changes;

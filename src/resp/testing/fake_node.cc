@@ -10,6 +10,7 @@
 #include "ram/detail_pipeline.h"
 #include "ram/reservation.h"
 #include "resp/testing/fake_cluster.h"
+#include "value/overdue_fields.h"
 
 namespace ram {
 namespace {
@@ -180,6 +181,11 @@ void CommitQueue::submit(std::optional<std::chrono::nanoseconds> timeout) {
   }
   groups.clear();
   size_ = 0;
+}
+
+// As with keys, no read here removes what is due.
+bool remove_overdue_fields(const Node&, std::string_view, std::string_view, ReadFields, Duration) {
+  return false;
 }
 
 uint64_t readable_keys(const Node& node, std::string_view table,
