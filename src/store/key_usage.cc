@@ -222,18 +222,19 @@ bool KeyUsage::age(size_t keys) {
 
 std::unique_ptr<KeyUsage::Buckets> KeyUsage::allocate(size_t keys) {
   const size_t size = std::max(std::bit_ceil(keys) / kCellsPerBucket, kUsageBucketsMin);
-  blocks_.count_live(size * sizeof(Bucket));
   void* const zeroes = blocks_.allocate_array(size * sizeof(Bucket));
   return std::make_unique<Buckets>(static_cast<Bucket*>(zeroes), size);
 }
 
 void KeyUsage::free(std::unique_ptr<Buckets> buckets) {
   if (buckets == nullptr) return;
-  blocks_.uncount_live(buckets->size_bytes());
   blocks_.release_array(buckets->data(), buckets->size_bytes());
 }
 
+// Only the current table counts towards the memory limit, so a copy in progress evicts no keys.
 void KeyUsage::replace(std::unique_ptr<Buckets> buckets) {
+  if (current_ != nullptr) blocks_.uncount_live(current_->size_bytes());
+  if (buckets != nullptr) blocks_.count_live(buckets->size_bytes());
   published_.store(buckets.get(), std::memory_order_release);
   std::swap(current_, buckets);
   if (buckets != nullptr) retired_.push_back({std::move(buckets), epochs.advance()});
@@ -241,8 +242,7 @@ void KeyUsage::replace(std::unique_ptr<Buckets> buckets) {
 
 void KeyUsage::release() {
   mode_.store(Mode::kOff, kRelaxed);
-  published_.store(nullptr, kRelaxed);
-  free(std::move(current_));
+  replace(nullptr);
   free(std::move(next_));
   for (Retired& retired : retired_) free(std::move(retired.buckets));
   retired_.clear();

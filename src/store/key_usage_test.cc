@@ -100,6 +100,8 @@ TEST(KeyUsage, ResizingKeepsTheCellsAndTurningOffFreesThem) {
   for (uint64_t key = 0; key < 200; ++key) node.read(key, 3);
   for (const size_t keys : {size_t{65'536}, size_t{2'048}}) {
     node.keys = keys;
+    node.usage.tick(node.mode, keys, Revision(node.revision));
+    EXPECT_LE(node.blocks.live(), 8 * 65'536U) << "both tables count";
     node.settle();
     EXPECT_EQ(node.blocks.live(), 8 * keys);
     for (uint64_t key = 0; key < 200; ++key) EXPECT_EQ(node.rank(key).count, 3);
@@ -128,14 +130,16 @@ TEST(KeyUsage, ATableOutlivesItsReaders) {
   }
   reader.join();
   node.mode = Mode::kRecency;
+  node.keys = 10;
   node.settle();
   EpochDomain::Slot& slot = epochs.enter();
+  const size_t bytes = node.blocks.bytes();
   node.mode = Mode::kOff;
   node.settle();
-  EXPECT_GT(node.blocks.live(), 0U);
+  EXPECT_EQ(node.blocks.bytes(), bytes);
   epochs.exit(slot);
   node.settle();
-  EXPECT_EQ(node.blocks.live(), 0U);
+  EXPECT_LT(node.blocks.bytes(), bytes);
 }
 
 }  // namespace key_usage_test
