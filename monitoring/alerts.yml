@@ -71,7 +71,7 @@ groups:
           summary: "If {{ $labels.job }} loses one more voter, it loses its quorum"
           description: "Bring the unreachable voter back, or start a node in its place."
 
-      # Two reasons for the health `degraded` that last.
+      # Reasons for the health `degraded` that last.
       - alert: RamVoterUnreachable
         expr: >-
           max by (job) (ram_unreachable_voters
@@ -81,6 +81,14 @@ groups:
         annotations:
           summary: "{{ $labels.job }} is degraded: {{ $value }} of its voters are unreachable"
           description: "`ram status` at any node names them. Restart them, or repair the network."
+
+      - alert: RamMemberImpaired
+        expr: max by (job) (ram_impairments) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} is degraded: a half-alive node or link slows or stops writes"
+          description: "`ram status` names it; docs/concepts/failover.md lists the causes."
 
       - alert: RamMemoryFull
         expr: max by (job) (ram_memory_full) == 1

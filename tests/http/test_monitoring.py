@@ -127,6 +127,8 @@ class Rules(unittest.TestCase):
         self.assert_fires(node(1, 1), RamVoterUnreachable="warning")
         self.assert_fires(node(0, 2))  # a node that is cut off says nothing about the others
         self.assert_fires(node(1, 0, full=1), RamMemoryFull="critical")
+        self.assert_fires([series("ram_impairments", "1 0x4")])
+        self.assert_fires([series("ram_impairments", "1x5")], RamMemberImpaired="warning")
 
     def test_a_certificate_expires_soon_when_its_node_says_so(self):
         week = series("ram_certificate_until_timestamp_seconds", f"{7 * 86400}x5")
