@@ -174,6 +174,11 @@ class Node:
             raise AssertionError(f"{self.name} ended with {self.process.returncode}:\n{self.log()}")
         return self.status().get("state") == "ok"
 
+    def calls(self, command):
+        """How often it has run `command`."""
+        line = self.ask("INFO", "commandstats").partition(b"cmdstat_%s:calls=" % command)
+        return int(line[2].partition(b",")[0] or 0)
+
     def wait_ok(self):
         wait_until(self.is_ok, f"{self.name} is ok")
         return self

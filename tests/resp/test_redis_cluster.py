@@ -66,11 +66,6 @@ def redis_py(*ports, **options):
     return redis.cluster.RedisCluster(startup_nodes=seeds, read_from_replicas=True, **options)
 
 
-def calls(node, command):
-    found = re.search(rb"cmdstat_%b:calls=(\d+)" % command, node.ask("INFO", "commandstats"))
-    return int(found[1]) if found else 0
-
-
 class NodeClient:
     """cluster.cjs, with one library."""
 
@@ -310,7 +305,7 @@ class Members(unittest.TestCase):
             with redis_py(ports[4], ssl=True, ssl_ca_certs=authority.path) as client:
                 self.assertEqual([client.get("a") for _ in range(4)], [None] * 4)
                 self.assertLessEqual({node.port for node in client.get_nodes()}, set(ports[4:]))
-            return all(calls(node, b"get") for node in self.nodes.all)
+            return all(node.calls(b"get") for node in self.nodes.all)
         nodes.wait_until(reads_at_both, "both nodes answer reads over TLS")
 
 
@@ -357,7 +352,7 @@ class Faults(unittest.TestCase):
 
     def assert_reads_are_spread(self, serving):
         def counts():
-            return {(node.name, command): calls(node, command) for node in serving
+            return {(node.name, command): node.calls(command) for node in serving
                     for command in (b"get", b"strlen", b"getrange")}
 
         def are_spread():
