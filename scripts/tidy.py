@@ -108,7 +108,7 @@ PROGRAMS = {"sim/runner.cc", "sim/main.cc"}
 # Layers that start no thread are left out under the thread sanitizer (cmake/ram.cmake), but for
 # the tests that include one of these.
 THREADS = re.compile(r"(thread|future|pthread\.h)$")
-THREAD_FREE = {"value", "machine", "lease", "consensus", "node", "options", "sim"}
+THREAD_FREE = {"tree", "script", "value", "machine", "lease", "consensus", "node", "options", "sim"}
 
 STANDARD = re.compile(r"[a-z_]+$")
 

@@ -107,14 +107,17 @@ catch_injected_bugs() {
 }
 
 # These take minutes each under the address sanitizer. CI runs them on the release build, and the
-# step asan-slow runs them sanitized.
+# step asan-slow runs them sanitized. That build lacks StoreSteps, so CI runs four seeds here.
 slow_under_asan='^(store.StoreSteps|consensus.ReplicaSim|node.NodeCoreStates|'
 slow_under_asan+='sim.(Run|Teeth|HalfAlive))$'
 
 step_asan() {
-  local nodes
+  local nodes seed
   if build_preset asan unit_tests ram-sim; then
     run_ctest build/asan -LE 'long|process' -E "$slow_under_asan" -j "$jobs"
+    for seed in 1 2 3 4; do
+      run_command env RAM_SEED=$seed build/asan/src/store/store_test '--gtest_filter=StoreSteps.*'
+    done
     for nodes in 3 5; do
       run_seeds build/asan --from 1 --count 25 --nodes "$nodes" --seconds 10
     done
@@ -123,10 +126,10 @@ step_asan() {
   end
 }
 
-# No seeds: a simulated cluster is one thread.
+# No seeds: a simulated cluster is one thread, and so is StoreSteps.
 step_tsan() {
   if build_preset tsan unit_tests ram; then
-    run_ctest build/tsan -LE 'long|process' -j "$jobs"
+    run_ctest build/tsan -LE 'long|process' -E '^store.StoreSteps$' -j "$jobs"
     # Not the tests of large data, which miss the node's deadlines under the sanitizer.
     run_ctest build/tsan -L io-threads -LE long -j "$jobs" \
       -E '^resp_(generated|hashes|hyperloglog|import|ioredis|lists|sets)_'
