@@ -157,6 +157,9 @@ class Describe {
   }
   void operator()(const node::DescriptionRequest&) { out_ << "description request"; }
   void operator()(const node::CrashNotice&) { out_ << "crash notice"; }
+  void operator()(const node::IncarnationRefused& m) {
+    out_ << "incarnation refused " << static_cast<int>(m.reason);
+  }
 
   // Of a kind that came later.
   template <class Other>
@@ -200,6 +203,7 @@ Level level_of_frame(const SharedBytes& bytes) {
   constexpr uint8_t kLastOfLevelTwo = 39;
   const std::string_view frame = bytes.view();
   if (frame.size() <= kKindAt) return kLevelZero;
+  if (static_cast<uint8_t>(frame[0]) >= 0x80) return kLevelThree;  // it names incarnations
   const auto kind = static_cast<uint8_t>(frame[kKindAt]);
   if (kind <= kLastOfLevelZero) return kLevelZero;
   if (kind > kLastOfLevelTwo) return kLevelThree;

@@ -9,11 +9,13 @@ Duration Quiet::since(Instant now) const {
   return std::clamp(now - last_, Duration::zero(), kForever);
 }
 
-void ElectionWait::on_vote(Instant now, Term term, NodeId voter, bool granted, Duration quiet) {
+void ElectionWait::on_vote(Instant now, Term term, NodeId voter, bool granted, Duration quiet,
+                           bool is_described) {
   if (term < term_) return;
   if (term > term_) votes_.clear();
   term_ = term;
   Vote& vote = votes_[voter];
+  vote.entered = vote.entered || is_described;
   if (!granted) return;
   vote.granted = true;
   vote.end =
@@ -61,7 +63,9 @@ Instant ElectionWait::end(Instant now, Term term, NodeId self, const Quiet& own,
 std::vector<NodeId> ElectionWait::entered(Term term) const {
   std::vector<NodeId> members;
   if (term != term_) return members;
-  for (const auto& [voter, vote] : votes_) members.push_back(voter);
+  for (const auto& [voter, vote] : votes_) {
+    if (vote.entered) members.push_back(voter);
+  }
   return members;
 }
 

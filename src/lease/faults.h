@@ -67,6 +67,13 @@ struct Faults {
   bool noteall = false;      // a notice ends the wait for all members (R5.8)
   bool notename = false;     // a notice matches a newer description with the same name (R5.8)
   bool noteowner = false;    // a notice ends the node's ephemeral keys
+  // Of nodes that resume from their disks.
+  bool forgetquiet = false;   // a resumed voter says that it never answered a leader (R12.1)
+  bool oldgrant = false;      // it accepts a grant that was sent to its predecessor (R12.2)
+  bool resumedready = false;  // it is ready as leader under its old description (R12.3)
+  bool twin = false;  // the description changes while the old incarnation's lease runs (R12.4)
+  bool oldsession = false;    // the leader logs a late record of a replaced incarnation
+  bool laterollback = false;  // the refusal of a dead incarnation's request hits the living one
 };
 
 }  // namespace ram::lease

@@ -23,6 +23,7 @@ void LeaderLease::begin(Instant wait_end, std::span<const NodeId> entered) {
   for (const NodeId member : entered) members_[member].entered = true;
   wait_end_ = wait_end;
   marked_.clear();
+  has_predecessor_ = false;
   retiring_ = NodeId();
   quorum_end_ = ready_until_ = kNoLease;
   floor_ = LogIndex();
@@ -82,6 +83,32 @@ void LeaderLease::on_news(Instant received, NodeId from, const MemberNews& news,
   state.received = received;
   state.wants_lease = news.wants_lease;
   state.unanswered = true;
+}
+
+void LeaderLease::on_echo(Instant received, NodeId from, Instant echo) {
+  if ((clock_trusted_ && echo > received) || echo < std::max(Instant(), sound_since_)) return;
+  Instant& latest = members_[from].echo;
+  latest = std::max(latest, echo);
+}
+
+void LeaderLease::on_switch(NodeId member) {
+  const auto found = members_.find(member);
+  if (found != members_.end()) found->second.unanswered = false;
+}
+
+bool LeaderLease::may_replace(Instant now, NodeId member) const {
+  if (faults_.twin) return true;
+  return member == self_ ? !has_predecessor_ || now >= wait_end_ : !counts(now, member);
+}
+
+// The new incarnation has its own clock, verified index and release counter, and no lease yet.
+void LeaderLease::on_replaced(NodeId member) {
+  if (member == self_) return;
+  State& state = members_[member];
+  const Instant latest_echo = state.echo;
+  state = {};
+  state.entered = true;
+  state.echo = latest_echo;
 }
 
 Instant LeaderLease::quorum_end(Instant now) const {
@@ -199,6 +226,7 @@ LogIndex LeaderLease::turn(Instant now, LogIndex commit, LogIndex barrier, LogIn
       }
     }
   }
+  if (has_predecessor_ && !may_replace(now, self_)) index = LogIndex();
   stable = std::max(stable, index);
   blocked_ = stable < commit;
   if (!blocked_) waiting_for_ = NodeId();

@@ -70,6 +70,17 @@ class LeaderLease {
   // What `from` said in our term, as only a node in that term does (R4.2). `received` is our clock
   // at receipt, not earlier. `last` is our last index.
   void on_news(Instant received, NodeId from, const MemberNews& news, LogIndex last);
+  // The same from an incarnation that is not described: only its echo counts (R12.2).
+  void on_echo(Instant received, NodeId from, Instant echo);
+
+  // Requires: begin(). An earlier incarnation of this node may hold a lease (R12.3).
+  void wait_for_predecessor() { has_predecessor_ = true; }
+  // Messages for `member` go to another incarnation now, so its latest message earns no grant.
+  void on_switch(NodeId member);
+  // True once the described incarnation of `member`, which may be this node, has no lease (R12.4).
+  bool may_replace(Instant now, NodeId member) const;
+  // The latest configuration has a new incarnation of `member`. Requires: may_replace().
+  void on_replaced(NodeId member);
 
   // `commit` is the engine's commit index, `barrier` that of our term; `stable` the index that was
   // stable so far. Returns the stable index as of now.
@@ -145,6 +156,7 @@ class LeaderLease {
   Instant sound_since_ = Instant::min();  // what our clock showed before says nothing
   NodeId retiring_;
   bool clock_trusted_ = true;
+  bool has_predecessor_ = false;
 
   // As of the latest turn.
   Instant now_{};

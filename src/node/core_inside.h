@@ -27,6 +27,7 @@
 #include "node/membership/cluster_level.h"
 #include "node/membership/crash_notices.h"
 #include "node/membership/failover.h"
+#include "node/membership/incarnations.h"
 #include "node/membership/membership.h"
 #include "node/membership/quorum_recovery.h"
 #include "node/membership/silence_marks.h"
@@ -146,6 +147,8 @@ class NodeCore::Inside final : public consensus::Transport,
   // Resends what is in flight to `member`, whose route is new. A long write would otherwise wait
   // for its timeout, which assumes the slowest link.
   void resend_to(Instant now, NodeId member);
+  // Forgets what the previous incarnation of `member` has asked for.
+  void switch_incarnation(Instant now, NodeId member);
   // What came from `from`, straight or not.
   void take(Instant now, const Peer& from, Frame&& frame);
   template <class Message>
@@ -168,7 +171,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const SubscribersQuestion& question);
   void hear_leader(Instant now, NodeId from, Term term, const LeaderNews& news);
-  void hear_member(Instant now, NodeId from, Term term, const MemberNews& news);
+  void hear_member(Instant now, const Heading& heading, Term term, const MemberNews& news);
 
   // ---- what readers must wait for (core_reads.cc) ----
   void stage(LogIndex from);
@@ -190,7 +193,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void take_grant(Instant now, const ReservationGrant& grant);
   void send_release(Nonce reservation);
   // Submits a record of transactions, or holds it during another node's reservation.
-  void submit_writes(Instant now, NodeId origin, SharedBytes& record);
+  void submit_writes(Instant now, NodeId member, SharedBytes& record);
   void turn_grants(Instant now);
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const ReservationRequest& request);
@@ -248,6 +251,9 @@ class NodeCore::Inside final : public consensus::Transport,
   SnapshotTransfer snapshots_;
   Membership membership_;
   CrashNotices crashes_{node_, membership_, grants_};
+  Incarnations incarnations_{node_, membership_, crashes_, [this](Instant now, NodeId member) {
+                               switch_incarnation(now, member);
+                             }};
   Availability availability_;
   ClusterLevel level_;
   Administration admin_;

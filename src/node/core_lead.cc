@@ -6,6 +6,7 @@
 #include "base/slowest_link.h"
 #include "machine/record.h"
 #include "node/core_inside.h"
+#include "node/peer/member_description.h"
 
 namespace ram::node {
 
@@ -14,6 +15,7 @@ void NodeCore::Inside::heartbeat(Instant now) {
   snapshots_.keep_fetching(now);
   if (!node_.has_replica()) return;
   node_.slot().current().seal_if_idle();
+  incarnations_.check_own(now);
   ephemeral_.beat();
   failover_.beat(now);
   reporter_.look_at_members(now);
@@ -43,7 +45,7 @@ void NodeCore::Inside::heartbeat(Instant now) {
   rounds_.keep(node_.replica().latest());
   outbox_.keep(node_.replica().latest());
   std::erase_if(forwarded_, [&](const auto& origin) {
-    return node_.replica().latest().find(origin.first) == nullptr;
+    return find_incarnation(node_.replica().latest(), origin.first) == nullptr;
   });
   membership_.beat_changes(now, [&](SharedBytes& record) { submit_record(now, record); });
   level_.watch_level(now);
@@ -60,7 +62,9 @@ void NodeCore::Inside::close_sessions(Instant now) {
   std::erase_if(closing_,
                 [&](NodeId origin) { return node_.machine().sessions().find(origin) == nullptr; });
   for (const auto& [origin, session] : node_.machine().sessions().all()) {
-    if (node_.replica().committed().find(origin) != nullptr || closing_.contains(origin)) continue;
+    if (find_incarnation(node_.replica().committed(), origin) != nullptr ||
+        closing_.contains(origin))
+      continue;
     // What its owners left is found by its session.
     if (rows_of(node_.slot().current(), origin) > 0) continue;
     closing_.insert(origin);

@@ -67,7 +67,7 @@ void NodeCore::Inside::install_snapshot(Instant now) {
   node_.slot().replace(std::move(snapshot->store));
   if (node_.has_replica()) {
     ephemeral_.losses().on_snapshot(node_.slot(), revision_before);
-    if (node_.machine().level() >= kLevelTwo) silence_marks_.on_snapshot(node_.id(), now);
+    if (node_.machine().level() >= kLevelTwo) silence_marks_.on_snapshot(node_.incarnation(), now);
     failover_.restart();
   }
   // All that it has beyond the token is of the same term: SnapshotTransfer::freeze().
@@ -100,7 +100,7 @@ void NodeCore::Inside::install_snapshot(Instant now) {
 
 // Our writes whose entries arrived inside the state.
 void NodeCore::Inside::answer_from_sessions() {
-  const machine::Session* session = node_.machine().sessions().find(node_.id());
+  const machine::Session* session = node_.machine().sessions().find(node_.incarnation());
   if (session == nullptr) return;
   while (own_.floor() < session->last()) {
     const Sequence next = own_.floor().next();

@@ -67,6 +67,7 @@ void NodeCore::Inside::turn(Instant now) {
     availability_.watch_wait(now);
     if (node_.applied() < node_.stable()) send_before_applying(now);
     apply_visible();
+    if (!node_.is_described()) incarnations_.check_own(now);
     node_.wake_if(own_.note_log(node_.applied(), node_.replica().last()));
     node_.wake_if(may_start_reservation());
     node_.slot().set_time(time_known());
@@ -154,7 +155,8 @@ void NodeCore::Inside::turn_ephemeral(Instant now) {
                                                                   : nullptr;
   ephemeral_.watch(now, why_lost, reads_.asker());
   if (node_.machine().level() == kLevelZero || !node_.leader() || !node_.is_member()) return;
-  if (node_.replica().installing() || membership_.is_handing_over()) return;
+  if (node_.replica().installing() || membership_.is_handing_over() || !node_.is_described())
+    return;
   const bool leads =
       node_.leader_watch().leads(node_.replica()) && node_.replica().barrier_committed();
   ephemeral_.turn(now, {.machine = node_.machine(),
@@ -173,8 +175,8 @@ void NodeCore::Inside::send_own_records(Instant now) {
   if (node_.no_quorum(now)) {
     own_.fail_waiting(no_majority());
   }
-  if (!node_.leader()) return;
-  if (own_.take_doubt()) own_.resend(now, logged(node_.id()), carry);
+  if (!node_.leader() || !node_.is_described()) return;
+  if (own_.take_doubt()) own_.resend(now, logged(node_.incarnation()), carry);
   // A leader that is silent is not handed anything: it may be dead, and what nobody has can be
   // refused, when it turns out that there is no quorum, instead of being in doubt.
   if (node_.silence(now) >= node_.timeouts().silence) return;
@@ -325,10 +327,10 @@ void NodeCore::Inside::apply_up_to(LogIndex visible) {
       // An undecodable committed entry: to go on would be to diverge.
       RAM_CHECK(touched_.is_checked(index) || machine::check_record(record.view()).ok());
       node_.machine().apply_checked(
-          index, record.view(), this, node_.id(),
+          index, record.view(), this, node_.incarnation(),
           ephemeral_.begin_record(header.origin, listeners_.begin(record, node_.machine())));
       listeners_.end();
-      outbox_.expedite(header.origin);  // its clients wait
+      outbox_.expedite(node_.peers().incarnations().member_of(header.origin));  // its clients wait
       ephemeral_.losses().end();
       const bool keeps_marks = node_.options().mistakes.ignores_silence_mark;
       if (!keeps_marks || header.kind == machine::RecordKind::kSilence) {

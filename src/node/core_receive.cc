@@ -2,12 +2,14 @@
 // not for us, is dropped.
 
 #include <algorithm>
+#include <optional>
 #include <type_traits>
 #include <utility>
 #include <variant>
 
 #include "machine/record.h"
 #include "node/core_inside.h"
+#include "node/peer/member_description.h"
 
 namespace ram::node {
 namespace {
@@ -48,6 +50,8 @@ void NodeCore::Inside::route(Instant now, const Peer& from, const Heading& headi
     snapshots_.on_message(now, from, heading, message);
   } else if constexpr (Handles<CrashNotices, Message>) {
     crashes_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<Incarnations, Message>) {
+    incarnations_.on_message(now, from, heading, message);
   } else if constexpr (Handles<UsageSharing, Message>) {
     usage_sharing_.on_message(now, from, heading, message);
   } else if constexpr (Handles<ClusterLevel, Message>) {
@@ -69,17 +73,33 @@ void NodeCore::Inside::receive(Instant now, const Peer& from, SharedBytes bytes)
   if (membership_.spent()) return;
   std::optional<Frame> frame = decode_frame(bytes);
   bytes = {};  // what the message has of them it has alone then
-  if (!frame || frame->heading.source != from.id || crashes_.has_crashed(from.id)) return;
-  recovery_.meet(now, from, *frame);  // also what is for somebody who lived here before
+  if (!frame || frame->heading.sender() != from.id || crashes_.has_crashed(from.id)) return;
+  // A link knows the incarnation. From here on a peer goes by its member id.
+  std::optional<Peer> resumed;
+  if (incarnations_.concerns(frame->heading)) {
+    if (!incarnations_.admit(now, from.address, *frame)) return;
+    resumed = Peer{frame->heading.source, from.address};
+  }
+  const Peer& member = resumed ? *resumed : from;
+  recovery_.meet(now, member, *frame);  // also what is for somebody who lived here before
   if (frame->heading.destination && frame->heading.destination != node_.id()) return;
-  node_.peers().on_message(now, from, frame->message);
-  take(now, from, std::move(*frame));
+  node_.peers().on_message(now, member, frame->message);
+  take(now, member, std::move(*frame));
+}
+
+void NodeCore::Inside::switch_incarnation(Instant now, NodeId member) {
+  node_.leases().leader().on_switch(member);
+  rounds_.forget(member);
+  grants_.on_crash(member);
+  subscriber_counts_.forget(member);
+  membership_.on_restart(member);
+  resend_to(now, member);
 }
 
 void NodeCore::Inside::take(Instant now, const Peer& from, Frame&& frame) {
   if (node_.leads() && node_.replica().latest().find(from.id) != nullptr &&
       answers_leader(frame.message)) {
-    membership_.heard(now, from.id);
+    membership_.heard(now, from.id, frame.heading.sender());
   }
   if (node_.has_replica() && frame.heading.cluster == node_.cluster()) {
     reporter_.on_contact(now, from.id, frame.message);
@@ -132,7 +152,8 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   }
   if (!node_.accepts(heading)) return;
   const std::optional<Peer> source = node_.peers().on_carried(now, from, *frame, std::move(relay));
-  if (!source || crashes_.has_crashed(source->id)) return;
+  if (!source || crashes_.has_crashed(inner.sender())) return;
+  if (incarnations_.concerns(inner) && !incarnations_.admit(now, "", *frame)) return;
   take(now, *source, std::move(*frame));
 }
 
@@ -156,11 +177,17 @@ void NodeCore::Inside::hear_leader(Instant now, NodeId from, Term term, const Le
   node_.leases().on_leader_news(now, term, news);
 }
 
-void NodeCore::Inside::hear_member(Instant now, NodeId from, Term term, const MemberNews& news) {
-  if (!node_.leads() || term != node_.replica().term() ||
-      node_.replica().latest().find(from) == nullptr)
-    return;
-  node_.leases().on_member_news(now, node_.replica(), from, news.lease);
+void NodeCore::Inside::hear_member(Instant now, const Heading& heading, Term term,
+                                   const MemberNews& news) {
+  if (!node_.leads() || term != node_.replica().term()) return;
+  const NodeId from = heading.source;
+  const consensus::Server* const server = node_.replica().latest().find(from);
+  if (server == nullptr) return;
+  if (incarnation_of(*server) == heading.sender()) {
+    node_.leases().on_member_news(now, node_.replica(), from, news.lease);
+  } else {
+    node_.leases().leader().on_echo(now, from, news.lease.echo);
+  }
   rounds_.on_echo(from, news.round);
   membership_.on_echo();
 }
@@ -181,8 +208,10 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
     // Before the engine counts it, if it may: it may elect us.
     const auto* news = std::get_if<VoteNews>(&message.news);
     const bool of_now = vote->term == node_.replica().term() || vote->pre_vote;
-    if (of_now && node_.replica().latest().find(from.id) != nullptr) {
-      node_.leases().on_vote(now, from.id, *vote, news != nullptr ? news->quiet : Duration());
+    const consensus::Server* const voter = node_.replica().latest().find(from.id);
+    if (of_now && voter != nullptr) {
+      node_.leases().on_vote(now, from.id, *vote, news != nullptr ? news->quiet : Duration(),
+                             incarnation_of(*voter) == heading.sender());
     }
   }
   if (append != nullptr && node_.options().mistakes.lease.wirekeys) {
@@ -201,7 +230,7 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   if (from.id == node_.leader() && term == node_.replica().term())
     node_.leader_watch().on_commit(commit);
   if (from_leader && leader_news != nullptr) hear_leader(now, from.id, term, *leader_news);
-  if (result && member_news != nullptr) hear_member(now, from.id, term, *member_news);
+  if (result && member_news != nullptr) hear_member(now, heading, term, *member_news);
 }
 
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
@@ -211,27 +240,31 @@ void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& 
   if (ping.answer && ping.term == node_.replica().term() && !node_.leads()) outbox_.owe(from.id);
 }
 
-void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
+void NodeCore::Inside::on_message(Instant now, const Peer& /*from*/, const Heading& heading,
                                   const Pong& pong) {
-  if (node_.accepts(heading)) hear_member(now, from.id, pong.term, pong.news);
+  if (node_.accepts(heading)) hear_member(now, heading, pong.term, pong.news);
 }
 
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
                                   RecordForward&& forward) {
   if (!node_.accepts(heading) || !node_.leads()) return;
-  if (node_.replica().latest().find(from.id) == nullptr) return;  // its session may be over
-  if (!may_submit(forward.record.view(), from.id)) return;
+  // The session of an incarnation that has left the configuration may be over.
+  const NodeId origin = heading.sender();
+  const consensus::Server* const server = node_.replica().latest().find(from.id);
+  if (server == nullptr) return;
+  if (incarnation_of(*server) != origin && !node_.options().mistakes.lease.oldsession) return;
+  if (!may_submit(forward.record.view(), origin)) return;
   const machine::RecordHeader header = machine::RecordReader(forward.record.view()).header();
   // A node that can send but not receive repeats its records for ever.
-  if (node_.machine().level() >= kLevelThree && is_copy(from.id, header.last())) return;
+  if (node_.machine().level() >= kLevelThree && is_copy(origin, header.last())) return;
   // A new owner counts on its write being heard (ephemeral/owner_lease.h).
-  membership_.heard(now, from.id);
+  membership_.heard(now, from.id, origin);
   // Who packed it had applied what says so, which is in our log then.
   if (header.level > node_.machine().level() && header.level > node_.level_in_log()) return;
   // It came again, and would go to everybody again. Where it is short, that costs less than to
   // look.
   const bool is_long = forward.record.size() > kBytesBeforeHeartbeatMax;
-  if (is_long && header.last() <= logged(from.id)) return;
+  if (is_long && header.last() <= logged(origin)) return;
   submit_writes(now, from.id, forward.record);
 }
 
@@ -246,7 +279,8 @@ bool NodeCore::Inside::is_copy(NodeId origin, Sequence last) {
 void NodeCore::Inside::on_message(Instant now, const Peer& from, const Heading& heading,
                                   const FenceRequest& request) {
   if (!node_.accepts(heading) || !node_.leads()) return;
-  membership_.heard(now, from.id);  // it counts on that, member or not (ephemeral/owner_lease.h)
+  // It counts on being heard, member or not (ephemeral/owner_lease.h).
+  membership_.heard(now, from.id, heading.sender());
   rounds_.add({from.id, request.nonce, request.quorum});
   outbox_.expedite(from.id);
 }

@@ -38,7 +38,17 @@ class LocalNode {
             Log& log);
 
   const CoreOptions& options() const { return options_; }
-  NodeId id() const { return options_.id; }
+  // The member id, by which Raft and the peers know this node. It outlives the process if the node
+  // has a disk. The incarnation is new for each core, and is the origin of its records.
+  NodeId id() const { return id_; }
+  NodeId incarnation() const { return options_.id; }
+  uint64_t starts() const { return starts_; }  // 0: this node has not resumed
+  // The manifest has the member id.
+  bool has_disk() const { return has_disk_; }
+  // False from resume_as() until this node has applied a configuration that names its incarnation.
+  bool is_described() const { return is_described_; }
+  // This node has resumed in a cluster whose level it does not understand, and must exit.
+  bool is_outdated() const { return is_outdated_; }
   store::StoreSlot& slot() const { return slot_; }
   const Clock& clock() const { return clock_; }
   Log& log() const { return log_; }
@@ -70,7 +80,7 @@ class LocalNode {
   bool is_member() const { return replica_ && replica_->committed().find(id()) != nullptr; }
   bool no_quorum(Instant now) const { return replica_ && silence(now) >= timeouts_.no_quorum; }
   bool clock_trusted() const { return leases_ ? leases_->clock_trusted() : options_.clock_trusted; }
-  // The message is of this node's cluster, and addressed to this incarnation.
+  // The message is of this node's cluster, and addressed to this member.
   bool accepts(const Heading& heading) const {
     return replica_ && heading.cluster == cluster_ && heading.destination == id();
   }
@@ -105,6 +115,12 @@ class LocalNode {
 
   // ---- changes ----
 
+  // Takes on the member id of an earlier process. Requires: no replica yet; `starts`, this
+  // process's start counter, is above 0, and is synced before enter().
+  void resume_as(NodeId member, uint64_t starts);
+  void set_has_disk(bool is_on_disk) { has_disk_ = is_on_disk; }
+  void set_described() { is_described_ = true; }
+  void set_outdated() { is_outdated_ = true; }
   // Creates the replica and the leases for the cluster of `parameters`. The references outlive
   // them.
   void enter(const machine::Parameters& parameters, consensus::Transport& transport,
@@ -124,6 +140,11 @@ class LocalNode {
   consensus::ReplicaOptions replica_options() const;
 
   const CoreOptions options_;
+  NodeId id_ = options_.id;
+  uint64_t starts_ = 0;
+  bool has_disk_ = false;
+  bool is_described_ = true;
+  bool is_outdated_ = false;
   store::StoreSlot& slot_;
   const Clock& clock_;
   Log& log_;

@@ -23,14 +23,15 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
                          const Clock& clock, Network& network, Log& log)
     : node_(std::move(options), slot, clock, network, log),
       gate_(gate),
-      memory_(node_.id(), node_.options().memory_bytes_max, node_.options().when_full,
+      memory_(node_.incarnation(), node_.options().memory_bytes_max, node_.options().when_full,
               node_.options().mistakes.memory),
       touched_(gate, node_.options().mistakes.lease),
-      own_(node_.id(), node_.options().limits, node_.options().mistakes),
+      own_(node_.incarnation(), node_.options().limits, node_.options().mistakes),
       grants_(node_.options().limits.held_bytes),
       reads_(node_.options().mistakes.lease),
       expiry_(node_.options().limits.expired_per_round),
-      ephemeral_(node_.id(), node_.options().owners, silence_marks_, log, [this] { node_.wake(); }),
+      ephemeral_(node_.incarnation(), node_.options().owners, silence_marks_, log,
+                 [this] { node_.wake(); }),
       listeners_(audience, watches, waiters_, node_.options().mistakes),
       subscriber_counts_(audience),
       snapshots_(
@@ -87,6 +88,9 @@ Status NodeCore::Inside::refusal(Instant now) const {
         "this node is not part of a cluster yet; `ram status` says what it waits for");
   }
   if (unheard) return no_majority();
+  if (!node_.is_described()) {
+    return Status::joining("this node has restarted, and waits for a leader to register that");
+  }
   return Status();
 }
 
@@ -360,6 +364,12 @@ void NodeCore::transfer(Instant now, const std::string& name, Instant deadline, 
 }
 void NodeCore::raise(Instant now, Instant deadline, FenceDone done) {
   inside_->operate(now, AdminKind::kRaise, {}, deadline, std::move(done));
+}
+NodeId NodeCore::incarnation() const {
+  return inside_->node().incarnation();
+}
+bool NodeCore::is_described() const {
+  return inside_->node().is_described();
 }
 NodeStatus NodeCore::status(Instant now) const {
   return inside_->reporter().status(now);

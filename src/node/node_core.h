@@ -174,7 +174,7 @@ struct CoreOptions {
 
 // Who sent a frame: authenticated by the link it came on.
 struct Peer {
-  NodeId id;            // this incarnation
+  NodeId id;            // its incarnation, for receive(); inside the core, its member id
   std::string address;  // where it says it can be reached
 };
 
@@ -297,6 +297,9 @@ class NodeCore {
   Remains take_remains();
   void take_over(Remains remains);
 
+  NodeId incarnation() const;
+  // False while a node that has resumed from its disk waits for its new member description.
+  bool is_described() const;
   NodeStatus status(Instant now) const;
   std::vector<Member> members(Instant now) const;
   Digest digest() const;

@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "net/loop.h"
 #include "net/text.h"
+#include "node/peer/member_description.h"
 
 namespace ram::node {
 namespace {
@@ -69,7 +70,8 @@ std::string PeerLinks::refusals() const {
 std::vector<net::Endpoint> PeerLinks::endpoints_of(const consensus::Configuration& members) const {
   std::vector<net::Endpoint> endpoints;
   for (const auto& [address, to] : links_[static_cast<size_t>(Lane::kControl)]) {
-    if (to.link == nullptr || to.peer == self_.source || members.find(to.peer) == nullptr) continue;
+    if (to.link == nullptr || to.peer == self_.source) continue;
+    if (find_incarnation(members, to.peer) == nullptr) continue;
     if (to.link->last_endpoint() != net::Endpoint()) endpoints.push_back(to.link->last_endpoint());
   }
   return endpoints;

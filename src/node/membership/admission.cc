@@ -59,6 +59,7 @@ Configuration with_role(const Configuration& configuration, NodeId id, Role role
 void Admission::restart(Instant now) {
   since_ = now;
   heard_.clear();
+  incarnations_heard_.clear();
   stalled_for_.clear();
   joiners_.clear();
   evicted_.clear();
@@ -69,6 +70,17 @@ void Admission::restart(Instant now) {
 Instant Admission::last_heard(NodeId member) const {
   const auto found = heard_.find(member);
   return found == heard_.end() ? since_ : std::max(since_, found->second);
+}
+
+// The first incarnation has the member's id, and needs an entry only once it has a successor.
+void Admission::heard_incarnation(Instant now, NodeId member, NodeId incarnation) {
+  if (incarnation != member) incarnations_heard_.try_emplace(member, last_heard(member));
+  if (incarnations_heard_.contains(member)) incarnations_heard_[incarnation] = now;
+}
+
+Instant Admission::last_heard_from(NodeId incarnation) const {
+  const auto found = incarnations_heard_.find(incarnation);
+  return found == incarnations_heard_.end() ? last_heard(incarnation) : found->second;
 }
 
 Duration Admission::stalled_for(Instant now, NodeId member) const {
@@ -220,9 +232,11 @@ void Admission::beat(Instant now, const Replica& replica) {
   // Whoever is not known here counts as silent since this node leads: one that was removed must
   // not, while its owners may have keys; and somewhat longer, by when a leader knows that it was
   // deposed.
-  std::erase_if(heard_, [&](const auto& sender) {
+  const auto is_forgotten = [&](const auto& sender) {
     return gone(sender.first) && stale(sender.second + rules_.owner_timeout);
-  });
+  };
+  std::erase_if(heard_, is_forgotten);
+  std::erase_if(incarnations_heard_, is_forgotten);
   for (const auto& [id, joiner] : joiners_) {
     if (!gone(id)) newcomers_.insert(id);
   }

@@ -54,6 +54,18 @@ class Admission {
   void heard(Instant now, NodeId member) { heard_[member] = now; }
   // Also of who was one, for as long as its owners may have keys.
   Instant last_heard(NodeId member) const;
+  // The same by incarnation, for the owner timeout: a successor keeps no ephemeral key alive.
+  void heard(Instant now, NodeId member, NodeId incarnation) {
+    if (incarnation != member || !incarnations_heard_.empty())
+      heard_incarnation(now, member, incarnation);
+    heard(now, member);
+  }
+  Instant last_heard_from(NodeId incarnation) const;
+  // `member` has a new incarnation, which has not crashed and is not leaving.
+  void on_restart(NodeId member) {
+    crashed_.erase(member);
+    leaving_.erase(member);
+  }
   // Since this node leads.
   bool was_heard(NodeId member) const { return heard_.contains(member); }
   bool silent(Instant now, NodeId member) const {
@@ -113,6 +125,7 @@ class Admission {
     Leaving when = Leaving::kSoon;
   };
 
+  void heard_incarnation(Instant now, NodeId member, NodeId incarnation);
   std::optional<consensus::Configuration> remove_replaced(Instant now,
                                                           const consensus::Replica& replica) const;
   std::optional<consensus::Configuration> let_go(Instant now,
@@ -141,6 +154,7 @@ class Admission {
   size_t memory_bytes_ = 0;
   Instant since_{};
   std::map<NodeId, Instant> heard_;
+  std::map<NodeId, Instant> incarnations_heard_;  // only of members that have resumed
   std::map<NodeId, Duration> stalled_for_;
   std::map<NodeId, Joiner> joiners_;
   std::map<NodeId, Leaver> leaving_;

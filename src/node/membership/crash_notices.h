@@ -8,7 +8,6 @@
 #pragma once
 
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
 
@@ -35,21 +34,24 @@ class CrashNotices {
   // A broken connection proves nothing. This exists for the injected bug `resetdead`.
   void on_reconnect(const std::string& address);
 
-  // All messages of such a node must be dropped: a buffered heartbeat would cancel the election.
-  bool has_crashed(NodeId node) const { return !crashed_.empty() && crashed_.contains(node); }
+  // All messages of such an incarnation must be dropped: a buffered heartbeat would cancel the
+  // election.
+  bool has_crashed(NodeId incarnation) const {
+    return !crashed_.empty() && crashed_.contains(incarnation);
+  }
   // In each pass, between Leases::follow() and Leases::turn().
   void turn(Instant now) {
     if (!crashed_.empty()) release_leases(now);
   }
 
  private:
-  void on_crash(Instant now, NodeId member, std::string_view token);
+  void on_crash(Instant now, const consensus::Server& crashed, std::string_view token);
   void release_leases(Instant now);
 
   LocalNode& node_;
   Membership& membership_;
   ReservationGrants& grants_;
-  std::set<NodeId> crashed_;                  // while they are members
+  std::map<NodeId, NodeId> crashed_;          // member ids by incarnation, while that is described
   std::map<std::string, std::string> names_;  // by hash; only for the injected bug `notename`
 };
 

@@ -5,11 +5,22 @@
 
 #include "consensus/entry_log.h"
 #include "machine/record.h"
+#include "node/peer/member_description.h"
 
 namespace ram::node {
 namespace {
 
 constexpr size_t kMarkOrRaiseBytesMax = machine::kRecordHeaderBytesMax + sizeof(uint64_t) + 1;
+
+// A mark names an incarnation, and says nothing about its successor.
+std::vector<NodeId> members_among(const std::vector<NodeId>& incarnations,
+                                  const consensus::Configuration& latest) {
+  std::vector<NodeId> members;
+  for (const NodeId incarnation : incarnations) {
+    if (const auto* server = find_incarnation(latest, incarnation)) members.push_back(server->id);
+  }
+  return members;
+}
 
 }  // namespace
 
@@ -34,7 +45,7 @@ void Failover::on_log_changed(LogIndex from) {
     if (entry.kind != consensus::EntryKind::kRecord) continue;
     if (entry.payload.size() > kMarkOrRaiseBytesMax) continue;
     const machine::RecordHeader record = machine::RecordReader(entry.payload.view()).header();
-    if (record.kind == machine::RecordKind::kSilence && record.origin == node_.id()) {
+    if (record.kind == machine::RecordKind::kSilence && record.origin == node_.incarnation()) {
       own_marks_.push_back(index);
       has_changed = true;
     } else if (record.level >= kLevelThree && node_.machine().level() < kLevelThree && !raise_) {
@@ -48,7 +59,8 @@ void Failover::on_log_changed(LogIndex from) {
 
 void Failover::update_after(LogIndex index, const machine::RecordHeader& record) {
   if (record.kind == machine::RecordKind::kSilence) std::erase(own_marks_, index);
-  if (node_.options().mistakes.lease.markfirst && record.origin == node_.id()) own_marks_.clear();
+  if (node_.options().mistakes.lease.markfirst && record.origin == node_.incarnation())
+    own_marks_.clear();
   if (raise_ == index) raise_ = LogIndex();
   update();
 }
@@ -62,7 +74,8 @@ void Failover::update() {
   leases.grant_short_leases(is_short || (raise_ && raise_shortens_));
   if (is_short) leases.on_short_pace(now);
   if (node_.machine().level() >= kLevelThree) {
-    node_.replica().rank_candidates(node_.pace(), marks_.all());
+    node_.replica().rank_candidates(node_.pace(),
+                                    members_among(marks_.all(), node_.replica().latest()));
   }
   node_.wake();
 }
@@ -71,7 +84,7 @@ bool Failover::is_marked() const {
   const Mistakes& mistakes = node_.options().mistakes;
   if (mistakes.ignores_silence_mark) return false;
   if (mistakes.lease.marklevel && node_.machine().level() < kLevelThree) return false;
-  return !own_marks_.empty() || marks_.is_marked(node_.id());
+  return !own_marks_.empty() || marks_.is_marked(node_.incarnation());
 }
 
 void Failover::on_elected(Instant now) {
@@ -92,13 +105,15 @@ void Failover::on_elected(Instant now) {
     }
   }
   node_.leases().follow(now, node_.replica());
-  node_.leases().skip_wait_for(std::move(marked));
+  node_.leases().skip_wait_for(members_among(marked, node_.replica().latest()));
 }
 
 void Failover::beat(Instant now) {
   const bool leads = node_.leader_watch().leads(node_.replica());
   if (leads) node_.round_trips().measure(node_.context(now), node_.leases().leader());
   if (node_.machine().level() < kLevelThree) return;
+  // A marked member may have resumed since.
+  if (marks_.count() != 0 && !node_.peers().incarnations().empty()) update();
   node_.peers().connect_voters();
   const lease::Times& times = node_.leases().times();
   if (!leads || !times.on) return;

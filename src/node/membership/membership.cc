@@ -13,7 +13,6 @@
 #include "node/membership/levels.h"
 #include "node/peer/member_description.h"
 #include "node/report/text.h"
-#include "ram/version.h"
 
 namespace ram::node {
 
@@ -77,7 +76,7 @@ void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {
   if (!node_.has_replica() && joining_.may_complain(now, node_.timeouts()))
     node_.log().info("waiting: " + waiting_for());
   seek_word(now);
-  descriptions_.ask();
+  descriptions_.ask(now);
 }
 
 // The proposal that we accepted runs: join in with the next pass. What came is sent again.
@@ -99,16 +98,7 @@ bool Membership::wants_snapshot(Instant now) const {
 }
 
 std::string Membership::description() const {
-  return encode_description({.name = node_.options().name,
-                             .address = node_.options().address,
-                             .client = node_.options().client,
-                             .version = std::string(kVersion),
-                             .level = node_.options().level,
-                             .holds = node_.options().level < kLevelOfThis,
-                             .memory_bytes_max = node_.options().memory_bytes_max == SIZE_MAX
-                                                     ? 0
-                                                     : node_.options().memory_bytes_max,
-                             .non_voting = node_.options().non_voting});
+  return encode_description(own_description(node_));
 }
 
 Founding::Self Membership::founding_self() const {
@@ -145,6 +135,7 @@ Founding::Self Membership::founding_self() const {
 void Membership::resolved(Instant now, const std::string& name,
                           std::vector<std::string> addresses) {
   if (spent()) return;
+  descriptions_.on_resolved(name, addresses);
   founding_.on_resolved(now, name, std::move(addresses));
   node_.wake();
 }

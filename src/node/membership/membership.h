@@ -69,6 +69,8 @@ class Membership {
   Leaving how_far_gone() const;
   // Ends this incarnation. The next one asks the node at `address` to admit it.
   void rejoin_at(const std::string& address);
+  // Ends this incarnation, which may not use its member id for the reason `why`.
+  void on_refused(const std::string& why);
   bool spent() const { return founding_.abandoned() || departure_.expelled(); }
   Former former() const;
 
@@ -76,7 +78,14 @@ class Membership {
 
   // The leader or the term has changed. `begins`: this node is the new leader.
   void on_leader_change(Instant now, bool begins);
-  void heard(Instant now, NodeId node) { admission_.heard(now, node); }
+  void heard(Instant now, NodeId member, NodeId incarnation) {
+    admission_.heard(now, member, incarnation);
+  }
+  // Another incarnation speaks for `member`. Also on a follower.
+  void on_restart(NodeId member) {
+    admission_.on_restart(member);
+    descriptions_.forget(member);
+  }
   // Also on a follower, which may lead next.
   void on_crash(NodeId member) { admission_.on_crash(member, node_.replica().latest()); }
   void set_stalled_for(NodeId member, Duration time) { admission_.set_stalled_for(member, time); }
@@ -109,6 +118,8 @@ class Membership {
   void on_message(Instant now, const Peer& from, const Heading& heading, const Removed& removed);
   void on_message(Instant now, const Peer& from, const Heading& heading,
                   const DescriptionRequest& request);
+  void on_message(Instant now, const Peer& from, const Heading& heading,
+                  const MemberAddresses& told);
 
  private:
   Founding::Self founding_self() const;

@@ -16,6 +16,7 @@ using consensus::Server;
 void Membership::on_leader_change(Instant now, bool begins) {
   if (begins) admission_.restart(now);
   if (!node_.leads()) hand_over_.end();
+  descriptions_.on_leader_change();
   removal_.drop();
 }
 
@@ -35,8 +36,19 @@ std::string Membership::evict(Instant now, NodeId member) {
 
 void Membership::on_message(Instant, const Peer& from, const Heading& heading,
                             const DescriptionRequest& request) {
-  if (node_.accepts_from_member(from, heading))
+  if (!node_.has_replica() || heading.cluster != node_.cluster() || from.id == node_.id()) return;
+  if (!heading.destination)
+    node_.peers().post_to(from.id, MemberAddresses{node_.peers().addresses_of_members()});
+  const consensus::Server wanted{from.id, request.description, Role::kStandby};
+  if (node_.replica().latest().find(from.id) != nullptr &&
+      incarnation_of(wanted) == heading.sender()) {
     descriptions_.on_request(from.id, request.description);
+  }
+}
+
+void Membership::on_message(Instant /*now*/, const Peer& from, const Heading& heading,
+                            const MemberAddresses& told) {
+  if (node_.accepts(heading)) descriptions_.on_addresses(from.id, told.addresses);
 }
 
 // What it takes to be let in.
@@ -47,13 +59,14 @@ void Membership::set_entry_terms() {
 // Makes the next change of the members, if one is due and may be made. Requires: we lead, and the
 // turn took note of it.
 void Membership::manage(Instant now) {
-  if (!node_.leader_watch().leads(node_.replica()) || hand_over_.under_way()) {
+  if (!node_.leader_watch().leads(node_.replica()) || hand_over_.under_way() ||
+      descriptions_.replace_incarnation(now)) {
     removal_.drop();
     return;
   }
   set_entry_terms();
   auto next = admission_.next_change(now, node_.replica());
-  if (!next) next = descriptions_.take_change();
+  if (!next) next = descriptions_.next_addition();
   NodeId removed;
   NodeId demoted;
   for (const consensus::Server& server : node_.replica().latest().servers) {
@@ -91,14 +104,15 @@ std::string Membership::what_changes(Instant now, const consensus::Configuration
              (may_vote(server.description) ? "unreachable" : "non-voting");
     }
     if (then != nullptr && then->description != server.description) {
-      return who(server) + " registers its watchdog";
+      const bool adds_disk = has_disk(then->description) && !has_disk(server.description);
+      return who(server) + (adds_disk ? " registers its disk" : " registers its watchdog");
     }
     if (then != nullptr) continue;
     if (admission_.leaving(server.id)) return who(server) + " leaves";
     return who(server) + " is removed, unreachable for " +
            std::to_string(std::chrono::duration_cast<std::chrono::milliseconds>(
                               now - std::min(admission_.last_heard(server.id),
-                                             silence_marks_.since(server.id)))
+                                             silence_marks_.since(incarnation_of(server))))
                               .count()) +
            " ms";
   }
@@ -114,17 +128,18 @@ void Membership::mark_silent_nodes(Instant now, Submit submit) {
       hand_over_.under_way())
     return;
   const auto mark = [&](NodeId node) {
-    if (node == node_.id() || !silence_marks_.begin_marking(node, node_.replica().term())) return;
+    if (node == node_.incarnation() || !silence_marks_.begin_marking(node, node_.replica().term()))
+      return;
     SharedBytes record(machine::encode_silence(node));
     submit(record);
   };
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (admission_.stalled(now, server.id)) mark(server.id);
+    if (server.id != node_.id() && admission_.stalled(now, server.id)) mark(incarnation_of(server));
   }
   // A node with ephemeral keys is marked sooner, as this wait adds to the owner timeout.
   const Duration patience = node_.timeouts().missed_heartbeats;
   for (const auto& [origin, session] : node_.machine().sessions().all()) {
-    if (now - admission_.last_heard(origin) >= patience &&
+    if (now - admission_.last_heard_from(origin) >= patience &&
         rows_of(node_.slot().current(), origin) > 0) {
       mark(origin);
     }
@@ -134,7 +149,7 @@ void Membership::mark_silent_nodes(Instant now, Submit submit) {
 // Admission counts --evict-after within one term. These members were silent under earlier leaders.
 void Membership::evict_marked_members(Instant now) {
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (silence_marks_.since(server.id) > now - node_.options().evict_after) continue;
+    if (silence_marks_.since(incarnation_of(server)) > now - node_.options().evict_after) continue;
     if (!admission_.was_heard(server.id)) (void)admission_.evict(now, server.id, node_.replica());
   }
 }

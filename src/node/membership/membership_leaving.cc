@@ -75,7 +75,7 @@ void Membership::withdraw(Instant now) {
 Leaving Membership::how_far_gone() const {
   if (!departure_.begun()) return Leaving::kNo;
   const bool idle =
-      own_.waiting() + own_.in_flight() + rows_of(node_.slot().current(), node_.id()) == 0;
+      own_.waiting() + own_.in_flight() + rows_of(node_.slot().current(), node_.incarnation()) == 0;
   return departure_.closed() && !node_.leads() && idle ? Leaving::kNow : Leaving::kSoon;
 }
 
@@ -180,6 +180,11 @@ void Membership::be_removed() {
   }
   node_.log().warning("this incarnation was removed from the cluster; joining as a new one");
   departure_.expel();
+}
+
+void Membership::on_refused(const std::string& why) {
+  node_.log().warning("this node gives up its member id: " + why);
+  be_removed();
 }
 
 void Membership::rejoin_at(const std::string& address) {

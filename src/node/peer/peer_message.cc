@@ -21,6 +21,8 @@ using wire::read_membership;
 using wire::text;
 using wire::write;
 
+constexpr uint8_t kVersionWithIncarnations = kWireVersion | 0x80U;
+
 template <class... Handlers>
 struct Overloaded : Handlers... {
   using Handlers::operator()...;
@@ -114,6 +116,28 @@ KeyTouches read_key_touches(Reader& in) {
     message.touches.push_back({in.u32(), in.u8()});
   }
   return message;
+}
+
+IncarnationRefused read_incarnation_refused(Reader& in) {
+  const uint8_t reason = in.u8();
+  if (reason > static_cast<uint8_t>(IncarnationRefused::Reason::kOutdated)) in.fail();
+  return {static_cast<IncarnationRefused::Reason>(reason)};
+}
+
+MemberAddresses read_member_addresses(Reader& in) {
+  MemberAddresses message;
+  for (size_t left = count(in, kMembersMax); left > 0 && in.ok(); --left) {
+    message.addresses.push_back(text(in, kAddressBytesMax));
+  }
+  return message;
+}
+
+void read_incarnations(Reader& in, Heading& heading) {
+  heading.source_incarnation = NodeId(in.u64());
+  heading.source_starts = in.varint();
+  heading.destination_incarnation = NodeId(in.u64());
+  if (!heading.source_incarnation != (heading.source_starts == 0)) in.fail();
+  if (!heading.source_incarnation && !heading.destination_incarnation) in.fail();
 }
 
 void write_body(PieceWriter& frame, const PeerMessage& message) {
@@ -226,7 +250,16 @@ void write_body(PieceWriter& frame, const PeerMessage& message) {
                    out.varint(m.id.value);
                    out.varint(m.last.value);
                  },
-                 [&](const DescriptionRequest& m) { out.bytes(m.description); },
+                 [&](const DescriptionRequest& m) {
+                   out.bytes(m.description);
+                   out.varint(m.term.value);
+                   out.varint(m.last.value);
+                 },
+                 [&](const IncarnationRefused& m) { out.u8(static_cast<uint8_t>(m.reason)); },
+                 [&](const MemberAddresses& m) {
+                   out.varint(m.addresses.size());
+                   for (const std::string& address : m.addresses) out.bytes(address);
+                 },
                  [&](const CrashNotice& m) { out.bytes(m.token); },
                  [&](const auto& membership) { write(out, membership); },
              },
@@ -347,7 +380,7 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
     case 40:
       return ReservationRenewal{Nonce(in.varint())};
     case 41:
-      return DescriptionRequest{wire::description(in)};
+      return DescriptionRequest{wire::description(in), Term(in.varint()), LogIndex(in.varint())};
     case 42:
       return CrashNotice{text(in, kCrashTokenBytes)};
     case 43:
@@ -362,6 +395,10 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
       return RelayLoss{NodeId(in.u64())};
     case 48:
       return read_key_touches(in);
+    case 49:
+      return read_incarnation_refused(in);
+    case 50:
+      return read_member_addresses(in);
     default:
       return read_membership(kind, in);
   }
@@ -396,10 +433,16 @@ size_t bytes_of(const Pieces& frame) {
 Pieces encode_frame(const Heading& heading, const PeerMessage& message) {
   PieceWriter frame;
   Writer out = frame.end();
-  out.u8(kWireVersion);
+  const bool has_incarnations = heading.source_incarnation || heading.destination_incarnation;
+  out.u8(has_incarnations ? kVersionWithIncarnations : kWireVersion);
   write(out, heading.cluster);
   out.u64(heading.source.value);
   out.u64(heading.destination.value);
+  if (has_incarnations) {
+    out.u64(heading.source_incarnation.value);
+    out.varint(heading.source_starts);
+    out.u64(heading.destination_incarnation.value);
+  }
   out.u8(static_cast<uint8_t>(message.index() + 1));
   write_body(frame, message);
   return std::move(frame).finish();
@@ -407,11 +450,13 @@ Pieces encode_frame(const Heading& heading, const PeerMessage& message) {
 
 std::optional<Frame> decode_frame(const SharedBytes& bytes) {
   Reader in(bytes.view());
-  if (in.u8() != kWireVersion) return std::nullopt;
+  const uint8_t version = in.u8();
+  if (version != kWireVersion && version != kVersionWithIncarnations) return std::nullopt;
   Heading heading;
   heading.cluster = read_cluster(in);
   heading.source = NodeId(in.u64());
   heading.destination = NodeId(in.u64());
+  if (version == kVersionWithIncarnations) read_incarnations(in, heading);
   const uint8_t kind = in.u8();
   if (!in.ok()) return std::nullopt;
   std::optional<PeerMessage> message = read_body(kind, in, bytes);

@@ -26,6 +26,7 @@
 #include "base/ids.h"
 #include "consensus/replica.h"
 #include "node/node_core.h"
+#include "node/peer/heard_incarnations.h"
 #include "node/peer/peer_message.h"
 
 namespace ram::node {
@@ -33,6 +34,12 @@ namespace ram::node {
 class Peers {
  public:
   Peers(NodeId self, Network& network) : self_(self), network_(network) {}
+
+  // This incarnation speaks for `member` from now on. At most once.
+  void resume_as(NodeId member, uint64_t starts) {
+    resumed_incarnation_ = std::exchange(self_, member);
+    starts_ = starts;
+  }
 
   // This node is a member of `cluster` from now on, by `replica`, which outlives its part in this.
   void enter(ClusterId cluster, const consensus::Replica& replica, Duration silence);
@@ -56,6 +63,8 @@ class Peers {
   // The same, as one of `cluster`.
   void post_as(ClusterId cluster, const std::string& address, NodeId to,
                const PeerMessage& message);
+  // To the very incarnation that sent a frame with `heading`, although another may be heard.
+  void reply(const std::string& address, const Heading& heading, const PeerMessage& message);
   // The rest requires that we entered a cluster.
   // Also to one who is no member, if it was heard.
   void post_to(NodeId node, const PeerMessage& message);
@@ -70,7 +79,9 @@ class Peers {
 
   // ---- what is known ----
 
-  std::string address_of(NodeId node) const;  // empty: not known
+  HeardIncarnations& incarnations() { return incarnations_; }
+  std::string address_of(NodeId node) const;              // empty: not known
+  std::vector<std::string> addresses_of_members() const;  // of the others
   std::vector<std::string> addresses_of_strangers() const;
   // Nothing: not since we are a member.
   std::optional<Instant> last_heard(NodeId member) const;
@@ -82,6 +93,7 @@ class Peers {
   struct Stranger {
     std::string address;
     Instant heard;
+    bool is_below_level_three = false;
   };
   struct Carried {
     NodeId by;
@@ -101,7 +113,13 @@ class Peers {
 
   bool is_member(NodeId node) const { return replica_->latest().find(node) != nullptr; }
   const std::string& address_in(const consensus::Server& server) const;
-  void note_stranger(Instant now, const Peer& from);
+  void note_stranger(Instant now, const Peer& from, const PeerMessage& message);
+  Heading heading_to(ClusterId cluster, NodeId to) const {
+    Heading heading{cluster, self_, to, resumed_incarnation_, starts_};
+    if (resumed_incarnation_ || !incarnations_.empty()) fit_to_destination(heading);
+    return heading;
+  }
+  void fit_to_destination(Heading& heading) const;
   bool shows_an_open_way(const PeerMessage& message) const;
   void answer_through(Instant now, NodeId source, NodeId by);
   // Updates carriers_ from ways_, and returns the members that have a new carrier.
@@ -109,7 +127,10 @@ class Peers {
   // False: it does not go that way.
   bool relay(NodeId node, const PeerMessage& message, Pieces frame);
 
-  const NodeId self_;
+  NodeId self_;
+  NodeId resumed_incarnation_;  // none: this node has not resumed
+  uint64_t starts_ = 0;
+  HeardIncarnations incarnations_;
   Network& network_;
   ClusterId cluster_;
   const consensus::Replica* replica_ = nullptr;  // null: no member yet

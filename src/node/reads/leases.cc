@@ -53,6 +53,17 @@ Leases::~Leases() {
 
 // ---- what happened ----
 
+void Leases::resume(Instant now) {
+  is_described_ = false;
+  // Its predecessor may have answered a leader until now.
+  if (!faults_.forgetquiet) quiet_.answered(now);
+}
+
+void Leases::on_described(Instant now) {
+  is_described_ = true;
+  publish(now);
+}
+
 void Leases::follow(Instant now, const consensus::Replica& replica) {
   const bool leads = replica.is_leader();
   const bool installing = replica.installing();
@@ -72,15 +83,18 @@ void Leases::follow(Instant now, const consensus::Replica& replica) {
   if (elected) {
     const std::vector<NodeId> voters = ids_of(replica.latest(), /*voters_only=*/true);
     leader_.begin(election_.end(now, term_, self_, quiet_, voters), election_.entered(term_));
+    // No wait would help against a running twin of the only voter.
+    if (!is_described_ && voters.size() > 1) leader_.wait_for_predecessor();
     membership_ = {};
   }
   publish(now);
 }
 
 void Leases::on_vote(Instant now, NodeId from, const consensus::RequestVoteResult& result,
-                     Duration quiet) {
+                     Duration quiet, bool is_described) {
   if (result.pre_vote && !faults_.prevote) return;
-  election_.on_vote(now, result.term, from, result.granted && !result.pre_vote, quiet);
+  election_.on_vote(now, result.term, from, result.granted && !result.pre_vote, quiet,
+                    is_described);
 }
 
 void Leases::on_leader_news(Instant now, Term term, const LeaderNews& news) {

@@ -33,10 +33,13 @@ class Leases {
 
   // ---- what happened ----
 
+  // This node has resumed from its disk, and counts as marked until it is described (R12).
+  void resume(Instant now);
+  void on_described(Instant now);
   // The engine was called: its term, its state and the log's installing may be others.
   void follow(Instant now, const consensus::Replica& replica);
-  void on_vote(Instant now, NodeId from, const consensus::RequestVoteResult& result,
-               Duration quiet);
+  void on_vote(Instant now, NodeId from, const consensus::RequestVoteResult& result, Duration quiet,
+               bool is_described);
   // From the leader of `term`, which is the engine's.
   void on_leader_news(Instant now, Term term, const LeaderNews& news);
   // Requires: the engine leads, and `from` says it of our term.
@@ -86,7 +89,10 @@ class Leases {
  private:
   void doubt_clock(Instant sound_until, Instant now);
   void publish(Instant now);
-  bool is_marked() const { return marked_ && !(led_ ? faults_.markleader : faults_.markkeep); }
+  bool is_marked() const {
+    if (!is_described_) return !(led_ && faults_.resumedready);
+    return marked_ && !(led_ ? faults_.markleader : faults_.markkeep);
+  }
 
   const NodeId self_;
   const lease::Times times_;
@@ -104,6 +110,7 @@ class Leases {
   bool trusted_;
   bool released_ = false;
   bool marked_ = false;
+  bool is_described_ = true;
   Instant echo_ = Instant::min();  // latest of the leader's times, of term_
   Round round_;                    // latest round, of term_
   Instant published_ = lease::kNoLease;

@@ -36,6 +36,11 @@ void ClusterView::on_crash(Instant now, NodeId member) {
   if (!known.unreachable_since) known.unreachable_since = now;
 }
 
+void ClusterView::on_no_crash(NodeId member) {
+  const auto found = members_.find(member);
+  if (found != members_.end()) found->second.has_crashed = false;
+}
+
 void ClusterView::on_report(const Context& context, NodeId from, const StatusReport& report,
                             const MemberStatus& own) {
   const consensus::Replica& replica = context.replica;

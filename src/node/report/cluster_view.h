@@ -34,8 +34,9 @@ class ClusterView {
  public:
   // Any message of this cluster from `from`, direct or relayed.
   void on_contact(const Context& context, NodeId from, const PeerMessage& message);
-  // Its crash notice has arrived: `member` is unreachable for good.
+  // After its crash notice, `member` is unreachable until it has a new incarnation.
   void on_crash(Instant now, NodeId member);
+  void on_no_crash(NodeId member);
   // Requires: `from` is a member. `own` is sent back unless `report` is an answer.
   void on_report(const Context& context, NodeId from, const StatusReport& report,
                  const MemberStatus& own);

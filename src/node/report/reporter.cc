@@ -140,6 +140,8 @@ NodeStatus Reporter::status(Instant now) const {
     status.waiting_for = "what it missed, " +
                          std::to_string(node_.leader_watch().missed_up_to() - node_.applied()) +
                          " entries of the log";
+  } else if (!node_.is_described()) {
+    status.waiting_for = "the leader to register this node's restart";
   } else {
     status.state = NodeState::kOk;
     status.waiting_for = node_.round_trips().advice(now, members, node_.leases().times());
@@ -300,7 +302,11 @@ void Reporter::look_at_members(Instant now) {
   has_its_role_ = self != nullptr && (has_its_role_ || !promotion_is_near(*self));
   std::map<NodeId, MemberState> states;
   for (const consensus::Server& server : node_.replica().latest().servers) {
-    if (membership_.admission().has_crashed(server.id)) view_.on_crash(now, server.id);
+    if (membership_.admission().has_crashed(server.id)) {
+      view_.on_crash(now, server.id);
+    } else {
+      view_.on_no_crash(server.id);
+    }
     states.emplace(server.id, state_of(now, server));
   }
   const bool changed = state_times_.look(now, states);
@@ -339,7 +345,8 @@ std::vector<Member> Reporter::members(Instant now) const {
     std::optional<Member> described = describe(server.id, server.description);
     if (!described) continue;
     Member& member = *described;
-    if (const std::optional<size_t> set = limit_set_by(server.id, node_.slot().current())) {
+    if (const std::optional<size_t> set =
+            limit_set_by(incarnation_of(server), node_.slot().current())) {
       member.memory_bytes_max = *set == SIZE_MAX ? 0 : *set;
     }
     member.voter = server.role == consensus::Role::kVoter;

@@ -196,7 +196,7 @@ std::optional<SnapshotTransfer::Snapshot> SnapshotTransfer::take(bool wanted) {
 // ---- to receivers ----
 
 void SnapshotTransfer::keep_sending(Instant now) {
-  if (const auto limit = limit_set_by(node_.id(), node_.slot().current())) {
+  if (const auto limit = limit_set_by(node_.incarnation(), node_.slot().current())) {
     source_.set_memory_limit(*limit);
   }
   source_.on_time(now, node_.state_bytes(), to_receivers());
