@@ -84,7 +84,7 @@ static struct Par {
   int clear = 0;  // budget of that node's records, which clear a mark
   int raise = 0;  // A4: start below level 3; an entry raises the level and halves D
   int note = 0;   // R5.8, R8.6: budget of nodes that are revoked, and keep running
-  int back = 0;   // one revoked node may restart under its id, with its log and a new token
+  int back = 0;   // R12: one node may restart under its id, with its log. 1: a revoked one; 2: any
   std::string v;  // broken variant
 } P;
 static bool V_nowait, V_unbounded, V_applycommit, V_nopending, V_nobarrier, V_barrieracked,
@@ -95,6 +95,7 @@ static bool V_nowait, V_unbounded, V_applycommit, V_nopending, V_nobarrier, V_ba
     V_snapcut;
 static bool V_markkeep, V_markleader, V_marklevel, V_markfirst, V_markpending, V_markcleared,
     V_shortwait, V_resetdead, V_noteearly, V_noteready, V_noteall, V_notename, V_noterecover;
+static bool V_forgetquiet, V_oldgrant, V_resumedready, V_twin, V_twinnews, V_twinleader;
 static int W0, EPSN;  // EPSN = 1+eps
 static void setVariant(const std::string& s) {
   P.v = s;
@@ -116,6 +117,12 @@ static void setVariant(const std::string& s) {
   X(noteall);
   X(notename);
   X(noterecover);
+  X(forgetquiet);
+  X(oldgrant);
+  X(resumedready);
+  X(twin);
+  X(twinnews);
+  X(twinleader);
   X(nowait)
   X(unbounded)
   X(applycommit) X(nopending) X(nobarrier) X(barrieracked) X(rmnowait) X(recvtime) X(nodrop)
@@ -174,6 +181,8 @@ struct Node {
   u8 left;  // leader: the members that R5.8 leaves out
   // leader state (W also used by candidates under R4b)
   u8 b, joined, W, match[NN], age[NN], lend[NN], ple[NN];
+  u8 lm[NN];  // match, as far as the described incarnation has reported it (R12.2)
+  u8 pred;    // leader: its own predecessor is in S until W ends (R12.3)
 };
 enum {
   AE = 1,
@@ -186,6 +195,7 @@ enum {
 struct Msg {
   u8 type, src, dst, term, len, log[LM], c, sg, x, le,
       fresh;  // x: AE/ACK: age of the leader's send time; GRANT: remaining lease
+  u8 old;     // an ACK or REL from, or a GRANT for, the predecessor of State::back
 };
 struct State {
   Node n[NN];
@@ -193,11 +203,12 @@ struct State {
   u8 nm, CM, lt, G, GL[LM], nW, nCrash, nRm, nAdd, nRel, nSnap, ticks;
   u8 nMark, nClear, nRaise, nNote, nDesc;
   u8 who, back;  // 1 + the node that marks are for, and the node that has restarted; 0: none
+  u8 tl, tv;     // lease and v of back's predecessor, which is cut off and goes on reading
   u8 rph, rnode, rneed, rtgt, rlead,
       rfresh;  // explicit read: 0 none, 1 local, waiting for pending entries up to
                // rtgt, 2 fallback, quorum round under way, 3 fallback, waiting for index rtgt
 };
-static_assert(sizeof(State) == NN * sizeof(Node) + KM * sizeof(Msg) + 24 + LM, "no padding");
+static_assert(sizeof(State) == NN * sizeof(Node) + KM * sizeof(Msg) + 26 + LM, "no padding");
 
 static inline int vis(const Node& a) {
   if (V_applycommit) return a.c;
@@ -247,15 +258,20 @@ static int lastApplied(const State& s, const Node& a) {
     if (int k = ekind(s.GL[i - 1]); k == KMARK || k == KREC) return k;
   return 0;
 }
+// Whether the log of `a` still describes the predecessor of node f.
+static bool describesOld(const State& s, const Node& a, int f) {
+  return s.back == f + 1 && !has(a.log, 0, a.len, KDESC);
+}
 static bool marked(const State& s, int n) {  // R5.7
   const Node& a = s.n[n];
-  if (s.back == n + 1 && !has(s.GL, 0, vis(a), KDESC)) return true;
+  if (s.back == n + 1) return !has(s.GL, 0, vis(a), KDESC) && !(V_resumedready && a.role == LEAD);
   if (s.who != n + 1 || (V_marklevel && !levelThree(s, a))) return false;
   int last = lastApplied(s, a);
   if (V_markfirst && last == KREC) return false;
   return has(a.log, vis(a), a.len, KMARK) || last == KMARK || (!last && a.sb);
 }
 static bool trustsMark(const State& s, const Node& a) {  // R4.4
+  if (s.who == s.back && has(a.log, 0, a.len, KDESC)) return false;  // it names the predecessor
   if (!levelThree(s, a) || (has(a.log, vis(a), a.len, KREC) && !V_markcleared)) return false;
   return lastApplied(s, a) == KMARK || (V_markpending && has(a.log, vis(a), a.len, KMARK));
 }
@@ -308,9 +324,9 @@ static void updCommit(Node& a, int self) {
 static int stableTarget(const Node& a, int self) {
   int vo, me;
   cfgOf(a.log, a.len, vo, me);
-  int i = a.c;
+  int i = a.pred && a.W ? 0 : a.c;
   for (int f = 0; f < NN; f++)
-    if (inS(a, self, f, me)) i = std::min<int>(i, f == self ? a.len : a.match[f]);
+    if (inS(a, self, f, me)) i = std::min<int>(i, f == self ? a.len : a.lm[f]);
   return std::max<int>(i, a.sg);
 }
 static int told(const Node& a) {
@@ -373,7 +389,8 @@ static void stepDown(State& s, int n) {  // to follower in whatever term
   if (a.role == LEAD) a.la = 0;
   a.role = FOL;
   a.votes = 0;
-  a.b = a.joined = a.W = a.left = 0;
+  a.b = a.joined = a.W = a.left = a.pred = 0;
+  memset(a.lm, 0, NN);
   memset(a.match, 0, NN);
   memset(a.age, 0, NN);
   memset(a.lend, 0, NN);
@@ -428,8 +445,9 @@ static bool useless(const State& s, const Msg& m) {
            (a.role == LEAD && a.term == m.term && (a.joined >> m.src & 1));
   if (m.type == ACK)
     return a.role != LEAD || a.term != m.term ||
-           (m.c <= a.match[m.src] && m.x >= a.age[m.src] && (a.joined >> m.src & 1) &&
+           (m.c <= a.lm[m.src] && m.x >= a.age[m.src] && (a.joined >> m.src & 1) &&
             m.le <= a.ple[m.src] && !m.fresh);
+  if (m.type == GRANT && m.old && !V_oldgrant) return true;  // R12.2
   if (m.type == GRANT)
     return V_grantold ? m.x <= a.lease
                       : (m.term < a.term || (m.term == a.term && (a.role != FOL || m.x <= a.lease ||
@@ -467,6 +485,10 @@ static void check(const State& s, Viol& vi) {
     }
   }
   int need = lastW(s.GL, s.G);
+  if (s.tl && (P.strict ? s.G : need) > s.tv) {
+    vi = {"STALE READ: a replaced incarnation still runs, and its lease is valid", s.back - 1};
+    return;
+  }
   for (int n = 0; n < NN; n++) {
     const Node& a = s.n[n];
     if (!a.alive) continue;
@@ -580,7 +602,7 @@ enum {
 
 template <class CB>
 static void emit(State& t, Lab l, Viol vi, CB& cb) {
-  if (P.mark || P.note || P.raise)
+  if (P.mark || P.note || P.raise || P.back)
     for (int n = 0; n < NN; n++) {
       Node& a = t.n[n];
       if (a.lease && (a.rev || (marked(t, n) && !V_markkeep))) a.lease = 0;
@@ -620,6 +642,8 @@ static void tick(const State& s, int fast, CB& cb) {
     };
     dec(a.lease);
     dec(a.W);
+    if (t.back == n + 1) dec(t.tl);
+    if (!t.tl) t.tv = 0;
     if (a.u) a.u = std::max(1, a.u - d);
     if (P.opt) a.la = a.role == LEAD ? 0 : std::min<int>(W0, a.la + d);
     for (int j = 0; j < NN; j++) {
@@ -636,7 +660,7 @@ static void tick(const State& s, int fast, CB& cb) {
       m.x = std::min<int>(P.D, m.x + d);
       changed = true;
       i++;
-    } else if (m.type == GRANT && !V_recvtime && !(V_selfinf && m.x >= INF)) {
+    } else if (m.type == GRANT && !V_recvtime && !m.old && !(V_selfinf && m.x >= INF)) {
       m.x = m.x > d ? m.x - d : 0;
       changed = true;
       if (!m.x)
@@ -782,8 +806,10 @@ static void deliver(const State& s, int i, bool keep, CB& cb) {
     }
     a.match[m.src] = std::max<int>(a.match[m.src], std::min<int>(m.c, a.len));
     a.age[m.src] = std::min(a.age[m.src], m.x);
-    a.joined |= 1 << m.src;
-    if (m.le > a.ple[m.src]) {
+    bool described = m.old == describesOld(t, a, m.src) || V_twinnews;  // R12.2
+    if (described) a.lm[m.src] = std::max<int>(a.lm[m.src], std::min<int>(m.c, a.len));
+    if (described) a.joined |= 1 << m.src;
+    if (described && m.le > a.ple[m.src]) {
       a.ple[m.src] = m.le;
       a.lend[m.src] = 0;
     }  // R5.4: any message with a newer epoch releases
@@ -800,7 +826,8 @@ static void deliver(const State& s, int i, bool keep, CB& cb) {
     a.lease = m.x;
     emit(t, l, vi, cb);
   } else {  // REL
-    if (a.role != LEAD || a.term != m.term || m.le <= a.ple[m.src]) {
+    if (a.role != LEAD || a.term != m.term || m.le <= a.ple[m.src] ||
+        m.old != describesOld(t, a, m.src)) {
       if (!keep) emit(t, l, vi, cb);
       return;
     }
@@ -831,6 +858,8 @@ static void newLeader(State& t, int n, int wait, int joined, Viol& vi) {
   for (int j = 0; j < NN; j++) x.age[j] = j == n ? 0 : P.D;
   x.W = x.u == 1 ? std::max(0, wait - W0 / 2) : wait;
   if (P.vj) x.joined = joined;
+  if (t.back && describesOld(t, x, t.back - 1)) x.joined &= ~(1 << (t.back - 1));
+  x.pred = describesOld(t, x, n) && !V_twinleader;
   if (t.who && t.who != n + 1 && trustsMark(t, x)) x.joined |= 1 << (t.who - 1);
   if (!P.sgf) x.c = late ? 0 : std::min<int>(t.CM, x.len - 1);
   if (!vi.what) leaderWork(t, n, vi);
@@ -854,17 +883,27 @@ static void notice(const State& s, int i, CB& cb) {
 template <class CB>
 static void failover(const State& s, int n, CB& cb) {
   const Node& a = s.n[n];
-  if (a.sent ? !a.rev && s.back != n + 1 : s.nNote < P.note) {
+  if (s.back != n + 1 && (a.sent ? !a.rev : s.nNote < P.note)) {
     State t = s;
     t.nNote += !a.sent;
     t.n[n].rev = a.sent || !V_noteearly;
     t.n[n].sent = 1;
     emit(t, {A_NOTE, (u8)n, t.n[n].rev, 0}, {}, cb);
   }
-  if (P.back && a.rev && !s.back) {
+  if (P.back && (a.rev || P.back == 2) && !s.back) {
     State t = s;
+    Node& x = t.n[n];
+    t.tl = a.role != LEAD ? a.lease : a.c >= a.b ? readyFor(s, n) : 0;
+    t.tv = !t.tl ? 0 : a.role == LEAD ? a.len : std::max<int>(a.v, vis(a));
     stepDown(t, n);
-    t.n[n].rev = t.n[n].la = t.n[n].u = 0;
+    x.rev = x.u = x.lease = x.le = x.v = x.hz = 0;
+    x.la = V_forgetquiet ? W0 : 0;  // R12.1
+    if (t.rph && t.rnode == n) endRead(t);
+    for (int i = 0; i < t.nm; i++) {
+      Msg& m = t.m[i];
+      m.old = m.type == GRANT ? m.dst == n : (m.type == ACK || m.type == REL) && m.src == n;
+    }
+    resort(t);
     t.back = n + 1;
     emit(t, {A_BACK, (u8)n, 0, 0}, {}, cb);
   }
@@ -877,7 +916,11 @@ static void failover(const State& s, int n, CB& cb) {
     x.log[x.len++] = ent(x.term, kind);
     ++(t.*used);
     if (kind == KMARK || kind == KREC) t.who = f + 1;
-    if (kind == KDESC) x.left &= ~(1 << f);
+    if (kind == KDESC && f != n) {
+      x.left &= ~(1 << f);
+      x.joined |= 1 << f;
+      x.lm[f] = x.lend[f] = x.ple[f] = 0;
+    }
     leaderWork(t, n, vi);
     emit(t, {A_APPEND, (u8)n, (u8)kind, (u8)f}, vi, cb);
   };
@@ -887,7 +930,12 @@ static void failover(const State& s, int n, CB& cb) {
       if (f != n) append(KMARK, f, &State::nMark, P.mark);
       append(KREC, f, &State::nClear, P.clear);
     }
-    if (s.back == f + 1 && a.c >= a.b) append(KDESC, f, &State::nDesc, 1);
+    if (describesOld(s, a, f) && a.c >= a.b) {  // R12.4
+      int vo, me;
+      cfgOf(a.log, a.len, vo, me);
+      bool leased = f == n ? a.pred && a.W : inS(a, n, f, me);
+      if (!leased || V_twin) append(KDESC, f, &State::nDesc, 2);
+    }
     bool renamed = s.back == f + 1 && has(a.log, 0, a.len, KDESC) && !V_notename;
     if (f == n || (a.left >> f & 1) || renamed || !(s.n[f].sent || V_resetdead)) continue;
     State t = s;
@@ -931,7 +979,7 @@ static void succ(const State& s, CB cb) {
   for (int n = 0; n < NN; n++) {
     const Node& a = s.n[n];
     if (!a.alive) continue;
-    if (P.mark || P.note || P.raise) failover(s, n, cb);
+    if (P.mark || P.note || P.raise || P.back) failover(s, n, cb);
     int vo, me;
     cfgOf(a.log, a.len, vo, me);
     if (a.role == LEAD) {
@@ -958,7 +1006,7 @@ static void succ(const State& s, CB cb) {
             t.nRm++;
             if (V_rmnowait) x.lend[f] = 0;
             x.age[f] = P.D;
-            x.match[f] = 0;
+            x.match[f] = x.lm[f] = 0;
             x.ple[f] = 0;
             x.joined &= ~(1 << f);
             leaderWork(t, n, vi);
@@ -1036,10 +1084,10 @@ static void succ(const State& s, CB cb) {
             }
           // grant (R5.1): at most until the leader's own quorum lease ends
           bool bar = V_nobarrier      ? true
-                     : V_barrieracked ? a.match[f] >= a.b
-                                      : (a.c >= a.b && a.match[f] >= a.b);
+                     : V_barrieracked ? a.lm[f] >= a.b
+                                      : (a.c >= a.b && a.lm[f] >= a.b);
           int e = V_unbounded ? P.D : E;
-          if (bar && (a.joined >> f & 1) && (a.match[f] >= a.sg || V_regrant) &&
+          if (bar && (a.joined >> f & 1) && (a.lm[f] >= a.sg || V_regrant) &&
               ((cme >> f & 1) || V_uncommittedcfg) && e > 0) {
             int d = V_drift || e >= INF ? e : e / EPSN;
             if (d > 0 && (V_grantold || V_nodrop ||
@@ -1053,6 +1101,7 @@ static void succ(const State& s, CB cb) {
               m.term = a.term;
               m.x = d;
               m.le = a.ple[f];
+              m.old = describesOld(s, a, f);
               int k = t.nm;
               addMsg(t, m);
               if (t.nm != k) {
@@ -1348,6 +1397,7 @@ static void permute(const State& s, const u8* p, State& t) {
     if (x.left) x.left = pmask(x.left, p);
     for (int j = 0; j < NN; j++) {
       x.match[p[j]] = s.n[i].match[j];
+      x.lm[p[j]] = s.n[i].lm[j];
       x.age[p[j]] = s.n[i].age[j];
       x.lend[p[j]] = s.n[i].lend[j];
       x.ple[p[j]] = s.n[i].ple[j];
@@ -1673,7 +1723,7 @@ static State init() {
       a.v = 0;
       a.joined = me & ~1;
       for (int j = 0; j < NN; j++) {
-        a.match[j] = j && (me >> j & 1);
+        a.match[j] = a.lm[j] = j && (me >> j & 1);
         a.age[j] = j ? P.D : 0;
       }
     }
