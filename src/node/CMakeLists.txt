@@ -18,6 +18,7 @@ ram_layer(NAME node
           peer/member_description.cc peer/membership_codec.cc peer/peer_message.cc peer/peers.cc
           peer/status_report.cc peer/wire_fields.cc
           peer/progress_messages.cc
+          persistence/disk_reports.cc
           progress/availability.cc progress/availability_delay.cc progress/availability_report.cc
           progress/lease_backoffs.cc progress/member_progress.cc
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc

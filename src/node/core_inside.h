@@ -5,11 +5,12 @@
 // node_core.cc has its life and its calls, core_pass.cc the passes, core_receive.cc what messages
 // do, core_reads.cc what readers wait for, core_lead.cc what is done with each heartbeat,
 // core_membership.cc how it takes on a cluster's state, core_time.cc how keys expire,
-// core_reservations.cc reservations.
+// core_reservations.cc reservations, core_disk.cc the data directory.
 #pragma once
 
 #include <chrono>
 #include <map>
+#include <memory>
 #include <set>
 #include <string>
 #include <string_view>
@@ -36,6 +37,7 @@
 #include "node/node_core.h"
 #include "node/outbox.h"
 #include "node/peer/peer_message.h"
+#include "node/persistence/disk_reports.h"
 #include "node/progress/availability.h"
 #include "node/reads/fences.h"
 #include "node/reads/touched_keys.h"
@@ -87,6 +89,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void operate(Instant now, AdminKind kind, const std::string& name, Instant deadline,
                FenceDone done);
   void wait_for_copies(Instant now, size_t wanted, Instant deadline, ReplicationWaits::Done done);
+  void wait_for_syncs(bool local, size_t others, Instant deadline, SyncsDone done);
   void end_owners() { ephemeral_.end_owners(); }
   void on_time(Instant now);
   Instant next_deadline() const;
@@ -180,6 +183,7 @@ class NodeCore::Inside final : public consensus::Transport,
   // ---- cluster time and expiry (core_time.cc) ----
   ElapsedMs stamp_in_log() const;
   ElapsedMs count_time();
+  std::chrono::milliseconds count_downtime();
   ElapsedMs time_known() const;
   SharedBytes record_of(const consensus::LogEntry& entry) const;
   void tell_time();
@@ -213,9 +217,20 @@ class NodeCore::Inside final : public consensus::Transport,
   void answer_from_sessions();
   void found_anew(Instant now);
 
+  // ---- the data directory (core_disk.cc) ----
+  // Takes in what the disk has finished. False: is_frozen().
+  bool turn_disk(Instant now);
+  // The node neither sends nor serves: it is loading, saving a recovery, or its disk has failed.
+  bool is_frozen() const;
+  // Starts a replica from what was loaded. Requires: Found::has_state.
+  void start_from_disk(Instant now);
+  void on_loaded(Instant now);
+
   LocalNode node_;
   ReadGate& gate_;
   Remains remains_;
+  std::unique_ptr<Persistence> persistence_;  // null: memory-only
+  DiskReports disk_reports_{node_};
   MemoryBudget memory_;
   UsageSharing usage_sharing_{node_, memory_};
 

@@ -21,6 +21,7 @@ void NodeCore::Inside::heartbeat(Instant now) {
   reporter_.look_at_members(now);
   memory_.look(node_.replica().latest(), node_.slot().current(), node_.log());
   usage_sharing_.beat();
+  disk_reports_.beat(now, [this](NodeId member) { return reporter_.is_reachable(member); });
   snapshots_.keep_sending(now);
   reads_.asker().ask_again(now - node_.timeouts().resend_message);
   // Long ones take their time: to the leader, and from there to all others, perhaps on one link.

@@ -52,6 +52,8 @@ void NodeCore::Inside::route(Instant now, const Peer& from, const Heading& headi
     crashes_.on_message(now, from, heading, message);
   } else if constexpr (Handles<Incarnations, Message>) {
     incarnations_.on_message(now, from, heading, message);
+  } else if constexpr (Handles<DiskReports, Message>) {
+    disk_reports_.on_message(now, from, heading, message);
   } else if constexpr (Handles<UsageSharing, Message>) {
     usage_sharing_.on_message(now, from, heading, message);
   } else if constexpr (Handles<ClusterLevel, Message>) {

@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <utility>
 
@@ -24,6 +25,8 @@
 #include "node/reads/round_trips.h"
 
 namespace ram::node {
+
+class Persistence;
 
 class LocalNode {
  public:
@@ -96,6 +99,10 @@ class LocalNode {
   const LeaderWatch& leader_watch() const { return leader_watch_; }
   Freshness& freshness() { return freshness_; }
   RoundTrips& round_trips() { return round_trips_; }
+  Persistence* persistence() const { return persistence_; }  // null: memory-only
+  // The other members that have reported a full disk, and until when that counts.
+  std::map<NodeId, Instant>& full_until() { return full_until_; }
+  const std::map<NodeId, Instant>& full_until() const { return full_until_; }
 
   // ---- these require has_replica() ----
 
@@ -118,6 +125,7 @@ class LocalNode {
   // Takes on the member id of an earlier process. Requires: no replica yet; `starts`, this
   // process's start counter, is above 0, and is synced before enter().
   void resume_as(NodeId member, uint64_t starts);
+  void set_persistence(Persistence* part) { persistence_ = part; }
   void set_has_disk(bool is_on_disk) { has_disk_ = is_on_disk; }
   void set_described() { is_described_ = true; }
   void set_outdated() { is_outdated_ = true; }
@@ -163,6 +171,8 @@ class LocalNode {
   Term applied_term_;
   Freshness freshness_;
   RoundTrips round_trips_;
+  Persistence* persistence_ = nullptr;
+  std::map<NodeId, Instant> full_until_;
 };
 
 }  // namespace ram::node

@@ -8,6 +8,7 @@
 #include "base/table_name.h"
 #include "consensus/entry_log.h"
 #include "node/core_inside.h"
+#include "node/persistence/persistence.h"
 #include "node/writes/work_estimate.h"
 #include "value/transaction_codec.h"
 

@@ -40,6 +40,8 @@
 #include "machine/machine.h"
 #include "node/memory/memory_faults.h"
 #include "node/network.h"
+#include "node/persistence/disk_status.h"
+#include "node/persistence/persistence_faults.h"
 #include "node/reads/read_gate.h"
 #include "node/snapshots/remains.h"
 #include "node/writes/queueing.h"
@@ -48,6 +50,10 @@
 #include "ram/options.h"
 #include "ram/status.h"
 #include "store/store_slot.h"
+
+namespace ram::disk {
+class Directory;
+}
 
 namespace ram::node {
 
@@ -73,6 +79,7 @@ struct CoreLimits {
   size_t held_bytes = kHeldBytesMax;  // during a reservation
   int timeouts_before_demotion = 6;   // election timeouts for which a voter may be unreachable
   int stable_delay_scale = 1;         // of the durations in outbox.h, for slow simulated networks
+  size_t snapshot_log_bytes = size_t{64} << 20U;  // the least log on disk between two snapshots
 };
 
 // Mistakes that tests make on purpose, to see that they are caught.
@@ -129,6 +136,7 @@ struct Mistakes {
   machine::AttemptFaults attempt;
   consensus::SafeguardSet safeguards;
   lease::Faults lease;
+  PersistenceFaults persistence;
 };
 
 // A cluster, and where its members lived; none.
@@ -170,6 +178,9 @@ struct CoreOptions {
   std::string token_hash = {};
   // Computes such hashes. Null: crash notices are ignored.
   std::string (*hash_token)(std::string_view token) = nullptr;
+  // Null: memory-only. It outlives the core, and a turn() follows each of its finished jobs.
+  disk::Directory* disk = nullptr;
+  bool count_downtime = false;  // cluster time includes outages, by the wall clock
 };
 
 // Who sent a frame: authenticated by the link it came on.
@@ -248,6 +259,17 @@ class NodeCore {
   // deadline.
   void wait_for_copies(Instant now, size_t wanted, Instant deadline,
                        std::function<void(size_t)> done);
+
+  // Calls `done` with whether this node, and how many others, have synced what is applied here now:
+  // when the wanted ones have, or at the deadline.
+  using SyncsDone = std::function<void(bool local, size_t others)>;
+  void wait_for_syncs(Instant now, bool local, size_t others, Instant deadline, SyncsDone done);
+  // Saves a snapshot that has everything applied so far. `done` is called once, perhaps at once.
+  void save(FenceDone done);
+  DiskStatus disk_status(Instant now) const;
+  // Not OK: the core has stopped for good. kUnavailable: an I/O error; kInvalid: the data directory
+  // or the cluster is of a newer version.
+  Status failure() const;
 
   // The blocking calls of this node (blocking/waiters.h). A turn() must follow each use.
   Waiters& waiters();

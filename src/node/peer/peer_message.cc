@@ -260,6 +260,14 @@ void write_body(PieceWriter& frame, const PeerMessage& message) {
                    out.varint(m.addresses.size());
                    for (const std::string& address : m.addresses) out.bytes(address);
                  },
+                 [&](const SyncQuery& m) {
+                   out.varint(m.index.value);
+                   out.varint(m.term.value);
+                 },
+                 [&](const DiskReport& m) {
+                   out.varint(m.synced.value);
+                   out.u8(m.is_full ? 1 : 0);
+                 },
                  [&](const CrashNotice& m) { out.bytes(m.token); },
                  [&](const auto& membership) { write(out, membership); },
              },
@@ -399,6 +407,10 @@ std::optional<PeerMessage> read_body(uint8_t kind, Reader& in, const SharedBytes
       return read_incarnation_refused(in);
     case 50:
       return read_member_addresses(in);
+    case 51:
+      return SyncQuery{LogIndex(in.varint()), Term(in.varint())};
+    case 52:
+      return DiskReport{LogIndex(in.varint()), in.flag()};
     default:
       return read_membership(kind, in);
   }

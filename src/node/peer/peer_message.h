@@ -454,6 +454,21 @@ struct MemberAddresses {
   std::vector<std::string> addresses;
 };
 
+// 51 Asks for kind 52 once the receiver has synced this committed entry. From level 3 on.
+//    body := index term
+struct SyncQuery {
+  LogIndex index;
+  Term term;
+};
+
+// 52 The answer. With `synced` 0, it goes to all members with each heartbeat while the sender's
+// disk
+//    is full. From level 3 on. body := synced full:u8
+struct DiskReport {
+  LogIndex synced;
+  bool is_full = false;
+};
+
 using PeerMessage = std::variant<
     RaftMessage, Ping, Pong, RecordForward, FenceRequest, FenceAnswer, Standing, FoundingNote,
     JoinRequest, JoinAnswer, StateRequest, StatePiece, StateRefusal, CopiesRequest, CopiesAnswer,
@@ -462,7 +477,7 @@ using PeerMessage = std::variant<
     Subscribers, SubscribersQuestion, Deferral, SurvivorReport, RecoveryRequest, RecoveryResult,
     StatusReport, ReservationRequest, ReservationGrant, ReservationRelease, ReservationRenewal,
     DescriptionRequest, CrashNotice, SlowLink, ProgressQuery, ProgressAnswer, ImpairmentReport,
-    RelayLoss, KeyTouches, IncarnationRefused, MemberAddresses>;
+    RelayLoss, KeyTouches, IncarnationRefused, MemberAddresses, SyncQuery, DiskReport>;
 
 // What goes on which link: entries and records may be long, states are.
 Lane lane_of(const PeerMessage& message);

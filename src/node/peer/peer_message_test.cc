@@ -140,7 +140,9 @@ std::vector<PeerMessage> all_kinds() {
           RelayLoss{NodeId(2)},
           KeyTouches{{{0x01020304, 5}, {6, 255}}},
           IncarnationRefused{IncarnationRefused::Reason::kClone},
-          MemberAddresses{{"a:1", "b:2"}}};
+          MemberAddresses{{"a:1", "b:2"}},
+          SyncQuery{LogIndex(9), Term(3)},
+          DiskReport{LogIndex(9), true}};
 }
 
 TEST(PeerMessage, ReadsBackWhatItWrote) {
@@ -208,7 +210,7 @@ TEST(PeerMessage, GoldenBytes) {
 
 // The kinds since 0.3.0, with their bodies. ReadsBackWhatItWrote decodes the same bytes.
 TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
-  static_assert(std::variant_size_v<PeerMessage> == 50, "a new kind needs golden bytes");
+  static_assert(std::variant_size_v<PeerMessage> == 52, "a new kind needs golden bytes");
   std::vector<std::string> written;
   for (const PeerMessage& message : all_kinds()) {
     if (message.index() + 1 < 33) continue;
@@ -216,6 +218,8 @@ TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
   }
   std::vector<std::string> golden = {
       "21 85808080808080808001 00 00 01 03 09 026e31 01 06 02 03613a31 03623a32",
+      "33 09 03",
+      "34 09 01",
       "22 06 01",
       "23 06 01 097265636f7665726564",
       std::string("24 01 03 02") + "0100000000000000 01 02 03 0c 04 01 01 04683a3830 05 06" +

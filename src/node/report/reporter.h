@@ -40,6 +40,7 @@ class Reporter {
   NodeStatus status(Instant now) const;
   std::vector<Member> members(Instant now) const;
   Digest digest() const;
+  bool is_reachable(NodeId member) const { return !view_.unreachable_since(member); }
   // Requires: a replica. For people: who is missing, and what is here.
   std::string why_no_quorum(Instant now) const;
 
