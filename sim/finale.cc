@@ -200,7 +200,10 @@ void Finale::last_detour() {
 }
 
 void Finale::end_calls() {
-  const WorldTime give_up = world_.now() + 2 * swarm_.request_timeout + seconds(2);
+  // Writes wait beyond their timeouts for a long reservation whose client has frozen. Such a client
+  // waits for up to six election timeouts, and then holds it for as long.
+  const Duration held = swarm_.reservations ? 12 * swarm_.parameters.failover_after : Duration();
+  const WorldTime give_up = world_.now() + held + 2 * swarm_.request_timeout + seconds(2);
   while (calls_.open() > 0 && !world_.failed()) {
     advance(milliseconds(50));
     if (world_.now() > give_up) world_.fail("calls never ended:" + calls_.describe_open());
