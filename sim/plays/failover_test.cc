@@ -363,6 +363,18 @@ TEST(Ranks, ADeadFirstRankCostsAStepUntilItIsMarked) {
   }
 }
 
+TEST(Ranks, ADeafFirstRankCostsAStep) {
+  for (Duration deaf_for = 0ms; deaf_for < 1s; deaf_for += 45ms) {
+    Script s(1, with_round_trip(2ms, 5), "");
+    ASSERT_TRUE(s.found());
+    const std::vector<Place*> ranks = by_rank(s);
+    for (const Place* from : s.but(*ranks[0])) s.cut_one_way(*from, *ranks[0]);
+    s.pass(deaf_for);
+    expect_one_election(s, *ranks[1], 335ms);
+    EXPECT_EQ(s.failure(), "") << deaf_for / 1ms;
+  }
+}
+
 // As when the machine stops, or all nodes apply a long transaction. The leader takes longest.
 TEST(Ranks, APauseOfAllNodesChangesNoTerm) {
   const Play play = [](Script& s) {
@@ -396,7 +408,7 @@ TEST(Ranks, NodesUnderACpuQuotaReachTheirTurn) {
   EXPECT_EQ(Script::term(cast.next), term);
   s.isolate(cast.old);
   const auto write = s.write(cast.next, "key", "value");
-  throttle(5);  // each period counts as 50 ms of the 225 ms of silence
+  throttle(3);
   EXPECT_TRUE(write->has_value());
 }
 

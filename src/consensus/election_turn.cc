@@ -1,11 +1,15 @@
 #include "consensus/election_turn.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace ram::consensus {
 
 void ElectionTurn::on_own_pause(Instant now, Duration gap) {
-  silent_since_ += gap - pace_.own_pause;
+  // Further pauses in one silence count for more, because this node ran in between and heard
+  // nothing. Otherwise a CPU quota would double the time until its turn.
+  const bool is_repeated = std::exchange(has_paused_, true) && gap < pace_.pre_vote_silence;
+  silent_since_ += gap - std::min(gap, (is_repeated ? 2 : 1) * pace_.own_pause);
   if (gap < pace_.pre_vote_silence) return;
   // The leader may be applying the same long transaction, and may need longer for it.
   not_before_ = std::max(not_before_, now + std::min(gap, 2 * pace_.first_turn));
@@ -17,10 +21,14 @@ void ElectionTurn::on_leader_dead(Instant now) {
 }
 
 void ElectionTurn::on_pre_vote_granted(Instant now, NodeId candidate) {
-  // This leaves the candidate a round trip on any usable link. It costs nothing if the candidate's
-  // log is too short to win, because this node's is no longer.
-  if (state_ == State::kWaiting) not_before_ = std::max(not_before_, now + pace_.first_turn);
-  if (state_ == State::kAsking && rank_of(candidate) < rank_of(self_)) state_ = State::kYielded;
+  // The candidate may not hear its answers, so the others line up behind it, a step apart. On a
+  // slower link, its request for votes still arrives before the answers to this node's turn.
+  const int64_t rank = rank_of(self_);
+  const bool ranks_later = rank_of(candidate) < rank;
+  if (state_ == State::kWaiting) {
+    not_before_ = std::max(not_before_, now + (ranks_later ? rank : rank + 1) * pace_.turn_step);
+  }
+  if (state_ == State::kAsking && ranks_later) state_ = State::kYielded;
 }
 
 void ElectionTurn::on_shorter_candidate(Instant now) {

@@ -42,6 +42,7 @@ class ElectionTurn {
     leader_ = leader;
     silent_since_ = now;
     state_ = State::kWaiting;
+    has_paused_ = false;
     rank_ = 0;
   }
   void on_leader_dead(Instant now);
@@ -84,7 +85,8 @@ class ElectionTurn {
 
   State state_ = State::kOver;
   NodeId leader_;
-  Instant silent_since_{};  // moved forward by this node's own pauses
+  Instant silent_since_{};   // moved forward by this node's own pauses
+  bool has_paused_ = false;  // in this silence
   Instant not_before_ = Instant::min();
   int64_t rank_ = 0;  // 0 until the first turn is due, so that a heartbeat need not compute it
 };
