@@ -125,6 +125,47 @@ TEST(HalfAlive, ALeaderWhoseEntriesDoNotArriveIsReplacedInOneTerm) {
   EXPECT_TRUE(cluster.pass_until([&] { return names(old, old, "cannot send its writes"); }, 4s));
 }
 
+TEST(HalfAlive, ALeaderThatReceivesNoLargePacketsHandsOver) {
+  for (const bool is_client_voter : {true, false}) {
+    Cluster cluster(with_non_voter());
+    Place& old = cluster.leader();
+    Place& client = is_client_voter ? cluster.follower() : cluster.at(3);
+    const Term term = Script::term(old);
+    cluster.narrow_to(old);
+    EXPECT_LT(cluster.time_of_write(client, 2'000'000) / 1ms, 1'000);
+    cluster.time_lost(client, 3s);
+    EXPECT_EQ(Script::term(cluster.leader()), term.next());
+  }
+}
+
+TEST(HalfAlive, AFollowerThatSendsNoLargePacketsMovesNoLeadership) {
+  for (const bool is_other_dead : {false, true}) {
+    Cluster cluster;
+    Place& client = cluster.follower();
+    const Term term = Script::term(client);
+    if (is_other_dead) cluster.follower(1).crash();
+    cluster.narrow_from(client);
+    cluster.write_large(client);
+    cluster.pass(5s);
+    EXPECT_TRUE(names(client, client, "cannot send its writes"));
+    EXPECT_EQ(Script::term(cluster.leader()), term);
+  }
+}
+
+TEST(HalfAlive, WritesOutlastALongReservationWhoseClientHasFrozen) {
+  Cluster cluster;
+  const Term term = Script::term(cluster.leader());
+  cluster.follower().deliver([](node::NodeCore& core, Instant now) {
+    core.reserve(now, {.id = Nonce(1),
+                       .run_time = 400ms,
+                       .deadline = now + 1min,
+                       .done = [](const Status& granted) { EXPECT_TRUE(granted.ok()); }});
+  });
+  cluster.pass(100ms);
+  EXPECT_EQ(cluster.time_of_write(cluster.follower(1)) / 100ms, 39) << "ten times its run time";
+  EXPECT_EQ(Script::term(cluster.leader()), term);
+}
+
 TEST(HalfAlive, ADeafLeaderIsReplaced) {
   Cluster cluster;
   cluster.deafen(cluster.leader());
@@ -137,7 +178,9 @@ TEST(HalfAlive, ALargeValueOnSlowLinksIsProgress) {
   const Term term = Script::term(leader);
   for (const Place* to : cluster.but(leader)) {
     cluster.network().limit(leader.number(), to->number(), 1'000);
+    cluster.network().limit(to->number(), leader.number(), 1'000);
   }
+  EXPECT_GT(cluster.time_of_write(cluster.follower(), 1'000'000), 2s);
   EXPECT_GT(cluster.time_of_write(leader, 2'000'000), 2s);
   EXPECT_EQ(Script::term(cluster.leader()), term);
 }
@@ -198,6 +241,23 @@ TEST(HalfAlive, TheLockOfAStalledMemberEndsOnlyAfterItsOwnerIsTold) {
     cluster.narrow_to(cluster.follower());
     cluster.write_large(leader);
     EXPECT_TRUE(cluster.pass_until([&] { return !has_lock(leader); }));
+    EXPECT_EQ(owner.holds(), !mistake.empty());
+  }
+}
+
+TEST(HalfAlive, AnEarlierSilenceDoesNotShortenTheOwnerTimeout) {
+  for (const std::string mistake : {"", "owner-marked"}) {
+    Cluster cluster(defaults(), mistake);
+    Place& next = cluster.follower();
+    Place& member = cluster.follower(1);
+    const Owner owner = cluster.lock(member);
+    member.pause(400ms);
+    cluster.pass(4s);
+    cluster.isolate(member);
+    next.deliver([&](node::NodeCore& core, Instant now) {
+      core.transfer(now, next.name(), now + 1s, [](const Status&) {});
+    });
+    EXPECT_TRUE(cluster.pass_until([&] { return !has_lock(next); }));
     EXPECT_EQ(owner.holds(), !mistake.empty());
   }
 }
@@ -349,17 +409,6 @@ TEST(HalfAlive, WritesAreSlowedOnlyForAJoinerThatRestoresAVoter) {
 
 // ---- pairs ----
 
-// A leader cannot see that forwarded writes do not reach it. Their origin reports that, and the
-// operator moves the leadership.
-void transfer_when_reported(Cluster& cluster, Place& client) {
-  EXPECT_TRUE(
-      cluster.pass_until([&] { return names(client, client, "cannot send its writes"); }, 4s));
-  client.deliver([&](node::NodeCore& core, Instant now) {
-    core.transfer(now, client.name(), now + 1s, [](const Status&) {});
-  });
-  EXPECT_LT(cluster.time_of_write(client) / 1ms, 500);
-}
-
 TEST(HalfAlive, FiveVotersServeAtFullSpeedBesideAnyTwoFaults) {
   using Fault = void (*)(Cluster&, Place&);
   const std::map<std::string, Fault> faults = {
@@ -381,13 +430,7 @@ TEST(HalfAlive, FiveVotersServeAtFullSpeedBesideAnyTwoFaults) {
         first(cluster, victim);
         second(cluster, successor);
         cluster.write_large(client);
-        const auto write = cluster.write(client, "k", "v");
-        if (!cluster.pass_until([&] { return write->has_value(); }, 1'800ms)) {
-          EXPECT_TRUE((Script::leads(victim) && first_name == "receives little") ||
-                      (Script::leads(successor) && second_name == "receives little"));
-          transfer_when_reported(cluster, client);
-        }
-        ASSERT_TRUE(write->value_or(Status::invalid("waits")).ok());
+        EXPECT_LT(cluster.time_of_write(client) / 1ms, 1'800);
         cluster.time_lost(client, 5s);
         EXPECT_EQ(cluster.time_lost(client, 1s) / 1ms, 0);
       }

@@ -20,7 +20,7 @@ ram_layer(NAME node
           peer/progress_messages.cc
           persistence/disk_reports.cc
           progress/availability.cc progress/availability_delay.cc progress/availability_report.cc
-          progress/lease_backoffs.cc progress/member_progress.cc
+          progress/availability_probe.cc progress/lease_backoffs.cc progress/member_progress.cc
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc
           reads/round_trips.cc reads/touched_keys.cc reads/waiting_reads.cc
           report/clock_report.cc report/cluster_view.cc report/event_watch.cc report/names.cc

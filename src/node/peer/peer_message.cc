@@ -427,6 +427,9 @@ Lane lane_of(const PeerMessage& message) {
       std::holds_alternative<KeyTouches>(message)) {
     return Lane::kLog;
   }
+  if (const auto* answer = std::get_if<ProgressAnswer>(&message)) {
+    return answer->counts == ProgressAnswer::Counts::kPadding ? Lane::kBulk : Lane::kControl;
+  }
   if (const auto* relay = std::get_if<Relay>(&message)) {
     return bytes_of(relay->frame) > kBytesBeforeHeartbeatMax / 4 ? Lane::kLog : Lane::kControl;
   }

@@ -24,7 +24,8 @@ void write(Writer& out, const ProgressAnswer& answer) {
   write(out, answer.echo);
   out.u8(static_cast<uint8_t>(answer.counts));
   out.varint(answer.bytes);
-  out.flag(answer.is_short_of_cpu);
+  out.flag(answer.is_unfit_to_lead);
+  if (answer.counts == ProgressAnswer::Counts::kPadding) out.raw(std::string(answer.bytes, '\0'));
 }
 
 void write(Writer& out, const ImpairmentReport& report) {
@@ -50,7 +51,8 @@ void write(Writer& out, const RelayLoss& loss) {
 ProgressAnswer read_progress_answer(Reader& in) {
   const ProgressAnswer answer{Term(in.varint()), read_instant(in),
                               static_cast<ProgressAnswer::Counts>(in.u8()), in.varint(), in.flag()};
-  if (answer.counts > ProgressAnswer::Counts::kSnapshot) in.fail();
+  if (answer.counts > ProgressAnswer::Counts::kPadding) in.fail();
+  if (answer.counts == ProgressAnswer::Counts::kPadding) in.raw(answer.bytes);
   return answer;
 }
 
@@ -59,7 +61,7 @@ ImpairmentReport read_impairment_report(Reader& in) {
   report.term = Term(in.varint());
   for (size_t left = count(in, ImpairmentReport::kItemsMax); left > 0 && in.ok(); --left) {
     const auto kind = static_cast<Impairment::Kind>(in.u8());
-    if (kind > Impairment::Kind::kOutpaced) in.fail();
+    if (kind > Impairment::Kind::kWritesWait) in.fail();
     report.impairments.push_back({kind, NodeId(in.u64()), read_member_name(in)});
   }
   for (size_t left = count(in, ImpairmentReport::kItemsMax); left > 0 && in.ok(); --left) {

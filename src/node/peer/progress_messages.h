@@ -22,18 +22,19 @@ struct ProgressQuery {
   Instant sent{};
 };
 
-// body := term echo:i64 counts:u8 bytes short_of_cpu:u8
+// body := term echo:i64 counts:u8 bytes unfit_to_lead:u8 padding
 struct ProgressAnswer {
   enum class Counts : uint8_t {
     kNothing,   // the member cannot see the bytes arrive, as behind a relay
     kLog,       // on the current log connection from the leader
     kSnapshot,  // on all bulk connections
+    kPadding,   // that follows; it answers kWritesWait, and the other fields mean nothing
   };
   Term term;
   Instant echo{};
   Counts counts = Counts::kNothing;
   uint64_t bytes = 0;
-  bool is_short_of_cpu = false;
+  bool is_unfit_to_lead = false;  // it is short of CPU time, or loses large packets
 };
 
 struct Impairment {
@@ -44,6 +45,7 @@ struct Impairment {
     kStarved,       // the leader waits for a CPU
     kBackpressure,  // writes are slowed while it catches up
     kOutpaced,      // they are no longer slowed for it
+    kWritesWait,    // its own; it tells the leader so, whose report then asks for padding
   };
   Kind kind = Kind::kStalled;
   NodeId node;

@@ -18,6 +18,11 @@ void Availability::on_leader_change() {
   impairments_.clear();
 }
 
+bool Availability::has_vote(NodeId id) const {
+  const consensus::Server* server = node_.replica().latest().find(id);
+  return server != nullptr && server->role == consensus::Role::kVoter;
+}
+
 void Availability::sample(Instant now) {
   const Timeouts& timeouts = node_.timeouts();
   const Instant before = std::exchange(sampled_, now);
@@ -40,7 +45,8 @@ void Availability::sample(Instant now) {
   query_members(now);
   watch_leases(now, elapsed);
   watch_backpressure(now, elapsed);
-  hand_over_if_starved(now);
+  watch_probe(now, elapsed);
+  if (is_starved()) hand_over(now, "is starved of CPU time");
   publish(now);
 }
 
@@ -81,8 +87,7 @@ void Availability::watch_majority(Instant now) {
   size_t answering = latest.voters();
   size_t progressing = latest.voters();
   for (const auto& [id, member] : led_.members) {
-    const consensus::Server* server = latest.find(id);
-    if (server == nullptr || server->role != consensus::Role::kVoter) continue;
+    if (!has_vote(id)) continue;
     const MemberProgress& progress = member.progress;
     const bool answers = progress.unanswered_for() < node_.timeouts().missed_heartbeats;
     // Snapshots come from any member, so another leader would not help.
@@ -94,11 +99,14 @@ void Availability::watch_majority(Instant now) {
   const bool others_can_elect = latest.voters() > latest.majority();
   if (progressing >= latest.majority() || !others_can_elect) {
     led_.retried = kNever;
-    if (is_silent()) end_silence(now);
+    if (!is_silent()) return;
+    unfit_until_ = Instant::min();
+    end_silence(now);
     return;
   }
   const bool is_cut_off = answering < latest.majority();
   const bool is_back = std::exchange(led_.was_cut_off, is_cut_off) && !is_cut_off;
+  if (!is_cut_off) unfit_until_ = now + node_.timeouts().lag_backoff_max;
   if (!is_silent()) {
     if (led_.retried == kNever || now - led_.retried >= patience) fall_silent(now);
   } else if ((led_.may_retry || is_back) && led_.retried == kNever) {
@@ -144,9 +152,10 @@ bool Availability::withholds(NodeId to, const consensus::Message& message) {
 
 // A healthy cluster needs no queries, because its members acknowledge entries and heartbeats.
 void Availability::query_members(Instant now) {
+  const bool may_hand_over = is_starved() || led_.probe.origin;
   for (const auto& [id, member] : led_.members) {
     const bool answers = member.progress.unanswered_for() < node_.timeouts().silence;
-    if (is_silent() || (answers && (member.progress.is_waiting() || is_starved()))) {
+    if (is_silent() || (answers && (member.progress.is_waiting() || may_hand_over))) {
       node_.peers().post_to(id, ProgressQuery{led_.term, now});
     }
   }
@@ -155,9 +164,8 @@ void Availability::query_members(Instant now) {
 void Availability::on_message(Instant now, const Peer& from, const Heading& heading,
                               const ProgressQuery& query) {
   if (!node_.accepts(heading) || query.term != node_.replica().term()) return;
-  ProgressAnswer answer{.term = query.term,
-                        .echo = query.sent,
-                        .is_short_of_cpu = own_delay_sum_ >= node_.timeouts().member_delay_max};
+  const bool is_unfit = own_delay_sum_ >= node_.timeouts().member_delay_max || now < unfit_until_;
+  ProgressAnswer answer{.term = query.term, .echo = query.sent, .is_unfit_to_lead = is_unfit};
   const auto count = [&](ProgressAnswer::Counts what, std::optional<uint64_t> bytes) {
     if (bytes) answer.counts = what;
     answer.bytes = bytes.value_or(0);
@@ -172,7 +180,12 @@ void Availability::on_message(Instant now, const Peer& from, const Heading& head
 
 void Availability::on_message(Instant now, const Peer& from, const Heading& heading,
                               const ProgressAnswer& answer) {
-  if (!node_.accepts(heading) || !leads() || answer.term != led_.term || answer.echo > now) return;
+  if (!node_.accepts(heading) || !leads() || answer.term != led_.term) return;
+  if (answer.counts == ProgressAnswer::Counts::kPadding) {
+    if (led_.probe.origin && has_vote(from.id)) led_.probe.arrived.insert(from.id);
+    return;
+  }
+  if (answer.echo > now) return;
   const auto found = led_.members.find(from.id);
   if (found != led_.members.end()) found->second.progress.on_answer(answer);
 }

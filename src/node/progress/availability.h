@@ -4,8 +4,8 @@
 // withholds messages, leases or backpressure, or hands over, so safety does not depend on this.
 // Nothing happens below level 3.
 //
-// availability.cc measures progress, availability_delay.cc delay, and availability_report.cc tells
-// the other nodes and the operator.
+// availability.cc measures progress, availability_delay.cc delay, and availability_probe.cc what
+// reaches the leader. availability_report.cc tells the other nodes and the operator.
 //
 // One thread.
 #pragma once
@@ -94,11 +94,20 @@ class Availability {
     LogIndex index;
     Instant since;
   };
+  // A test of whether large packets reach this leader.
+  struct Probe {
+    NodeId origin;  // the member whose writes wait; none: no test is running
+    Instant reported{};
+    Duration length{};
+    std::set<NodeId> arrived;  // the voters whose padding did
+    Instant not_before = Instant::min();
+  };
   // What this node knows as the leader of one term.
   struct Led {
     Term term;  // none: it does not lead
     std::map<NodeId, Watched> members;
     Wait wait;
+    Probe probe;
     std::map<NodeId, RecentDelay> backpressure;
     std::set<NodeId> outpaced;
 
@@ -110,6 +119,7 @@ class Availability {
   };
 
   bool leads() const { return node_.leads() && node_.replica().term() == led_.term; }
+  bool has_vote(NodeId id) const;
   void sample(Instant now);
   void follow_members();
   void observe_members(Instant now, Duration elapsed);
@@ -122,7 +132,8 @@ class Availability {
   Duration noticeable_delay() const;
   void measure_own_delay(Instant now, Duration gap);
   bool is_starved() const { return own_delay_sum_ >= node_.timeouts().leader_delay_max; }
-  void hand_over_if_starved(Instant now);
+  // To a voter that is better off, if there is one. `why` completes "this leader ...".
+  void hand_over(Instant now, const char* why);
   void note_wait(Instant now, NodeId blocker);
   void count_wait(Instant now, const Wait& wait);
   void back_off(Instant now, NodeId id, Watched& member);
@@ -132,6 +143,10 @@ class Availability {
   std::string description_of(NodeId id) const;
   std::string name_of(NodeId id) const;
   bool restores_a_voter(Instant now, NodeId receiver) const;
+
+  void send_padding();
+  void on_writes_wait(Instant now, NodeId origin);
+  void watch_probe(Instant now, Duration elapsed);
 
   std::vector<Impairment> find_impairments(Instant now) const;
   void publish(Instant now);
@@ -151,6 +166,7 @@ class Availability {
   Duration own_delay_sum_{};
   Duration hand_over_wait_{};
   Instant next_hand_over_ = Instant::min();
+  Instant unfit_until_ = Instant::min();  // it lost large packets when it last led
 
   Sequence own_applied_;
   Duration own_writes_waited_{};

@@ -30,15 +30,15 @@ void Availability::measure_own_delay(Instant now, Duration gap) {
 }
 
 // The successor must be better off, so leadership stays where it is when all nodes are starved.
-void Availability::hand_over_if_starved(Instant now) {
-  if (!is_starved() || now < next_hand_over_ || membership_.is_handing_over()) return;
+void Availability::hand_over(Instant now, const char* why) {
+  if (now < next_hand_over_ || membership_.is_handing_over()) return;
   const Timeouts& timeouts = node_.timeouts();
   for (const auto& [id, member] : led_.members) {
     const ProgressAnswer& answer = member.progress.last_answer();
-    if (answer.echo < now - timeouts.election_max || answer.is_short_of_cpu) continue;
+    if (answer.echo < now - timeouts.election_max || answer.is_unfit_to_lead) continue;
     if (now < member.prompt_from || backoffs_.credit(member.name, {}) > Duration()) continue;
     if (!membership_.transfer_to(now, id).empty() || !membership_.is_handing_over()) continue;
-    node_.log().warning("this leader is starved of CPU time, and hands over to " + member.name);
+    node_.log().warning(std::string("this leader ") + why + ", and hands over to " + member.name);
     hand_over_wait_ =
         std::max(std::min(2 * hand_over_wait_, timeouts.lag_backoff_max), timeouts.lag_backoff_min);
     next_hand_over_ = now + hand_over_wait_;

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "base/slowest_link.h"
 #include "node/progress/availability.h"
 
 namespace ram::node {
@@ -24,6 +23,7 @@ std::string health_reason_for(const Impairment& impairment, bool is_voter) {
     case Impairment::Kind::kBackpressure:
       return "writes are slowed while " + who + " catches up";
     case Impairment::Kind::kOutpaced:
+    case Impairment::Kind::kWritesWait:
       break;
   }
   return "";
@@ -42,17 +42,17 @@ std::vector<Impairment> Availability::find_impairments(Instant now) const {
     const MemberProgress& progress = member.progress;
     // A member that does not answer is reported as unreachable.
     if (progress.unanswered_for() >= timeouts.silence) continue;
-    const bool is_voter = node_.replica().latest().find(id)->role == consensus::Role::kVoter;
     if (progress.blocked_for() >= patience) {
       add(Kind::kStalled, id);
     } else if (now < member.slow_until && member.unleased_for > Duration()) {
       add(Kind::kSlow, id);
-    } else if (is_voter && member.unleased_for >= timeouts.delay_window) {
+    } else if (has_vote(id) && member.unleased_for >= timeouts.delay_window) {
       add(Kind::kNoLease, id);
     }
   }
   if (const NodeId receiver = backpressure_.slowed_by()) add(Kind::kBackpressure, receiver);
   for (const NodeId receiver : led_.outpaced) add(Kind::kOutpaced, receiver);
+  if (led_.probe.origin) add(Kind::kWritesWait, led_.probe.origin);
   return found;
 }
 
@@ -72,23 +72,20 @@ void Availability::publish(Instant now) {
 
 void Availability::on_message(Instant now, const Peer& from, const Heading& heading,
                               const ImpairmentReport& told) {
+  const bool writes_wait =
+      std::ranges::count(told.impairments, Impairment::Kind::kWritesWait, &Impairment::kind) > 0;
+  if (writes_wait && node_.accepts_from_member(from, heading) && leads() &&
+      told.term == led_.term) {
+    on_writes_wait(now, from.id);
+  }
   const bool is_from_leader = node_.accepts(heading) && !node_.leads() &&
                               from.id == node_.leader() && told.term == node_.replica().term();
   // A joiner knows no leader yet.
   if (!is_from_leader && (node_.is_member() || heading.destination != node_.id())) return;
   if (is_from_leader) backoffs_.adopt(told.backoffs, node_.leases().times());
+  if (is_from_leader && writes_wait) send_padding();
   impairments_ = told.impairments;
   impairments_until_ = now + node_.timeouts().election_max;
-}
-
-void Availability::watch_own_writes(const OwnRecords& own, bool may_wait) {
-  const bool has_moved = std::exchange(own_applied_, own.floor()) != own.floor();
-  const bool is_current = node_.applied() >= node_.leader_watch().told_commit();
-  const bool waits = own.in_flight() > 0 && !has_moved && !may_wait && !node_.leads();
-  if (is_current) own_writes_waited_ += node_.timeouts().heartbeat;
-  if (!waits) own_writes_waited_ = {};
-  const size_t bytes = own.in_flight_bytes() * node_.replica().latest().servers.size();
-  are_own_writes_stuck_ = own_writes_waited_ >= node_.timeouts().no_quorum + carried_in(bytes);
 }
 
 bool Availability::is_stalled(Instant now, NodeId member) const {
@@ -112,9 +109,7 @@ void Availability::report(Instant now, NodeStatus& status) const {
           .append("fewer writes: the link to this node is slower than the writes");
     }
     if (!node_.has_replica()) continue;
-    const consensus::Server* server = node_.replica().latest().find(impairment.node);
-    std::string reason =
-        health_reason_for(impairment, server != nullptr && server->role == consensus::Role::kVoter);
+    std::string reason = health_reason_for(impairment, has_vote(impairment.node));
     if (!reason.empty()) status.impairments.push_back(std::move(reason));
   }
 }
