@@ -77,6 +77,7 @@ void NodeCore::Inside::install_snapshot(Instant now) {
   reads_.on_applied(node_.applied());
   if (node_.has_replica()) {
     node_.replica().installed(now);
+    node_.leader_watch().on_snapshot(now);
     node_.leases().follow(now, node_.replica());
     answer_from_sessions();
     listeners_.on_state(node_.cluster(), node_.machine().revision());

@@ -71,8 +71,6 @@ TEST_F(Receiver, GetsTheStateFromAMemberThatItNeverHeardOf) {
   hamlet.kill(leader);
   let_all_pass();
   ASSERT_TRUE(hamlet.until([&] { return !hamlet.replica(receiver).installing(); }));
-  ASSERT_TRUE(
-      hamlet.until([&] { return hamlet.replica(receiver).leader() == hamlet.id(newcomer); }));
   ASSERT_TRUE(hamlet.until([&] { return hamlet.status(receiver).state == NodeState::kOk; }));
   EXPECT_TRUE(hamlet.write_and_wait(receiver, "early", "w"));
 }

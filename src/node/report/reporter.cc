@@ -131,7 +131,8 @@ NodeStatus Reporter::status(Instant now) const {
     status.waiting_for = membership_.joining().refusal().empty()
                              ? "promotion: the leader lets this node in"
                              : membership_.joining().refusal();
-  } else if (!node_.leader() || (node_.leads() && !node_.replica().barrier_committed())) {
+  } else if (!node_.leader() || !node_.leader_watch().is_heard_since_snapshot(node_.replica()) ||
+             (node_.leads() && !node_.replica().barrier_committed())) {
     status.waiting_for = "a leader";
   } else if (node_.replica().installing()) {
     status.waiting_for =
