@@ -269,6 +269,8 @@ bool NodeCore::Inside::is_long_apply_due() {
   const store::Store& store = node_.slot().current();
   apply_estimator_.note_progress(Sequence(), Sequence());  // all earlier writes are applied
   size_t bytes = 0;
+  // This node's writes were surveyed when they were submitted.
+  const bool skips_own = own_.in_flight_work() < kRecordWorkWanted;
   size_t work = 0;
   for (LogIndex index = node_.applied().next(); index <= node_.stable(); ++index) {
     const LogEntry& entry = log.at(index);
@@ -276,6 +278,7 @@ bool NodeCore::Inside::is_long_apply_due() {
     bytes += entry.payload.size();
     if (bytes >= kLongApplyBytes) return true;
     machine::RecordReader record(entry.payload.view());
+    if (skips_own && record.header().origin == node_.id()) continue;
     for (std::string_view transaction; record.next(transaction);) {
       work += apply_estimator_.survey(store, transaction).work;
       if (work >= kRecordWorkWanted) return true;

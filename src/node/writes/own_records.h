@@ -120,6 +120,7 @@ class OwnRecords {
   size_t waiting_bytes() const { return waiting_bytes_; }
   uint64_t refused_for_memory() const { return refused_for_memory_; }  // writes, so far
   size_t in_flight_bytes() const { return record_bytes_; }
+  size_t in_flight_work() const { return work_; }
   size_t in_flight() const { return in_flight_; }
   // Of the writes in flight that a gate has judged.
   const Footprint& footprint() const { return footprint_; }
