@@ -100,7 +100,6 @@ bool Incarnations::listens_to(Instant now, const std::string& address, const Hea
 bool Incarnations::is_taken(Instant now, const Heading& heading) const {
   const NodeId member = heading.source;
   if (member == node_.id()) return true;
-  if (node_.options().mistakes.lease.twin) return heading.source_starts == 0;
   if (!node_.has_replica()) return false;
   const consensus::Server* const server = node_.replica().latest().find(member);
   if (server == nullptr || incarnation_of(*server) == heading.sender()) return false;
