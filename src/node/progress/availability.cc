@@ -173,7 +173,7 @@ void Availability::on_message(Instant now, const Peer& from, const Heading& head
   if (node_.replica().installing()) {
     count(ProgressAnswer::Counts::kSnapshot, network_.bytes_received(NodeId(), Lane::kBulk));
   } else if (node_.peers().heard_directly(now, from.id)) {
-    count(ProgressAnswer::Counts::kLog, network_.bytes_received(from.id, Lane::kLog));
+    count(ProgressAnswer::Counts::kLog, network_.bytes_received(heading.sender(), Lane::kLog));
   }
   node_.peers().post_to(from.id, answer);
 }
