@@ -213,6 +213,7 @@ class NodeCore::Inside final : public consensus::Transport,
   EphemeralKeys::Rules ephemeral_rules() const;
   void become_member(const machine::Parameters& parameters);
   void start_founded(Instant now);
+  void turn_restart(Instant now);
   void install_snapshot(Instant now);
   void answer_from_sessions();
   void found_anew(Instant now);
@@ -224,7 +225,6 @@ class NodeCore::Inside final : public consensus::Transport,
   bool is_frozen() const;
   // Starts a replica from what was loaded. Requires: Found::has_state.
   void start_from_disk(Instant now);
-  void on_loaded(Instant now);
 
   LocalNode node_;
   ReadGate& gate_;

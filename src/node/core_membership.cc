@@ -7,6 +7,7 @@
 #include "base/codec.h"
 #include "machine/parameters.h"
 #include "node/core_inside.h"
+#include "node/persistence/persistence.h"
 
 namespace ram::node {
 
@@ -52,6 +53,15 @@ void NodeCore::Inside::start_founded(Instant now) {
   node_.log().info(
       "the cluster is bootstrapped; members: " + std::to_string(proposal.members.servers.size()) +
       ", voters: " + std::to_string(proposal.members.voters()));
+}
+
+void NodeCore::Inside::turn_restart(Instant now) {
+  if (!membership_.turn_disk(now)) return;
+  start_from_disk(now);
+  // It has already waited for a leader.
+  if (membership_.restart().is_survivor()) {
+    node_.leader_watch().restart(now - node_.timeouts().no_quorum);
+  }
 }
 
 void NodeCore::Inside::install_snapshot(Instant now) {
@@ -142,6 +152,7 @@ void NodeCore::Inside::found_anew(Instant now) {
   become_member(node_.machine().parameters());
   node_.leader_watch().restart(now);
   node_.replica().resume(now, {last, term, alone, last});
+  if (persistence_) persistence_->switch_cluster();
   node_.wake();
 }
 

@@ -35,12 +35,14 @@ size_t kept_of(size_t full, size_t forgotten) {
 
 void NodeCore::Inside::turn(Instant now) {
   node_.begin_pass();
+  if (persistence_) turn_restart(now);
   if (membership_.spent()) return;
   if (!node_.has_replica() && membership_.founding().started()) start_founded(now);
   if (const LogIndex from = touched_.take_put_off()) {
     stage(std::max(from, node_.replica().log().first()));
   }
   membership_.turn_leaving(now);
+  if (membership_.spent()) return;
   if (node_.has_replica()) {
     snapshots_.turn_fetching(now);
     if (snapshots_.has_arrived()) install_snapshot(now);

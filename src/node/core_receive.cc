@@ -76,6 +76,8 @@ void NodeCore::Inside::receive(Instant now, const Peer& from, SharedBytes bytes)
   std::optional<Frame> frame = decode_frame(bytes);
   bytes = {};  // what the message has of them it has alone then
   if (!frame || frame->heading.sender() != from.id || crashes_.has_crashed(from.id)) return;
+  Restart& restart = membership_.restart();
+  if (!restart.is_over() && restart.consume(now, from.address, *frame)) return;
   // A link knows the incarnation. From here on a peer goes by its member id.
   std::optional<Peer> resumed;
   if (incarnations_.concerns(frame->heading)) {

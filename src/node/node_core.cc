@@ -85,6 +85,7 @@ Status NodeCore::Inside::refusal(Instant now) const {
     return Status::joining("this node is about to rejoin as a new incarnation");
   const bool unheard = node_.no_quorum(now);
   if (!node_.has_replica() || (unheard && !node_.is_member())) {
+    if (membership_.restart().lacks_quorum(now)) return no_majority();
     return Status::joining(
         "this node is not part of a cluster yet; `ram status` says what it waits for");
   }
@@ -330,7 +331,7 @@ void NodeCore::turn(Instant now) {
   inside_->turn(now);
 }
 bool NodeCore::spent() const {
-  return inside_->membership().spent();
+  return inside_->membership().needs_successor();
 }
 bool NodeCore::uncommitted() const {
   return inside_->membership().uncommitted();
@@ -342,7 +343,13 @@ void NodeCore::leave() {
   inside_->membership().leave();
 }
 bool NodeCore::left() const {
-  return inside_->membership().departure().over();
+  return inside_->membership().has_left();
+}
+void NodeCore::stop() {
+  inside_->membership().stop();
+}
+bool NodeCore::stays_member() const {
+  return inside_->membership().departure().stays_member();
 }
 void NodeCore::recover(Instant now, bool others_are_dead,
                        std::function<void(Result<std::string>)> done) {

@@ -282,6 +282,10 @@ class NodeCore {
   // is removed; then left() is true, and the core of no more use. Who is in no hurry bounds it in
   // time.
   void leave();
+  // The same, but a node that can resume from its disk stays a member, and needs no quorum. Only
+  // leave() deletes files.
+  void stop();
+  bool stays_member() const;
   bool left() const;
   // `done` is called once: OK, the member called `name` is one no more. Who is alive is not
   // evicted.

@@ -19,6 +19,7 @@
 #include "node/membership/hand_over.h"
 #include "node/membership/joining.h"
 #include "node/membership/removal.h"
+#include "node/membership/restart.h"
 #include "node/membership/silence_marks.h"
 #include "node/memory/memory_budget.h"
 #include "node/reads/fences.h"
@@ -41,10 +42,16 @@ class Membership {
   const Joining& joining() const { return joining_; }
   const Departure& departure() const { return departure_; }
   const Admission& admission() const { return admission_; }
+  Restart& restart() { return restart_; }
+  const Restart& restart() const { return restart_; }
 
   // ---- bootstrap and joining ----
 
-  void start(Instant now) { founding_.start(now); }
+  void start(Instant now) {
+    if (restart_.is_over()) founding_.start(now);
+  }
+  // In each pass of a node with a disk, even if it is spent. As Restart::turn().
+  bool turn_disk(Instant now);
   void on_time(Instant now) { founding_.on_time(now); }
   void resolved(Instant now, const std::string& name, std::vector<std::string> addresses);
   // With each heartbeat. `waiting_for` describes the node's state for the log.
@@ -65,13 +72,18 @@ class Membership {
   // ---- leaving ----
 
   void leave();
+  void stop();
   void turn_leaving(Instant now);
   Leaving how_far_gone() const;
-  // Ends this incarnation. The next one asks the node at `address` to admit it.
-  void rejoin_at(const std::string& address);
+  // Ends this incarnation. The next one asks the node at `address`, of `heir`, to admit it.
+  void rejoin_at(const std::string& address, ClusterId heir);
   // Ends this incarnation, which may not use its member id for the reason `why`.
   void on_refused(const std::string& why);
-  bool spent() const { return founding_.abandoned() || departure_.expelled(); }
+  // This incarnation does nothing more.
+  bool spent() const { return founding_.abandoned() || departure_.expelled() || has_closed_disk_; }
+  // These also wait for the last write to the disk.
+  bool needs_successor() const { return spent() && !departure_.over() && is_disk_settled(); }
+  bool has_left() const { return departure_.over() && is_disk_settled(); }
   Former former() const;
 
   // ---- as the leader ----
@@ -135,6 +147,12 @@ class Membership {
   void say_farewell(Instant now, Leaving when);
   void seek_word(Instant now);
   void be_removed();
+  void turn_stopping(Instant now);
+  bool is_idle() const;
+  void release_lease(Instant now);
+  void end_as_removed();
+  void give_up_id(const Former& next);
+  bool is_disk_settled() const;
 
   void set_entry_terms();
   void mark_silent_nodes(Instant now, Submit submit);
@@ -155,6 +173,8 @@ class Membership {
   Founding founding_;
   Joining joining_;
   Departure departure_;
+  Restart restart_{node_, founding_, joining_, departure_};
+  bool has_closed_disk_ = false;  // the last write of this incarnation is queued
   Admission admission_;
   Removal removal_;
   DescriptionChanges descriptions_{node_};

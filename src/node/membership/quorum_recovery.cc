@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "node/persistence/persistence.h"
 #include "node/report/text.h"
 
 namespace ram::node {
@@ -10,7 +11,10 @@ namespace ram::node {
 using consensus::Server;
 
 void QuorumRecovery::recover(Instant now, bool others_are_dead, Recovery::Done done) {
-  if (!node_.has_replica()) {
+  const std::string awaited = membership_.restart().waiting_for(now);
+  if (!node_.has_replica() && !awaited.empty()) {
+    done(Status::invalid("this node cannot recover now; it waits for " + awaited));
+  } else if (!node_.has_replica()) {
     done(
         Status::invalid("this node is not part of a cluster; there is nothing to recover. Run "
                         "`ram recover` on a node that survived"));
@@ -26,7 +30,10 @@ void QuorumRecovery::recover(Instant now, bool others_are_dead, Recovery::Done d
 }
 
 void QuorumRecovery::stop() {
-  if (recovery_) end_recovery(Status::unavailable("the node stopped"));
+  if (!recovery_) return;
+  end_recovery(report_.empty()
+                   ? Status::unavailable("the node stopped")
+                   : Status::unknown_outcome("the node stopped while it saved the recovery"));
 }
 
 void QuorumRecovery::begin_recovery(Instant now, Recovery::Request request) {
@@ -102,6 +109,7 @@ void QuorumRecovery::ask_survivors() {
 
 void QuorumRecovery::turn(Instant now) {
   if (!recovery_) return;
+  if (!report_.empty()) return report_recovery();
   if (!node_.no_quorum(now)) {
     end_recovery(Status::invalid("a leader is there again; nothing needs recovering"));
     return;
@@ -143,15 +151,25 @@ void QuorumRecovery::continue_alone(Instant now, const Recovery::Self& self) {
   others_.leave_behind(node_.cluster(), node_.machine().revision(), node_.id(), self.members,
                        node_.peers(), survivors);
   found_anew_(now);
-  const std::string report =
-      "recovered: cluster " + text_of(node_.cluster()) + " of one node goes on from " +
-      text_of(node_.machine().parameters().ancestors.front()) + ", from revision " +
-      std::to_string(node_.machine().revision().value) + " on; without " +
-      recovery_->missing(self) +
-      (self.was_receiving ? ", nor the snapshot that " + self.name + " was receiving" : "") +
-      (self.complete_until.empty() ? "" : "; complete until " + self.complete_until);
-  node_.log().warning(report);
-  end_recovery(report);
+  const std::string missing = recovery_->missing(self);
+  report_ = "recovered: cluster " + text_of(node_.cluster()) + " of one node goes on from " +
+            text_of(node_.machine().parameters().ancestors.front()) + ", from revision " +
+            std::to_string(node_.machine().revision().value) + " on" +
+            (missing.empty() ? "" : "; without " + missing) +
+            (self.was_receiving ? ", nor the snapshot that " + self.name + " was receiving" : "") +
+            (self.complete_until.empty() ? "" : "; complete until " + self.complete_until);
+  if (const std::string with_disks = recovery_->missing(self, /*only_with_disk=*/true);
+      !with_disks.empty()) {
+    report_ += "; empty the data directory of " + with_disks + " before a restart";
+  }
+  report_recovery();
+}
+
+void QuorumRecovery::report_recovery() {
+  const bool is_saved = node_.persistence() == nullptr || node_.persistence()->is_synced();
+  if (!is_saved && !node_.options().mistakes.persistence.recoverearly) return;
+  node_.log().warning(report_);
+  end_recovery(std::exchange(report_, {}));
 }
 
 void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& heading,
@@ -229,6 +247,10 @@ void QuorumRecovery::on_message(Instant, const Peer& from, const Heading& headin
 // What comes from another cluster is dropped, and people are told; who says Refounded is told of
 // where that is taken in.
 void QuorumRecovery::meet(Instant now, const Peer& from, const Frame& frame) {
+  if (const auto* standing = recovery_ ? std::get_if<Standing>(&frame.message) : nullptr;
+      standing != nullptr && recovery_ && standing->answer == recovery_->nonce()) {
+    recovery_->on_starting(from.address);
+  }
   const ClusterId other = frame.heading.cluster;
   if (!node_.is_member() || !other || other == node_.cluster()) return;
   if (std::holds_alternative<Refounded>(frame.message)) return;
@@ -238,7 +260,8 @@ void QuorumRecovery::meet(Instant now, const Peer& from, const Frame& frame) {
                         text_of(other) + ", and not of this one, " + text_of(node_.cluster()) +
                         "; each may have data that the other lacks: ram status shows how much. To "
                         "discard one, stop its nodes, and start them again with --join naming a "
-                        "node of the other; else correct the addresses in --join");
+                        "node of the other; else correct the addresses in --join" +
+                        (node_.has_disk() ? ". Only an empty data directory can join" : ""));
     // So that it says so as well. It has no other reason to call.
     node_.peers().post(from.address, from.id, membership_.founding().standing(Nonce(), ""));
     return;
@@ -293,7 +316,7 @@ void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& he
                                               " goes on from " + text_of(node_.cluster()))
                  : Status::invalid(where + " was recovered already; this node joins it by itself"));
   }
-  membership_.rejoin_at(from.address);
+  membership_.rejoin_at(from.address, heading.cluster);
 }
 
 }  // namespace ram::node

@@ -164,8 +164,9 @@ void Peers::post_as(ClusterId cluster, const std::string& address, NodeId to,
   network_.send(address, lane_of(message), encode_frame(heading_to(cluster, to), message));
 }
 
-void Peers::reply(const std::string& address, const Heading& heading, const PeerMessage& message) {
-  Heading back = heading_to(cluster_, heading.source);
+void Peers::reply_as(ClusterId cluster, const std::string& address, const Heading& heading,
+                     const PeerMessage& message) {
+  Heading back = heading_to(cluster, heading.source);
   back.destination_incarnation = heading.source_incarnation;
   network_.send(address, lane_of(message), encode_frame(back, message));
 }

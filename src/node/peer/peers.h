@@ -64,7 +64,11 @@ class Peers {
   void post_as(ClusterId cluster, const std::string& address, NodeId to,
                const PeerMessage& message);
   // To the very incarnation that sent a frame with `heading`, although another may be heard.
-  void reply(const std::string& address, const Heading& heading, const PeerMessage& message);
+  void reply(const std::string& address, const Heading& heading, const PeerMessage& message) {
+    reply_as(cluster_, address, heading, message);
+  }
+  void reply_as(ClusterId cluster, const std::string& address, const Heading& heading,
+                const PeerMessage& message);
   // The rest requires that we entered a cluster.
   // Also to one who is no member, if it was heard.
   void post_to(NodeId node, const PeerMessage& message);

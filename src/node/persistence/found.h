@@ -5,6 +5,7 @@
 
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "node/node_core.h"
 #include "node/peer/peer_message.h"
@@ -16,6 +17,7 @@ struct Found {
   std::string directory;
   DiskStatus::Start start = DiskStatus::Start::kEmpty;  // kResumed: the id may be kept
   ClusterId cluster;                                    // none: no data, or none that is readable
+  std::vector<ClusterId> ancestors;                     // from which it was recovered
   NodeId member;
   bool has_state = false;            // a replica can start from it
   consensus::Configuration members;  // the latest that is readable

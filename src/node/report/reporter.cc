@@ -62,6 +62,10 @@ NodeStatus Reporter::status(Instant now) const {
                            " to let this node in; if that node is in state no-quorum, run "
                            "`ram recover` there first (docs/operating/quorum-loss.md)";
     }
+    if (std::string awaited = membership_.restart().waiting_for(now); !awaited.empty()) {
+      status.waiting_for = std::move(awaited);
+    }
+    if (membership_.restart().lacks_quorum(now)) status.state = NodeState::kNoQuorum;
     if (snapshots_.is_fetching()) status.waiting_for = snapshots_.describe_fetch();
     availability_.report(now, status);
     return status;
@@ -111,8 +115,13 @@ NodeStatus Reporter::status(Instant now) const {
   }
   if (membership_.departure().begun()) {
     status.state = NodeState::kLeaving;
-    status.waiting_for =
-        node_.leads() ? "another member to take over" : "the leader to remove this node";
+    status.waiting_for = node_.leads() ? "another member to take over"
+                         : membership_.departure().stays_member()
+                             ? "its last writes"
+                             : "the leader to remove this node";
+  } else if (membership_.restart().is_survivor()) {
+    status.state = NodeState::kNoQuorum;
+    status.waiting_for = membership_.restart().waiting_for(now);
   } else if (node_.no_quorum(now) && node_.is_member()) {
     status.state = NodeState::kNoQuorum;
     status.waiting_for = "a leader: " + why_no_quorum(now);
@@ -288,6 +297,7 @@ std::string Reporter::why_no_quorum(Instant now) const {
   if (const WallMs complete = node_.complete_until(now); complete != WallMs(0)) {
     line += "; this node has every write that was acknowledged until " + text_of(complete);
   }
+  if (node_.has_disk()) line += "; start the missing nodes on their data directories";
   return line + "; if they do not come back, run `ram recover` at a survivor";
 }
 
