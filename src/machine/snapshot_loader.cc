@@ -207,7 +207,11 @@ const char* StateLoader::read_entry_head(Reader& reader, EntryHead& head) {
   }
   if (head.type != 0 && version_ != kStateVersion) return "a type of a later version";
   head.table = tables.all()[number].get();
-  return tables.find(*head.table, tables.key(head.key)) == nullptr ? nullptr : "a key twice";
+  const store::Key key = tables.key(head.key);
+  const uint64_t entries_left = entries_ - std::min(entries_, tables.entries());
+  tables.store().prepare_ordered_put(*head.table->stored, key.hash,
+                                     tables.size(*head.table) + entries_left);
+  return tables.find(*head.table, key) == nullptr ? nullptr : "a key twice";
 }
 
 const char* StateLoader::read_entry(Reader& reader, const std::optional<End>& end) {

@@ -76,6 +76,11 @@ class Store {
     return table.root().index.prefetch_newest(hash, lines);
   }
 
+  // As HashIndex::prepare_ordered_put().
+  void prepare_ordered_put(Table& table, uint64_t hash, uint64_t size_max) {
+    table.root().index.prepare_ordered_put(hash, size_max);
+  }
+
   // Hands out the newest versions in the rest of one bucket, as HashIndex::walk() does.
   uint64_t walk(const Table& table, uint64_t position, FunctionRef<void(const Entry&)> each) const {
     return table.root().index.walk(position, each);
