@@ -44,6 +44,11 @@ TEST(Elections, AFastClockWaitsLonger) {
   expect_caught("wdrift", fast_winner);
 }
 
+TEST(Elections, TheOldLeadersLeaseEndsBeforeTheFirstWrite) {
+  expect_caught("nowait", fast_winner);
+  expect_caught("leaderfree", fast_winner);
+}
+
 // Who would have voted, and did not, has not entered the term, and reads on under its lease.
 bool pre_voter(Script& s) {
   if (!s.found()) return false;

@@ -153,17 +153,20 @@ TEST(HalfAlive, AFollowerThatSendsNoLargePacketsMovesNoLeadership) {
 }
 
 TEST(HalfAlive, WritesOutlastALongReservationWhoseClientHasFrozen) {
-  Cluster cluster;
-  const Term term = Script::term(cluster.leader());
-  cluster.follower().deliver([](node::NodeCore& core, Instant now) {
-    core.reserve(now, {.id = Nonce(1),
-                       .run_time = 400ms,
-                       .deadline = now + 1min,
-                       .done = [](const Status& granted) { EXPECT_TRUE(granted.ok()); }});
-  });
-  cluster.pass(100ms);
-  EXPECT_EQ(cluster.time_of_write(cluster.follower(1)) / 100ms, 39) << "ten times its run time";
-  EXPECT_EQ(Script::term(cluster.leader()), term);
+  for (const std::string mistake : {"", "reserved-not-renewed"}) {
+    Cluster cluster(defaults(), mistake);
+    const Term term = Script::term(cluster.leader());
+    cluster.follower().deliver([](node::NodeCore& core, Instant now) {
+      core.reserve(now, {.id = Nonce(1),
+                         .run_time = 400ms,
+                         .deadline = now + 1min,
+                         .done = [](const Status& granted) { EXPECT_TRUE(granted.ok()); }});
+    });
+    cluster.pass(100ms);
+    // It lasts for ten times the run time.
+    EXPECT_EQ(cluster.time_of_write(cluster.follower(1)) / 100ms == 39, mistake.empty());
+    EXPECT_EQ(Script::term(cluster.leader()), term);
+  }
 }
 
 TEST(HalfAlive, ADeafLeaderIsReplaced) {
@@ -246,7 +249,7 @@ TEST(HalfAlive, TheLockOfAStalledMemberEndsOnlyAfterItsOwnerIsTold) {
 }
 
 TEST(HalfAlive, AnEarlierSilenceDoesNotShortenTheOwnerTimeout) {
-  for (const std::string mistake : {"", "owner-marked"}) {
+  for (const std::string mistake : {"", "owner-marked", "owner-early"}) {
     Cluster cluster(defaults(), mistake);
     Place& next = cluster.follower();
     Place& member = cluster.follower(1);
