@@ -167,6 +167,35 @@ class Measured(unittest.TestCase):
                 succeeds(leader, "SET", "large", LARGE)
             self.below(1, "longest write, s", max(durations))
 
+    def test_a_leader_that_receives_no_large_packets(self):
+        with cluster() as (_, leader, follower, _):
+            paths_to(leader, mtu=MTU)
+            began = time.monotonic()
+            follower.ask("SET", "large", LARGE)
+            self.below(1.5, "write, s", time.monotonic() - began)
+            self.assertIn("receives no large packets", leader.log())
+
+    def test_a_long_transaction(self):
+        with cluster("--request-timeout", "20s") as (_, leader, follower, _):
+            for _ in range(20):
+                leader.ask("RPUSH", "list", *["element"] * 10_000)
+            term = leader.status()["term"]
+            for node in (leader, follower):
+                searches, seconds = 2, 0
+                while seconds < 0.7:
+                    searches += searches // 2
+                    with node.connect() as client:
+                        client.call("MULTI")
+                        for _ in range(searches):
+                            client.call("LREM", "list", 0, "missing")
+                        client.call("INCR", "n")
+                        began = time.monotonic()
+                        client.call("EXEC")
+                        seconds = time.monotonic() - began
+                    wait_for_write(follower)
+                self.below(1, f"elections after {searches} searches in {seconds:.2f} s",
+                           follower.status()["term"] - term)
+
     def test_a_large_value_on_slow_links(self):
         with cluster("--request-timeout", "20s") as (_, leader, follower, _):
             term = leader.status()["term"]
