@@ -53,9 +53,14 @@ many_seeds() {
 catch_rare_bugs() {
   local bug
   for bug in fallback rmnowait wdrift grantold instgrant snaplease lastindex keptv joinfence \
-    cutfallback futuresigma selfinf prevote installv noclear recover-twice; do
+    cutfallback futuresigma selfinf prevote installv noclear recover-twice recover-worse \
+    recover-less recover-members-only nowait unbounded recvtime drift norel nodrop regrant \
+    leaderfree recsnap latestage expire-renewed message-gap change-gap owner-early \
+    reserved-not-renewed writes-withdrawn-whole; do
     expect_caught "$bug" 5000 --seconds 10
   done
+  expect_caught owner-marked 5000 --seconds 10 --nodes 3
+  expect_caught no-f2 2000
 }
 
 sanitized_seeds() {

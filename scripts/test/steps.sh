@@ -51,30 +51,27 @@ step_seeds() {
   end 'injected bugs caught'
 }
 
-# What the simulator hardly ever meets is played by hand in sim/plays.
+# Each of these fails one seed in twenty or more. A rarer bug gets a play in sim/plays, and its
+# search belongs to the long step rare-bugs.
 catch_injected_bugs() {
   local bug
   for bug in reads-skip-wait apply-repeats apply-gaps no-f3 no-f10; do
     expect_caught "$bug" 100
   done
-  expect_caught no-f2 600
   # An uninitialised index is sent, so no two runs are the same.
   expect_caught no-f1 200 --seconds 10 --twice
   # Read leases (src/lease/faults.h), optimistic transactions (src/machine/attempt.h), and
   # ephemeral keys (src/node/node_core.h, sim/run.h).
   for bug in applycommit nopending dropslow sinel attempt-unguarded attempt-apart attempt-unsure \
-    owner-early owner-unaware owner-late owner-robbed ttl-drift ttl-old-time overdue-seen; do
+    owner-unaware owner-late owner-robbed ttl-drift ttl-old-time overdue-seen; do
     expect_caught "$bug" 200 --seconds 10
   done
   for bug in promote-non-voting keep-dead-voters reserved-leader-writes reserved-holder-writes \
-    reserved-for-ever reserved-reordered reserved-not-renewed reserved-writes-fail \
-    retry-no-barrier; do
+    reserved-for-ever reserved-reordered reserved-writes-fail retry-no-barrier; do
     expect_caught "$bug" 200 --seconds 10
   done
   # Groups of writes (src/node/writes/write_group.h).
-  for bug in writes-withdrawn-whole writes-replies-swapped; do
-    expect_caught "$bug" 200 --seconds 10
-  done
+  expect_caught writes-replies-swapped 200 --seconds 10
   # Collections and blocking calls (sim/collection_faults.h).
   for bug in collection-ungated collection-pop-twice collection-undo-partly group-entry-lost \
     blocking-doubled blocking-no-repair blocking-stale-nil blocking-overtakes; do
@@ -86,23 +83,13 @@ catch_injected_bugs() {
   for bug in range-phantom range-ungated import-expires import-writable; do
     expect_caught "$bug" 50 --seconds 10 --collections
   done
-  # Pub/sub, watches and recovery (src/node/node_core.h).
+  # Pub/sub and watches (src/node/node_core.h).
   for bug in message-early change-early; do
     expect_caught "$bug" 100 --seconds 10
   done
-  for bug in recover-worse recover-less recover-members-only; do
-    expect_caught "$bug" 2500 --seconds 10
-  done
-  [[ $mode != quick ]] || return 0
-  # Met within some hundred seeds, mostly within fifty.
-  for bug in nowait unbounded recvtime drift norel nodrop regrant leaderfree recsnap latestage \
-    splitread earlyapplied expire-renewed expire-by-clock expire-unseen time-from-uptime; do
-    expect_caught "$bug" 2500 --seconds 10
-  done
-  expect_caught owner-marked 2500 --seconds 10 --nodes 3
-  # These need a subscriber at a node that receives a snapshot.
-  for bug in message-gap change-gap; do
-    expect_caught "$bug" 2000 --seconds 10
+  # Reads and expiry.
+  for bug in splitread earlyapplied expire-by-clock expire-unseen time-from-uptime; do
+    expect_caught "$bug" 200 --seconds 10
   done
 }
 
