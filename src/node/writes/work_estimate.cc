@@ -183,8 +183,11 @@ class KeyWork {
     if (kind == value::kStreamSetGroup || kind == value::kStreamCreateGroup) {
       added.elements = stored_elements();
     }
-    if (kind == value::kStreamDeliver) return of_delivery(at_most(operation_.delta, deliverable()));
-    if (kind == value::kStreamClaim) return of_delivery(operation_.count);
+    if (kind == value::kStreamDeliver || kind == value::kStreamClaim) {
+      added.pending =
+          kind == value::kStreamClaim ? operation_.count : at_most(operation_.delta, deliverable());
+      return of_delivery(added.pending);
+    }
     if (kind == value::kStreamEraseConsumer) {
       return std::min(elements(), tree::Draft::kEagerCutMax) * kErasedMember;
     }
@@ -204,10 +207,11 @@ class KeyWork {
                                                      : unapplied_.elements * kPart;
     }
     const value::StreamView stream(view());
-    const uint64_t groups = stream.groups().count;
+    const uint64_t groups = std::max<uint64_t>(stream.groups().count, 1);  // one may be unapplied
     if (operation_.kind == value::kStreamDelete) return groups * operation_.count * kExaminedEntry;
     const value::RowRange all = stream.entries();
-    const uint64_t pending = all.first / 2;  // each has two rows, which precede the entries
+    // Each has two rows, which precede the entries.
+    const uint64_t pending = all.first / 2 + unapplied_.pending;
     const uint64_t excess =
         stream.excess_entries(all, static_cast<uint64_t>(operation_.delta),
                               value::id_in(value::ArgumentReader(operation_).next()));
@@ -296,6 +300,7 @@ class KeyWork {
 
 void add(Additions& sum, const Additions& more) {
   sum.elements = std::min<uint64_t>(sum.elements + more.elements, UINT32_MAX);
+  sum.pending += more.pending;
   sum.longest_bytes = std::max(sum.longest_bytes, more.longest_bytes);
 }
 
