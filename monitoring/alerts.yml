@@ -30,7 +30,7 @@ groups:
         annotations:
           summary: "No node of {{ $labels.job }} answers"
           description: >-
-            If all nodes have stopped, the data is lost: start them from a backup
+            Start the nodes. Without --data-dir their data is lost: start them from a backup
             (docs/operating/backup.md). Do not restart a node that still runs.
 
       - alert: RamClusterReplaced
