@@ -12,6 +12,7 @@
 
 #include "ram/export.h"
 #include "ram/severity.h"
+#include "ram/status.h"
 #include "ram/until.h"
 
 namespace ram {
@@ -161,6 +162,16 @@ struct NodeOptions {
   bool non_voting = false;
   // `memory_bytes_max` counts as set if it differs from its default, or if this is true.
   bool memory_bytes_max_is_set = false;
+
+  // A directory for this node's log and snapshots; it is created if it is missing. If a majority of
+  // the voters has one, acknowledged writes survive a power loss of all nodes. An empty `name` then
+  // means the stored one. Empty: the node is memory-only.
+  std::string data_dir;
+  // TTLs also count the time for which the whole cluster was down, by the wall clock.
+  bool count_downtime = false;
+  // Called once, on the node's thread, if the node stops by itself; must not block. kUnavailable:
+  // an I/O error in `data_dir`; kInvalid: its data or its cluster is of a newer version.
+  std::function<void(const Status&)> on_failure;
 };
 
 class Owner;
