@@ -1,6 +1,7 @@
 ram_layer(NAME consensus
           SOURCES configuration_codec.cc election_turn.cc engine.cc engine_values.cc entry_log.cc
-                  flow.cc message_codec.cc replica.cc replica_inside.cc safeguards.cc
+                  flow.cc message_codec.cc replica.cc replica_inside.cc safeguards.cc saved_state.cc
+                  sync_queue.cc
           DEPENDS base PRIVATE_THIRD_PARTY ram::libraft)
 
 ram_test(NAME consensus

@@ -89,6 +89,7 @@ Situation Replica::Inside::situation(NodeId sender) const {
 }
 
 void Replica::Inside::pass(NodeId from, AppendEntries& m, const Verdict&) {
+  if (disk) disk->trim_to_room(m, log);
   Safeguards::Cutter cutter(safeguards, m, situation(from).base);
   while (std::optional<AppendPiece> piece = cutter.next()) {
     const LogIndex pending = engine.pending_change();
@@ -108,6 +109,16 @@ void Replica::Inside::pass(NodeId from, AppendEntries& m, const Verdict&) {
     settle();
     if (over) return;
   }
+  if (disk && !installing && engine.stored() < verified) answer_before_sync(from);
+}
+
+// The engine is silent until the sync. But the leader must hear from its followers to stay the
+// leader, and read leases need the verified index, which travels with any message.
+void Replica::Inside::answer_before_sync(NodeId to) {
+  AppendEntriesResult answer = acknowledgement(term, engine.stored());
+  answer.features |= kFeatureSyncing;
+  outbox.clear();  // the engine's answers to this message, which say no more
+  outbox.emplace_back(to, answer);
 }
 
 void Replica::Inside::pass(NodeId from, AppendEntriesResult& m, const Verdict& verdict) {
@@ -120,7 +131,16 @@ void Replica::Inside::pass(NodeId from, AppendEntriesResult& m, const Verdict& v
   flow->second.acknowledge(now, log, engine.match(from));
   // The engine answers a refusal by asking again, once; with each heartbeat, whatever happened.
   if (m.rejected && flow->second.was_asked_again()) flow->second.lose(now);
+  flow->second.set_syncing((m.features & kFeatureSyncing) != 0 && m.term == term);
+  if (flow->second.is_syncing()) feed_syncing(from, flow->second);
   pump(from, flow->second);
+}
+
+// F12 for a member with a slow disk. The engine stops probing only when the match index rises, and
+// until then sends entries only with heartbeats.
+void Replica::Inside::feed_syncing(NodeId to, Flow& flow) {
+  flow.extend_to(std::min(log.last(), engine.match(to) + options.inflight_entries_max));
+  pump(to, flow);
 }
 
 void Replica::Inside::pass(NodeId from, InstallSnapshot& m, const Verdict& verdict) {
@@ -192,6 +212,7 @@ void Replica::Inside::verify(Term of_term, LogIndex index, Term stated) {
 void Replica::Inside::take(EngineStep& step, std::span<LogEntry> given, LogIndex stored) {
   ++counters.steps;
   note_term();
+  if (disk) disk->save_vote(term, engine.voted_for());
   if (step.store_from) {
     store(step, given);
     stored = step.store_from;
@@ -199,6 +220,7 @@ void Replica::Inside::take(EngineStep& step, std::span<LogEntry> given, LogIndex
   if (step.replaced) {
     log.restart_after(installing->token.index);
     changes.clear();
+    if (disk) disk->on_log_replaced();
   }
   RAM_CHECK(engine.last() == log.last());
   verified = std::min(verified, log.last());  // a leader of this term took back what it had said
@@ -223,8 +245,11 @@ void Replica::Inside::store(const EngineStep& step, std::span<LogEntry> given) {
     }
   }
   RAM_CHECK(from == log.last().next());
-  if (step.store_barrier) log.push({term, EntryKind::kBarrier, {}});
-  if (!step.store_barrier) {
+  if (step.store_barrier) {
+    log.push({term, EntryKind::kBarrier, {}});
+    if (disk) disk->append(from, std::span(&log.at(from), 1));
+  } else {
+    if (disk) disk->append(from, given.subspan(step.store_first, step.store_count));
     for (LogEntry& entry : given.subspan(step.store_first, step.store_count)) {
       if (entry.kind == EntryKind::kChange) {
         changes.push_back(log.last().next());
@@ -356,7 +381,12 @@ void Replica::Inside::kick(LogIndex index, size_t mark) {
     if (server.id == id) continue;
     bool sent = false;
     for (size_t i = mark; i < end && !sent; ++i) sent = outbox[i].first == server.id;
-    if (sent || !safeguards.wants_kick(engine.match(server.id), index)) continue;
+    if (sent) continue;
+    if (!safeguards.wants_kick(engine.match(server.id), index)) {
+      const auto flow = flows.find(server.id);
+      if (flow != flows.end() && flow->second.is_syncing()) feed_syncing(server.id, flow->second);
+      continue;
+    }
     post_append(server.id,
                 {.term = term,
                  .previous = index.previous(),
@@ -368,8 +398,10 @@ void Replica::Inside::kick(LogIndex index, size_t mark) {
 }
 
 void Replica::Inside::persist() {
-  if (installing || engine.stored() >= log.last()) return;
-  take(engine.persisted(time, log.last()), {});
+  LogIndex last = log.last();
+  if (disk && (leads() ? on_.leader_waits : on_.ack_waits)) last = std::min(last, disk->synced());
+  if (installing || engine.stored() >= last) return;
+  take(engine.persisted(time, last), {});
 }
 
 void Replica::Inside::commit_change(LogIndex index) {
@@ -397,6 +429,7 @@ void Replica::Inside::settle() {
 
 void Replica::Inside::finish() {
   settle();
+  if (disk && on_.vote_waits) disk->hold_or_release(outbox);
   for (auto& [to, message] : outbox) {
     safeguards.outbound(message, term);
     transport_.send(to, std::move(message));
