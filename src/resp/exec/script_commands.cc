@@ -42,8 +42,9 @@ bool needs_memory(const Deferred& one) {
   return inner == nullptr || !runs_script(*inner);
 }
 
+// The running command still uses its reply, so the replies are dropped only at the end of run().
 ScriptCommands::End refuse(ScriptJob& job, std::string why) {
-  job.refuse(std::move(why));
+  job.replies.refusal = std::move(why);
   return ScriptCommands::End::kRefused;
 }
 
@@ -84,6 +85,7 @@ ScriptCommands::End ScriptCommands::run(ScriptJob& job) {
   late_ = nullptr;
   portions_ = 0;
   End end = run_commands(job);
+  if (end == End::kRefused) job.refuse(std::exchange(job.replies.refusal, {}));
   if (end_portion() && end == End::kDone) end = End::kYields;
   is_first_job_ = false;
   ended_ = take_time();

@@ -545,6 +545,12 @@ TEST_F(ScriptWorking, CommandsThatOnlyCameTogetherDoNotFailTogether) {
   EXPECT_EQ(replies_[1], "none");
 }
 
+TEST_F(ScriptWorking, AScriptInsideAnotherCommandCanBeRefused) {
+  add_exec({{"RAM.ONCE", "token", "EVAL", "return string.rep('x', 1e9)", "0"}});
+  work();
+  EXPECT_TRUE(replies_[0].starts_with("-ERR the script needed more than 128 MiB of memory"));
+}
+
 TEST_F(ScriptWorking, NobodyLacksWhatOthersSpent) {
   const std::string large(12 << 20, 'x');
   for (const char* const key : {"a", "b", "c"}) {
