@@ -1,5 +1,5 @@
 ram_layer(NAME node
-  SOURCES core_blocking.cc
+  SOURCES core_blocking.cc core_disk.cc
           core_lead.cc core_membership.cc core_pass.cc core_reads.cc core_receive.cc
           core_reservations.cc core_time.cc local_node.cc node_core.cc outbox.cc
           blocking/element_effect.cc blocking/waiters.cc blocking/waiters_writes.cc
@@ -19,7 +19,8 @@ ram_layer(NAME node
           peer/member_description.cc peer/membership_codec.cc peer/peer_message.cc peer/peers.cc
           peer/status_report.cc peer/wire_fields.cc
           peer/progress_messages.cc
-          persistence/disk_reports.cc
+          persistence/disk_reports.cc persistence/leader_disk.cc persistence/persistence.cc
+          persistence/replay.cc persistence/snapshot_saver.cc persistence/stored_values.cc
           progress/availability.cc progress/availability_delay.cc progress/availability_report.cc
           progress/availability_probe.cc progress/lease_backoffs.cc progress/member_progress.cc
           reads/applied_waits.cc reads/fences.cc reads/leases.cc reads/read_gate.cc

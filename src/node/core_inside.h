@@ -131,6 +131,7 @@ class NodeCore::Inside final : public consensus::Transport,
   Sequence logged(NodeId origin) const;
   // Stamps `record`, in place if nobody else holds it.
   void submit_record(Instant now, SharedBytes& record);
+  void append_record(Instant now, SharedBytes& record);
   void turn_ephemeral(Instant now);
   void turn_leases(Instant now);
   void send_messages(Instant now);
@@ -219,7 +220,7 @@ class NodeCore::Inside final : public consensus::Transport,
   void found_anew(Instant now);
 
   // ---- the data directory (core_disk.cc) ----
-  // Takes in what the disk has finished. False: is_frozen().
+  // Takes in what the disk has finished. False: the node is frozen or spent, and the pass ends.
   bool turn_disk(Instant now);
   // The node neither sends nor serves: it is loading, saving a recovery, or its disk has failed.
   bool is_frozen() const;

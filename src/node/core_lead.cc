@@ -7,6 +7,7 @@
 #include "machine/record.h"
 #include "node/core_inside.h"
 #include "node/peer/member_description.h"
+#include "node/persistence/persistence.h"
 
 namespace ram::node {
 
@@ -50,7 +51,9 @@ void NodeCore::Inside::heartbeat(Instant now) {
   });
   membership_.beat_changes(now, [&](SharedBytes& record) { submit_record(now, record); });
   level_.watch_level(now);
+  if (persistence_) persistence_->leader().beat(now, membership_);
   tell_time();
+  if (persistence_ && persistence_->leader().is_holding()) return;
   log_time(now, ClusterClock::kStampEvery);
   close_sessions(now);
 }

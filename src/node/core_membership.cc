@@ -86,7 +86,7 @@ void NodeCore::Inside::install_snapshot(Instant now) {
   gate_.publish_applied(node_.applied());
   reads_.on_applied(node_.applied());
   if (node_.has_replica()) {
-    node_.replica().installed(now);
+    snapshots_.finish_install(now);
     node_.leader_watch().on_snapshot(now);
     node_.leases().follow(now, node_.replica());
     answer_from_sessions();

@@ -7,6 +7,7 @@
 #include "consensus/entry_log.h"
 #include "machine/record.h"
 #include "node/core_inside.h"
+#include "node/persistence/persistence.h"
 
 namespace ram::node {
 
@@ -35,7 +36,7 @@ size_t kept_of(size_t full, size_t forgotten) {
 
 void NodeCore::Inside::turn(Instant now) {
   node_.begin_pass();
-  if (persistence_) turn_restart(now);
+  if (persistence_ && !turn_disk(now)) return;
   if (membership_.spent()) return;
   if (!node_.has_replica() && membership_.founding().started()) start_founded(now);
   if (const LogIndex from = touched_.take_put_off()) {
@@ -44,9 +45,11 @@ void NodeCore::Inside::turn(Instant now) {
   membership_.turn_leaving(now);
   if (membership_.spent()) return;
   if (node_.has_replica()) {
+    if (persistence_) persistence_->connect_replica(now);
     snapshots_.turn_fetching(now);
     if (snapshots_.has_arrived()) install_snapshot(now);
     recovery_.turn(now);
+    if (persistence_ && is_frozen()) return;
     follow_leadership(now);
     availability_.turn(now);
     membership_.turn_changes(now);
@@ -57,6 +60,9 @@ void NodeCore::Inside::turn(Instant now) {
       snapshots_.backpressure().turn(node_.context(now),
                                      {node_.state_bytes(), silent, &availability_.outpaced()});
     }
+    if (persistence_ && !membership_.is_handing_over()) {
+      persistence_->leader().release([&](SharedBytes& record) { append_record(now, record); });
+    }
     turn_ephemeral(now);
     own_reservations_.expire(now);
     send_own_records(now);
@@ -64,6 +70,7 @@ void NodeCore::Inside::turn(Instant now) {
     turn_own_reservations(now);
     turn_grants(now);
     node_.replica().flush(now);
+    if (persistence_) persistence_->start_jobs(now);
     membership_.turn_hand_over(now, [&](SharedBytes& record) { submit_record(now, record); });
     turn_leases(now);
     availability_.watch_wait(now);
@@ -79,14 +86,17 @@ void NodeCore::Inside::turn(Instant now) {
     turn_fences(now);
     admin_.settle();
     replication_waits_.turn(node_.replica());
+    disk_reports_.turn(now);
     subscriber_counts_.turn(node_.context(now), node_.machine().level() != kLevelZero);
     send_messages(now);
     node_.wake_if(snapshots_.give_out_states());
     compact(now);
+    if (persistence_) persistence_->save_snapshots(now);
   } else if (snapshots_.has_arrived()) {
     install_snapshot(now);
     node_.wake();
   }
+  if (persistence_) persistence_->start_jobs(now);
   waiters_.turn(now);
   give_back();
 }
@@ -177,11 +187,13 @@ void NodeCore::Inside::send_own_records(Instant now) {
   if (node_.no_quorum(now)) {
     own_.fail_waiting(no_majority());
   }
+  if (!disk_reports_.write_refusal().ok()) own_.fail_waiting(disk_reports_.write_refusal());
   if (!node_.leader() || !node_.is_described()) return;
   if (own_.take_doubt()) own_.resend(now, logged(node_.incarnation()), carry);
   // A leader that is silent is not handed anything: it may be dead, and what nobody has can be
   // refused, when it turns out that there is no quorum, instead of being in doubt.
   if (node_.silence(now) >= node_.timeouts().silence) return;
+  if (persistence_ && persistence_->leader().is_holding()) return;
   // Who has not learnt that it is a member may have to be added again under its id, and must have
   // no session then.
   own_.raise_to(node_.machine().level());
@@ -248,6 +260,10 @@ void NodeCore::Inside::submit_record(Instant now, SharedBytes& record) {
     membership_.hold(record);
     return;
   }
+  if (!persistence_ || !persistence_->leader().hold(now, record)) append_record(now, record);
+}
+
+void NodeCore::Inside::append_record(Instant now, SharedBytes& record) {
   machine::stamp_record(record, node_.clock().wall(), count_time());
   (void)node_.replica().submit(now, record);
 }

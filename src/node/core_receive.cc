@@ -78,6 +78,7 @@ void NodeCore::Inside::receive(Instant now, const Peer& from, SharedBytes bytes)
   if (!frame || frame->heading.sender() != from.id || crashes_.has_crashed(from.id)) return;
   Restart& restart = membership_.restart();
   if (!restart.is_over() && restart.consume(now, from.address, *frame)) return;
+  if (persistence_ && is_frozen()) return;
   // A link knows the incarnation. From here on a peer goes by its member id.
   std::optional<Peer> resumed;
   if (incarnations_.concerns(frame->heading)) {
@@ -118,6 +119,7 @@ void NodeCore::Inside::take(Instant now, const Peer& from, Frame&& frame) {
 }
 
 void NodeCore::Inside::link_up(Instant now, const std::string& address) {
+  if (is_frozen()) return;
   const auto resend_if_affected = [&](NodeId member) {
     if (node_.peers().is_routed_via(member, address)) resend_to(now, member);
   };

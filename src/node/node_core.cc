@@ -49,6 +49,9 @@ NodeCore::Inside::Inside(CoreOptions options, store::StoreSlot& slot, ReadGate& 
       reporter_(node_, membership_, availability_, snapshots_, level_, gate, reads_, own_, grants_,
                 memory_) {
   RAM_CHECK(node_.id() && !node_.options().name.empty());
+  if (node_.options().disk != nullptr)
+    persistence_ = std::make_unique<Persistence>(node_, remains_);
+  node_.set_persistence(persistence_.get());
 }
 
 NodeCore::Inside::~Inside() {
@@ -61,9 +64,12 @@ NodeCore::Inside::~Inside() {
   admin_.stop();
   recovery_.stop();
   replication_waits_.stop();
+  disk_reports_.end_waits(kNever);
+  if (persistence_) persistence_->close();
 }
 
 Remains NodeCore::Inside::take_remains() {
+  if (persistence_) persistence_->close();
   snapshots_.stop();
   if (node_.has_replica()) remains_.add(node_.replica().take_log());
   remains_.add(node_.replace_machine(nullptr));
@@ -74,6 +80,7 @@ void NodeCore::Inside::start(Instant now) {
   reporter_.start(now);
   node_.leader_watch().restart(now);
   next_heartbeat_ = now + node_.timeouts().heartbeat;
+  if (persistence_) persistence_->load();
   membership_.start(now);
   node_.wake();  // a cluster of one starts with the first pass
 }
@@ -83,6 +90,11 @@ void NodeCore::Inside::start(Instant now) {
 Status NodeCore::Inside::refusal(Instant now) const {
   if (membership_.spent())
     return Status::joining("this node is about to rejoin as a new incarnation");
+  if (persistence_ && is_frozen()) {
+    const Status failure = persistence_->failure();
+    if (!failure.ok()) return Status::unavailable(failure.message());
+    return Status::joining("this node is loading or saving its data");
+  }
   const bool unheard = node_.no_quorum(now);
   if (!node_.has_replica() || (unheard && !node_.is_member())) {
     if (membership_.restart().lacks_quorum(now)) return no_majority();
@@ -182,6 +194,7 @@ void NodeCore::Inside::on_install(const consensus::SnapshotToken& token, NodeId 
   if (node_.options().mistakes.lease.snapcut) reads_.on_applied(node_.applied());
   own_.doubt();  // what the log had is gone
   snapshots_.want(token, from);
+  if (persistence_ && persistence_->is_logging()) persistence_->snapshots().on_install(token);
 }
 
 void NodeCore::Inside::on_reply(Sequence sequence, const value::Reply& reply) {
@@ -206,30 +219,36 @@ void NodeCore::Inside::on_gap(Sequence, Sequence) {
 // ---- time ----
 
 void NodeCore::Inside::on_time(Instant now) {
-  if (membership_.spent()) return;
-  membership_.on_time(now);
+  if (membership_.spent() && !persistence_) return;
+  const bool runs = !membership_.spent() && !membership_.departure().over() && !is_frozen();
+  if (runs) membership_.on_time(now);
   // Leases take no note before the turn: its time is not an early one
   // (docs/internals/read-leases.md section 7).
-  if (node_.has_replica() && now >= node_.replica().next_deadline()) node_.replica().on_time(now);
+  if (runs && node_.has_replica() && now >= node_.replica().next_deadline())
+    node_.replica().on_time(now);
   if (now >= next_call_deadline_) {
     // Who is told that its time is over may call again, with a deadline of its own.
     next_call_deadline_ = kNever;
     const Instant next_write = now < writes_wait_until() ? writes_wait_until() : own_.expire(now);
-    for (const Instant next :
-         {next_write, reads_.expire(now), admin_.expire(now), replication_waits_.expire(now)}) {
+    for (const Instant next : {next_write, reads_.expire(now), admin_.expire(now),
+                               replication_waits_.expire(now), disk_reports_.end_waits(now)}) {
       next_call_deadline_ = std::min(next_call_deadline_, next);
     }
   }
   if (now >= next_heartbeat_) {
     next_heartbeat_ = now + node_.timeouts().heartbeat;
-    heartbeat(now);
+    if (runs) heartbeat(now);
   }
   node_.wake();
 }
 
 Instant NodeCore::Inside::next_deadline() const {
-  if (membership_.spent() || membership_.departure().over()) return kNever;
+  const bool is_over = membership_.spent() || membership_.departure().over();
+  if (is_over && !persistence_) return kNever;
   if (node_.is_woken()) return Instant::min();
+  // A full disk is tried again with the heartbeats.
+  if (persistence_ && (is_over || is_frozen()))
+    return std::min(next_heartbeat_, next_call_deadline_);
   Instant next = std::min({next_heartbeat_, next_call_deadline_, expiry_.next_look()});
   next = std::min(next, waiters_.next_deadline());
   if (membership_.founding().phase() != Phase::kMember)
