@@ -22,13 +22,14 @@ set(ram_may_link_channels base)
 set(ram_may_link_owners base)
 set(ram_may_link_lease base)
 set(ram_may_link_consensus base)
+set(ram_may_link_disk base)
 set(ram_may_link_tls base)
 set(ram_may_link_net tls base)
 # `node` is what the simulator runs; `runtime` puts it on real sockets.
-set(ram_may_link_node base tree store value machine changes channels owners lease consensus)
+set(ram_may_link_node base tree store value machine changes channels owners lease consensus disk)
 set(ram_may_link_options base)
 set(ram_may_link_runtime
-  options node net tls base tree store value machine changes channels owners lease consensus)
+  options node net tls base tree store value machine changes channels owners lease consensus disk)
 set(ram_may_link_api runtime node machine value store tree changes channels owners base)
 set(ram_may_link_access api base)
 set(ram_may_link_script base)
@@ -38,7 +39,8 @@ set(ram_may_link_resp_fake machine value store tree changes channels owners base
 set(ram_may_link_http access resp api value net base)
 set(ram_may_link_server options resp access http api tls base)
 set(ram_may_link_cli server options resp access http api tls base)
-set(ram_may_link_sim node base tree store value machine changes channels owners lease consensus)
+set(ram_may_link_sim
+  node base tree store value machine changes channels owners lease consensus disk)
 
 # ---- what all targets share ----
 

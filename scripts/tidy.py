@@ -36,13 +36,14 @@ LAYERS = {
     "owners": {"owners", "base", "public"},
     "lease": {"lease", "base"},
     "consensus": {"consensus", "base", "status"},
+    "disk": {"disk", "base", "status"},
     "tls": {"tls", "base", "status"},
     "net": {"net", "tls", "base", "status"},
     "node": {"node", "machine", "value", "store", "changes", "channels", "owners", "lease",
-             "consensus", "tree", "base", "public"},
+             "consensus", "disk", "tree", "base", "public"},
     "options": {"options", "base", "public"},
     "runtime": {"runtime", "options", "net", "tls", "node", "machine", "value", "store", "changes",
-                "channels", "owners", "lease", "consensus", "tree", "base", "public"},
+                "channels", "owners", "lease", "consensus", "disk", "tree", "base", "public"},
     # Transactions are built, and the store is read, on the caller's own thread.
     "api": {"api", "runtime", "node", "machine", "value", "store", "changes", "channels", "owners",
             "tree", "base", "public"},
@@ -56,7 +57,7 @@ LAYERS = {
     "server": {"server", "options", "resp", "access", "http", "tls", "base", "public"},
     "cli": {"cli", "server", "options", "resp", "access", "http", "tls", "base", "public"},
     "sim": {"sim", "node", "machine", "value", "store", "changes", "channels", "owners", "lease",
-            "consensus", "tree", "base", "public"},
+            "consensus", "disk", "tree", "base", "public"},
     "examples": {"examples", "public"},
 }
 
@@ -84,7 +85,7 @@ FOLDERS = {
 THIRD_PARTY = [
     (r"(spdlog|fmt)/", {"base"}, False),
     (r"boost/", {"store", "machine", "resp"}, False),
-    (r"xxhash\.h", {"base", "tree", "value", "store", "machine", "net", "script"}, True),
+    (r"xxhash\.h", {"base", "tree", "value", "store", "machine", "disk", "net", "script"}, True),
     (r"raft(\.h|/)", {"consensus"}, True),
     (r"uv(\.h|/)", {"net"}, True),
     (r"openssl/", {"access", "script", "tls"}, True),

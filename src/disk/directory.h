@@ -99,7 +99,7 @@ class Directory {
   uint64_t unsynced_bytes() const;
 
   // Aborts the snapshot that is being written. Requires: resume() or begin_log() was called.
-  void begin_snapshot(SnapshotHead head);
+  void begin_snapshot(const SnapshotHead& head);
   void add_piece(SharedBytes piece);
   // Syncs the file, and switches the manifest after the entries that are queued by then. Unless
   // `drops_log`, the log reaches the snapshot's index or starts right after it. With it, append

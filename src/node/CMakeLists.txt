@@ -32,7 +32,7 @@ ram_layer(NAME node
           writes/work_estimate.cc
           writes/own_records.cc writes/own_reservations.cc writes/replication_waits.cc
           writes/reservation_grants.cc
-  DEPENDS changes channels owners consensus lease machine store base)
+  DEPENDS changes channels owners consensus disk lease machine store base)
 ram_test(NAME node
   SOURCES core_channels_test.cc core_ephemeral_test.cc core_expiry_test.cc core_health_test.cc
           core_hostile_test.cc core_joiners_test.cc core_leases_test.cc core_levels_test.cc
