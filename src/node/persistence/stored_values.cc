@@ -14,7 +14,7 @@ namespace ram::node {
 std::string encode_stored(const SnapshotHead& head) {
   std::string bytes;
   Writer out(bytes);
-  consensus::encode_token(out, head.token);
+  consensus::encode(head.token, out);
   out.varint(head.applied_term.value);
   return bytes;
 }
