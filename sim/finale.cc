@@ -4,6 +4,7 @@
 #include <optional>
 #include <set>
 
+#include "node/peer/member_description.h"
 #include "sim/checkers/votes.h"
 #include "store/reading.h"
 #include "value/transaction_codec.h"
@@ -35,12 +36,31 @@ constexpr const char* kRoles[] = {"joining", "standby", "follower", "leader"};
 
 }  // namespace
 
+// Whether some nodes have a disk and others have none.
+bool Finale::is_mixed() const {
+  return std::ranges::any_of(
+      places_, [this](const auto& place) { return place->has_disk() != places_[0]->has_disk(); });
+}
+
+// A durable cluster with three voters promotes only nodes with a disk.
+bool Finale::has_enough_voters(const consensus::Configuration& members, size_t wanted) const {
+  if (members.voters() == wanted) return true;
+  if (members.voters() < 3 || members.voters() > wanted) return false;
+  size_t with_disk = 0;
+  for (const consensus::Server& server : members.servers) {
+    if (!node::has_disk(server.description) || !node::may_vote(server.description)) continue;
+    if (server.role != consensus::Role::kVoter) return false;
+    ++with_disk;
+  }
+  return with_disk >= members.majority();
+}
+
 // Nothing if all nodes are members and well; else what is amiss.
 std::string Finale::amiss() {
   std::set<NodeId> living;
   for (const auto& place : places_) {
     if (!place->lives()) return place->name() + " is away";
-    living.insert(place->id());
+    living.insert(place->member());
   }
   size_t voters =
       std::min<size_t>(places_.size() - swarm_.non_voting.size(), swarm_.parameters.voters_max);
@@ -61,7 +81,12 @@ std::string Finale::amiss() {
       members.insert(server.id);
     }
     if (members != living) return place->name() + " has other members";
-    if (replica.committed().voters() != voters) {
+    if (place->has_disk() && core.level() >= kLevelThree &&
+        (place->disk_status().state != node::DiskStatus::State::kOk ||
+         !node::has_disk(replica.committed().find(place->member())->description))) {
+      return place->name() + " does not use its disk";
+    }
+    if (!has_enough_voters(replica.committed(), voters)) {
       return place->name() + " has " + std::to_string(replica.committed().voters()) + " voters";
     }
   }
@@ -286,11 +311,13 @@ void Finale::last_upgrades() {
     if (world_.now() > give_up) world_.fail("all are new, and the cluster is not");
     advance(milliseconds(5));
   }
+  if (!swarm_.disks.empty()) get_well();
 }
 
 // A voter dies and stays away. Its vote moves, so the cluster survives the death of another one.
 void Finale::last_takeover() {
-  if (world_.failed() || swarm_.founders < 3) return;
+  // In a mixed cluster a dead voter keeps its vote if durability needs it.
+  if (world_.failed() || swarm_.founders < 3 || is_mixed()) return;
   const auto voters = [this] {
     std::vector<Place*> found;
     for (const auto& place : places_) {
@@ -305,7 +332,7 @@ void Finale::last_takeover() {
   if (!has_standby && before.size() != 4) return;
   Random random = world_.stream("last takeover");
   Place& first = *before[random.below(before.size())];
-  const NodeId dead = first.id();
+  const NodeId dead = first.member();
   world_.line("CRASH ", first.name(), ", a voter that stays away");
   first.crash();
   const auto has_moved = [&](const auto& place) {
@@ -332,11 +359,11 @@ void Finale::last_takeover() {
 // Two of five voters die and stay away. Soon no subset of the voters tolerates more failures.
 void Finale::last_demotions() {
   Random random = world_.stream("last demotions");
-  if (world_.failed() || swarm_.founders < 3 || !random.one_in(3)) return;
+  if (world_.failed() || swarm_.founders < 3 || is_mixed() || !random.one_in(3)) return;
   const auto living_voters = [this](const consensus::Configuration& members) {
     std::vector<Place*> found;
     for (const auto& place : places_) {
-      const consensus::Server* server = place->lives() ? members.find(place->id()) : nullptr;
+      const consensus::Server* server = place->lives() ? members.find(place->member()) : nullptr;
       if (server != nullptr && server->role == consensus::Role::kVoter)
         found.push_back(place.get());
     }
@@ -363,6 +390,19 @@ void Finale::last_demotions() {
     }
     advance(milliseconds(20));
   }
+  get_well();
+}
+
+// A cluster that calls itself durable comes back from a power loss of all nodes.
+void Finale::last_outage() {
+  if (world_.failed() || swarm_.disks.empty()) return;
+  if (!places_[0]->disk_status().is_durable) {
+    if (!is_mixed() && places_[0]->core().level() >= kLevelThree) {
+      world_.fail("all nodes have a disk, and the cluster is not durable" + describe_nodes());
+    }
+    return;
+  }
+  for (const auto& place : places_) place->lose_power(Unsynced::kTorn);
   get_well();
 }
 

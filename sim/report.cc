@@ -20,6 +20,7 @@ std::string replay_line(const RunOptions& options, const std::string& mistake) {
   if (length != 30) line += " --seconds " + std::to_string(length);
   if (options.collections) line += " --collections";
   if (options.delay_stable) line += " --delay-stable";
+  if (options.disks) line += " --disks";
   if (!mistake.empty()) line += " --mistake " + mistake;
   return line;
 }
@@ -58,7 +59,7 @@ std::string describe(const RunCounters& c) {
        << "keys searched " << c.keys_searched << " (" << c.keys_undecided << " undecided, "
        << c.states_searched << " states), well after healing within "
        << (c.runs == 0 ? 0 : c.heal_ms / c.runs) << " ms on average\nsafeguards acted:";
-  for (size_t i = 1; i < 16; ++i) {
+  for (size_t i = 1; i < std::size(c.guarded); ++i) {
     if (c.guarded[i] != 0) text << " F" << i << " " << c.guarded[i];
   }
   text << "\n";
@@ -66,6 +67,12 @@ std::string describe(const RunCounters& c) {
     text << "writes of collections " << c.collection_writes << " (" << c.collection_writes_unchecked
          << " unchecked), blocking calls " << c.blocking_calls << " (" << c.blocking_calls_served
          << " served, " << c.repairs << " pushed back)\n";
+  }
+  if (c.file_operations != 0) {
+    text << "file operations " << c.file_operations << ", crashes of all nodes " << c.outages
+         << ", nodes resumed " << c.resumes << ", failed syncs " << c.failed_syncs
+         << "; disks: stalled " << c.disk_stalls << ", full " << c.full_disks << ", damaged "
+         << c.damaged_disks << ", swapped " << c.moved_disks << "\n";
   }
   return text.str();
 }
@@ -211,6 +218,29 @@ std::vector<Mistake> known_mistakes(node::Mistakes& mistakes) {
       {"pendingfirst", &lease.pendingfirst, true},
       {"splitread", &lease.splitread, true},
       {"noclear", &lease.noclear, true},
+      // These need --disks.
+      {"no-f16", &safeguards.f16, false},
+      {"no-f17", &safeguards.f17, false},
+      {"no-f18", &safeguards.f18, false},
+      {"no-f19", &safeguards.f19, false},
+      {"ackearly", &safeguards.ack_waits, false},
+      {"leaderearly", &safeguards.leader_waits, false},
+      {"voteearly", &safeguards.vote_waits, false},
+      {"forgetquiet", &lease.forgetquiet, true},
+      {"oldgrant", &lease.oldgrant, true},
+      {"oldsession", &lease.oldsession, true},
+      {"resumedready", &lease.resumedready, true},
+      {"laterollback", &lease.laterollback, true},
+      {"twin", &lease.twin, true},
+      {"keepid", &mistakes.persistence.keepid, true},
+      {"demotedisk", &mistakes.persistence.demotedisk, true},
+      {"keeptail", &mistakes.persistence.keeptail, true},
+      {"freshwithdata", &mistakes.persistence.freshwithdata, true},
+      {"founderreplaced", &mistakes.persistence.founderreplaced, true},
+      {"recoverearly", &mistakes.persistence.recoverearly, true},
+      {"forgetheir", &mistakes.persistence.forgetheir, true},
+      {"raisegap", &mistakes.persistence.raisegap, true},
+      {"fullvote", &mistakes.persistence.fullvote, true},
       // These need --collections.
       {"range-phantom", &mistakes.attempt.allows_phantoms, true},
       {"range-ungated", &lease.notable, true},
@@ -227,6 +257,14 @@ constexpr std::pair<const char*, bool CollectionFaults::*> kCollectionMistakes[]
     {"blocking-no-repair", &CollectionFaults::skips_repair},
     {"blocking-stale-nil", &CollectionFaults::times_out_locally},
     {"blocking-overtakes", &CollectionFaults::ignores_queue},
+};
+
+// These are in the data directory, and imply --disks.
+constexpr std::pair<const char*, bool disk::Faults::*> kDiskMistakes[] = {
+    {"dropdamaged", &disk::Faults::dropdamaged}, {"nostartsync", &disk::Faults::nostartsync},
+    {"nodirsync", &disk::Faults::nodirsync},     {"retrysync", &disk::Faults::retrysync},
+    {"earlydelete", &disk::Faults::earlydelete}, {"forgetvote", &disk::Faults::forgetvote},
+    {"trimfirst", &disk::Faults::trimfirst},
 };
 
 }  // namespace
@@ -248,6 +286,12 @@ bool set_mistake(const std::string& name, RunOptions& options) {
     options.collections = true;
     return true;
   }
+  for (const auto& [known, flag] : kDiskMistakes) {
+    if (name != known) continue;
+    options.disk_bugs.*flag = true;
+    options.disks = true;
+    return true;
+  }
   if (name != kOwnerLate) return set_mistake(name, options.mistakes);
   options.owners_late = true;
   return true;
@@ -261,6 +305,7 @@ std::vector<std::string> mistake_names() {
   }
   names.emplace_back(kOwnerLate);
   for (const auto& [name, flag] : kCollectionMistakes) names.emplace_back(name);
+  for (const auto& [name, flag] : kDiskMistakes) names.emplace_back(name);
   return names;
 }
 

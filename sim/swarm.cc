@@ -239,6 +239,31 @@ Swarm draw_swarm(const World& world, size_t nodes, Duration length) {
   return swarm;
 }
 
+void draw_disks(const World& world, Swarm& swarm) {
+  Random random = world.stream("disks");
+  const bool is_mixed = random.one_in(4);
+  DiskSwarm& disk = swarm.disk;
+  const uint64_t scale = random.between(1, 2);
+  disk.sizes.page_bytes *= scale;
+  disk.sizes.segment_bytes *= scale;
+  disk.sizes.reserve_bytes *= scale;
+  for (size_t i = 0; i < swarm.places(); ++i) {
+    if (i == 0 || !is_mixed || !random.one_in(3)) swarm.disks.insert(i);
+    swarm.limits[i].snapshot_log_bytes = disk.sizes.segment_bytes * random.between(2, 8);
+  }
+  // Faster than the network, or slower.
+  disk.job_min = draw(random, microseconds(20), milliseconds(1));
+  disk.job_max = disk.job_min + draw(random, Duration(0), milliseconds(random.one_in(2) ? 2 : 20));
+  disk.is_unattended = true;
+  disk.fault_every = draw(random, milliseconds(400), seconds(2));
+  disk.stalls = random.one_in(2);
+  disk.fills = random.one_in(2);
+  disk.damage = random.one_in(2);
+  disk.moves = random.one_in(4);
+  // As with other crashes, the rule for losing a member does not foresee evictions for silence.
+  if (is_mixed || disk.damage || !swarm.levels.empty()) swarm.evict_after = Swarm().evict_after;
+}
+
 std::string describe(const Swarm& swarm) {
   const auto ms = [](Duration duration) {
     return std::to_string(static_cast<double>(duration.count() / 1'000) / 1'000) + " ms";
@@ -269,6 +294,12 @@ std::string describe(const Swarm& swarm) {
        << ms(swarm.think_max);
   if (swarm.calm.replay > 0 && !swarm.ordered) {
     text << ", replays " << swarm.calm.replay << " of kind " << swarm.calm.replay_kind;
+  }
+  if (!swarm.disks.empty()) {
+    text << "\n  disks at";
+    for (const size_t place : swarm.disks) text << " node" << place + 1;
+    text << ", segments of " << swarm.disk.sizes.segment_bytes << ", jobs of up to "
+         << ms(swarm.disk.job_max);
   }
   for (const node::CoreLimits& limits : swarm.limits) {
     text << "\n  mailbox " << limits.mailbox_calls << "/" << limits.mailbox_bytes

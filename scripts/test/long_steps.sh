@@ -7,7 +7,7 @@ long_cluster_tests=(sequences hand_off_splits big_state chaos leaving_long split
   hand_off_long upgrade upgrade_0_2 security_0_1)
 mapfile -t platforms < <(find tests/platforms -maxdepth 1 -type f -executable -printf '%f\n' | sort)
 long_steps=(plain analyzer seeds-3 seeds-5 seeds-short seeds-collections rare-bugs asan-seeds
-  deb-source image generated newer-peers round-trip queues beam-projects beam-newest
+  seeds-disks deb-source image generated newer-peers round-trip queues beam-projects beam-newest
   asan-slow io-threads subproject every-write large-results "${platforms[@]}"
   stability-busy stability-distant
   "${long_cluster_tests[@]}")
@@ -18,6 +18,7 @@ long_usage() {
   analyzer     clang-tidy with its static analyzer, over each new file alone
   seeds-3, seeds-5, seeds-short, seeds-collections
                up to 20,000 seeds with 3 nodes, with 5 nodes, of short runs, and with collections
+  seeds-disks  up to 20,000 seeds with data directories and power losses
   rare-bugs    the injected bugs that take thousands of seeds
   asan-seeds   up to 2,500 seeds under the address sanitizer
   asan-slow    the slowest unit tests under the address sanitizer
@@ -89,6 +90,7 @@ long_step() {
     seeds-5) many_seeds --from 1 --nodes 5 --seconds 30 ;;
     seeds-short) many_seeds --from 10001 --seconds 10 ;;
     seeds-collections) many_seeds --from 20001 --seconds 10 --collections ;;
+    seeds-disks) many_seeds --from 40001 --seconds 10 --disks ;;
     rare-bugs) build_preset release ram-sim && catch_rare_bugs ;;
     asan-seeds) build_preset asan ram-sim && sanitized_seeds ;;
     asan-slow) build_preset asan unit_tests && run_ctest build/asan -R "$slow_under_asan" ;;

@@ -46,6 +46,8 @@ step_seeds() {
     run_seeds build/release --from 10001 --count "$short_seeds" --seconds 10
     run_seeds build/release --from 20001 --count "$seeds" --seconds 10 --collections
     run_seeds build/release --from 30001 --count "$seeds" --seconds 10 --delay-stable
+    run_seeds build/release --from 40001 --count "$((seeds * 3 / 5))" --seconds 10 --disks
+    run_seeds build/release --from 60001 --count "$((seeds / 5))" --seconds 10 --disks --collections
     catch_injected_bugs
   fi
   end 'injected bugs caught'
@@ -96,7 +98,7 @@ catch_injected_bugs() {
 # These take minutes each under the address sanitizer. CI runs them on the release build, and the
 # step asan-slow runs them sanitized. That build lacks StoreSteps, so CI runs four seeds here.
 slow_under_asan='^(store.StoreSteps|consensus.ReplicaSim|node.NodeCoreStates|'
-slow_under_asan+='sim.(Run|Teeth|HalfAlive))$'
+slow_under_asan+='sim.(Run|Teeth|HalfAlive|OutageSteps))$'
 
 step_asan() {
   local nodes seed
@@ -109,6 +111,7 @@ step_asan() {
       run_seeds build/asan --from 1 --count 25 --nodes "$nodes" --seconds 10
     done
     run_seeds build/asan --from 20001 --count 8 --seconds 10 --collections
+    run_seeds build/asan --from 40001 --count 6 --seconds 10 --disks
   fi
   end
 }

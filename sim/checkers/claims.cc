@@ -92,7 +92,7 @@ void Claims::check_counted(const Place& leader) {
     if (place.get() == &leader || !place->lives() || place->core().replica() == nullptr) continue;
     const consensus::Replica& replica = *place->core().replica();
     if (replica.term() != counts.term()) continue;
-    const LogIndex match = counts.match(place->id());
+    const LogIndex match = counts.match(place->member());
     const Term here = replica.term_at(match), there = counts.term_at(match);
     if (match <= replica.last() && (!here || !there || here == there)) continue;
     fail_(leader.name() + ", which leads, counts " + place->name() +

@@ -4,6 +4,7 @@
 
 #include "consensus/entry_log.h"
 #include "machine/record.h"
+#include "node/peer/member_description.h"
 
 namespace ram::sim {
 
@@ -22,7 +23,8 @@ bool HeldRecordsChecker::are_submitted_in_order(const Seen& before,
     return false;
   };
   for (const auto& [origin, first] : before.held.records) {
-    if (replica.latest().find(origin) != nullptr && !find_next(origin, first)) return false;
+    const bool is_member = node::find_incarnation(replica.latest(), origin) != nullptr;
+    if (is_member && !find_next(origin, first)) return false;
   }
   return true;
 }
