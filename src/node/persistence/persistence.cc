@@ -24,6 +24,7 @@ Persistence::Persistence(LocalNode& node, Remains& remains)
 
 void Persistence::close() {
   stage_ = Stage::kClosed;
+  is_recovering_ = false;
   replay_.reset();
   snapshots_.stop();
   snapshots_.fail_requests(Status::unavailable("the node stopped before the snapshot was saved"));
@@ -107,7 +108,7 @@ void Persistence::flush() {
 }
 
 bool Persistence::is_synced() const {
-  return directory_.synced() >= awaited_ && !snapshots_.is_committing();
+  return directory_.synced() >= awaited_ && !snapshots_.is_committing() && !is_recovering_;
 }
 
 // ---- passes ----
