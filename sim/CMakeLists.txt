@@ -24,7 +24,7 @@ ram_test(NAME sim
           checkers/serializable_test.cc
           plays/crash_notices_test.cc
           plays/outage_steps_test.cc
-          plays/large_writes_test.cc
+          plays/large_writes_test.cc plays/disk_log_test.cc
           plays/elections_test.cc plays/leases_test.cc plays/members_test.cc plays/memory_test.cc
           plays/catching_up_test.cc plays/deadlines_test.cc plays/failover_test.cc
           plays/half_alive_test.cc
