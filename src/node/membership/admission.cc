@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "base/random.h"
 #include "node/membership/levels.h"
+#include "node/membership/voter_rules.h"
 #include "node/peer/member_description.h"
 #include "node/report/text.h"
 
@@ -63,6 +64,7 @@ void Admission::restart(Instant now) {
   stalled_for_.clear();
   joiners_.clear();
   evicted_.clear();
+  long_silent_.clear();
   newcomers_.clear();
   last_before_ = last_now_ = LogIndex();
 }
@@ -296,7 +298,28 @@ std::vector<NodeId> Admission::current_standbys(Instant now, const Replica& repl
     if (!could_vote(now, server)) continue;
     if (last_before_ && replica.match(server.id) >= last_before_) current.push_back(server.id);
   }
+  std::ranges::stable_partition(
+      current, [&](NodeId id) { return has_disk(replica.latest().find(id)->description); });
   return current;
+}
+
+NodeId Admission::next_voter(Instant now, const Replica& replica, const Configuration& members,
+                             bool replaces_last_voter) const {
+  for (const NodeId id : current_standbys(now, replica)) {
+    const Server& server = *members.find(id);
+    if (server.role == Role::kVoter) continue;
+    if (disks_allow_promotion(members, server, level_, replaces_last_voter)) return id;
+  }
+  return {};
+}
+
+bool Admission::may_lose_vote_unasked(Instant now, const Server& server,
+                                      const Replica& replica) const {
+  const Configuration& members = replica.latest();
+  const std::vector<NodeId> standbys = current_standbys(now, replica);
+  const bool has_successor = !standbys.empty() && members.voters() <= rules_.voters_max &&
+                             has_disk(members.find(standbys.front())->description);
+  return rules_.demotes_disks || disks_allow_demotion(members, server, has_successor);
 }
 
 // A voter is let go when another has taken its place, if one can. (A leader that leaves is never
@@ -311,8 +334,8 @@ std::optional<Configuration> Admission::let_go(Instant now, const Replica& repli
     if (server == nullptr) continue;
     if (leaver.when != Leaving::kNow && (id != replica.id() || staying > 0)) continue;
     if (server->role == Role::kVoter && static_cast<size_t>(staying) < rules_.voters_max) {
-      const std::vector<NodeId> standbys = current_standbys(now, replica);
-      if (!standbys.empty()) return with_role(members, standbys.front(), Role::kVoter);
+      const NodeId successor = next_voter(now, replica, members, staying == 0);
+      if (successor) return with_role(members, successor, Role::kVoter);
       // One that is alive may become current yet; but nobody is held up for it for long.
       const bool coming =
           std::ranges::any_of(members.servers, [&](const Server& s) { return could_vote(now, s); });
@@ -327,8 +350,11 @@ bool Admission::is_given_up(Instant now, const Server& server, const Replica& re
   if (server.id == replica.id() || !stalled(now, server.id)) return false;
   if (evicted_.contains(server.id)) return true;
   const Duration silence = stalled_for(now, server.id);
-  if (silence >= rules_.evict_after) return true;
-  return newcomers_.contains(server.id) && silence >= rules_.timeouts.lost_joiner;
+  const bool is_overdue =
+      silence >= rules_.evict_after ||
+      (long_silent_.contains(server.id) && !was_heard(server.id)) ||
+      (newcomers_.contains(server.id) && silence >= rules_.timeouts.lost_joiner);
+  return is_overdue && may_lose_vote_unasked(now, server, replica);
 }
 
 std::optional<Configuration> Admission::give_up(Instant now, const Replica& replica) const {
@@ -366,9 +392,13 @@ std::optional<Configuration> Admission::promote(Instant now, const Replica& repl
   const bool needs_successor =
       members.voters() == 1 && self != nullptr && !may_vote(self->description);
   if (members.voters() >= rules_.voters_max && !needs_successor) return {};
-  const std::vector<NodeId> current = current_standbys(now, replica);
+  const NodeId standby = next_voter(now, replica, members, needs_successor);
+  if (!standby) return {};
+  Configuration next = with_role(members, standby, Role::kVoter);
   // With two voters the loss of either stops the cluster: from one, go on to three.
-  if (current.size() < (members.voters() == 1 && !needs_successor ? 2U : 1U)) return {};
+  if (members.voters() == 1 && !needs_successor &&
+      !next_voter(now, replica, next, /*replaces_last_voter=*/false))
+    return {};
   // With an even number it takes one more to decide, and nothing is won: not while one of them is
   // away, or receives a state, and cannot.
   const bool takes_one_more = members.voters() % 2 == 1;
@@ -377,7 +407,7 @@ std::optional<Configuration> Admission::promote(Instant now, const Replica& repl
            (last_before_ && replica.match(server.id) >= last_before_);
   });
   if (takes_one_more && !all_can) return {};
-  return with_role(members, current.front(), Role::kVoter);
+  return next;
 }
 
 // An unreachable voter loses its vote before a standby gets it. In this order no step needs an
@@ -397,13 +427,17 @@ std::optional<Configuration> Admission::demote(Instant now, const Replica& repli
            (stalled_for(now, server.id) >= rules_.demote_after ||
             (is_urgent && stalled(now, server.id)));
   };
-  const bool gains = members.voters() % 2 == 0 ||
-                     std::ranges::count_if(members.servers, is_dead_voter) >= 2 ||
-                     !current_standbys(now, replica).empty();
+  const auto gains_without = [&](const Server& server) {
+    return members.voters() % 2 == 0 ||
+           std::ranges::count_if(members.servers, is_dead_voter) >= 2 ||
+           next_voter(now, replica, with_role(members, server.id, Role::kStandby),
+                      /*replaces_last_voter=*/false);
+  };
   for (const Server& server : members.servers) {
     if (server.role != Role::kVoter || server.id == replica.id()) continue;
     if (may_vote(server.description) || rules_.promotes_non_voting) {
-      if (!is_dead_voter(server) || members.voters() < 3 || !gains) continue;
+      if (!is_dead_voter(server) || members.voters() < 3 || !gains_without(server)) continue;
+      if (!may_lose_vote_unasked(now, server, replica)) continue;
     }
     Configuration next = with_role(members, server.id, Role::kStandby);
     if (has_live_majority(now, next, replica.id())) return next;

@@ -37,6 +37,7 @@ class Admission {
     Duration demote_after =
         Duration::max();               // a voter that is silent for so long may lose its vote
     bool promotes_non_voting = false;  // a mistake, for tests
+    bool demotes_disks = false;        // a mistake, for tests
   };
 
   explicit Admission(Rules rules) : rules_(rules) {}
@@ -90,6 +91,8 @@ class Admission {
   // An operator gives `member` up. Why it will not go, one line; empty: it will. Requires:
   // `replica` leads.
   std::string evict(Instant now, NodeId member, const consensus::Replica& replica);
+  // `member` has been silent for --evict-after, counting the terms of earlier leaders.
+  void on_long_silence(NodeId member) { long_silent_.insert(member); }
 
   // What to answer a node that wants in. Requires: `replica` leads.
   JoinAnswer on_request(Instant now, NodeId joiner, const JoinRequest& request,
@@ -139,8 +142,13 @@ class Admission {
                                                   const consensus::Replica& replica) const;
   bool has_live_majority(Instant now, const consensus::Configuration& members, NodeId leader) const;
   bool could_vote(Instant now, const consensus::Server& server) const;
-  // Standbys that follow at the speed of writing, stay, and may vote.
+  // Standbys that follow at the speed of writing, stay, and may vote. Those with disks are first.
   std::vector<NodeId> current_standbys(Instant now, const consensus::Replica& replica) const;
+  // The first of them that may get a vote in `members` (voter_rules.h); none if there is none.
+  NodeId next_voter(Instant now, const consensus::Replica& replica,
+                    const consensus::Configuration& members, bool replaces_last_voter) const;
+  bool may_lose_vote_unasked(Instant now, const consensus::Server& server,
+                             const consensus::Replica& replica) const;
   std::optional<consensus::Configuration> add_joiner(const consensus::Replica& replica) const;
   std::optional<consensus::Configuration> promote(Instant now,
                                                   const consensus::Replica& replica) const;
@@ -159,6 +167,7 @@ class Admission {
   std::map<NodeId, Joiner> joiners_;
   std::map<NodeId, Leaver> leaving_;
   std::set<NodeId> crashed_;
+  std::set<NodeId> long_silent_;
   std::set<NodeId> newcomers_;  // members that joined under this leader, and were never current
   std::map<NodeId, Instant> evicted_;  // by operators; when that was last asked for
   // Our last index at the previous two heartbeats: a standby that has reached the older one follows

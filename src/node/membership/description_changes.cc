@@ -22,6 +22,7 @@ bool is_allowed_change(const std::string& current, const std::string& wanted, Le
   }
   if (before->token_hash.empty()) before->token_hash = after->token_hash;
   before->disk = before->disk || after->disk;
+  if (before->disk) before->disk_pending = false;
   return before == after;
 }
 
@@ -52,6 +53,7 @@ MemberDescription own_description(const LocalNode& node) {
       .memory_bytes_max = options.memory_bytes_max == SIZE_MAX ? 0 : options.memory_bytes_max,
       .non_voting = options.non_voting,
       .disk = node.has_disk()};
+  description.disk_pending = options.disk != nullptr && !description.disk;
   // A bootstrap knows only member ids.
   if (node.starts() != 0 && node.has_replica()) {
     description.incarnation = node.incarnation();

@@ -30,6 +30,7 @@ std::string as_founder_at(Level level, const std::string& description) {
   if (level >= kLevelThree || !has_disk(description)) return description;
   MemberDescription founder = described(description);
   founder.disk = false;
+  founder.disk_pending = true;
   return encode_description(founder);
 }
 

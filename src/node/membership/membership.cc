@@ -69,7 +69,8 @@ void Membership::enter(const machine::Parameters& parameters) {
        .owner_timeout = parameters.owner_timeout,
        .early = options.mistakes.lease.earlycfg,
        .demote_after = options.mistakes.keeps_dead_voters ? Duration::max() : demote_after,
-       .promotes_non_voting = options.mistakes.promotes_non_voting});
+       .promotes_non_voting = options.mistakes.promotes_non_voting,
+       .demotes_disks = options.mistakes.persistence.demotedisk});
 }
 
 void Membership::beat(Instant now, FunctionRef<std::string()> waiting_for) {

@@ -150,7 +150,7 @@ void Membership::mark_silent_nodes(Instant now, Submit submit) {
 void Membership::evict_marked_members(Instant now) {
   for (const consensus::Server& server : node_.replica().latest().servers) {
     if (silence_marks_.since(incarnation_of(server)) > now - node_.options().evict_after) continue;
-    if (!admission_.was_heard(server.id)) (void)admission_.evict(now, server.id, node_.replica());
+    admission_.on_long_silence(server.id);
   }
 }
 

@@ -17,6 +17,7 @@ constexpr size_t kTokenHashDigits = 64;
 constexpr std::string_view kLevelMark = "+level.", kHoldMark = "+hold.", kMemoryMark = ".memory.";
 constexpr std::string_view kNonVotingMark = "+non-voting";
 constexpr std::string_view kDiskMark = "+disk";
+constexpr std::string_view kPendingMark = "+pending";
 
 // A resumed member's description ends with this separator, its incarnation and its start counter.
 constexpr char kResumedSeparator = '\x1e';
@@ -44,6 +45,7 @@ bool take_suffix(std::string_view suffix, std::string& text) {
 std::string version_text(const MemberDescription& description) {
   std::string text = description.version;
   if (description.disk) text += kDiskMark;
+  if (description.disk_pending && !description.disk) text += kPendingMark;
   if (description.non_voting) text += kNonVotingMark;
   if (description.level == kLevelZero && !description.holds) return text;
   text += description.holds ? kHoldMark : kLevelMark;
@@ -132,6 +134,7 @@ std::optional<MemberDescription> decode_description(std::string_view bytes) {
   split_version(description);
   description.non_voting = take_suffix(kNonVotingMark, description.version);
   description.disk = take_suffix(kDiskMark, description.version);
+  description.disk_pending = !description.disk && take_suffix(kPendingMark, description.version);
   description.incarnation = incarnation;
   description.starts = starts;
   return description;

@@ -5,7 +5,7 @@
 // told to hold back; and then how much data it may take: `0.2.0+level.1.memory.4294967296`. Nodes
 // of level 0 say nothing, and take what others say for text. A non-voting node says so before its
 // level, where ram 0.2 reads it as a part of the version: `0.3.0+non-voting+level.2`. Before
-// that comes `+disk`, if the member's id is on its disk.
+// that comes `+disk`, if the member's id is on its disk, or `+pending` if it is not there yet.
 //
 // Values; pure functions.
 #pragma once
@@ -39,6 +39,7 @@ struct MemberDescription {
   // They end the description, and only nodes of level 3 parse them.
   NodeId incarnation = {};
   uint64_t starts = 0;
+  bool disk_pending = false;  // it has a data directory, but not yet `disk`
 
   bool operator==(const MemberDescription&) const = default;
 };

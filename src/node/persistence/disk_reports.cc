@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "node/membership/voter_rules.h"
 #include "node/peer/member_description.h"
 #include "node/persistence/persistence.h"
 
@@ -19,13 +20,7 @@ bool is_own_disk_full(const LocalNode& node) {
 
 DiskStatus disk_status_of(const LocalNode& node, Instant /*now*/) {
   DiskStatus status = node.persistence() != nullptr ? node.persistence()->status() : DiskStatus();
-  if (!node.has_replica()) return status;
-  const consensus::Configuration& members = node.replica().committed();
-  size_t disks = 0;
-  for (const consensus::Server& server : members.servers) {
-    if (server.role == consensus::Role::kVoter && has_disk(server.description)) ++disks;
-  }
-  status.is_durable = disks >= members.majority();
+  status.is_durable = node.has_replica() && is_durable(node.replica().committed());
   return status;
 }
 
@@ -34,7 +29,9 @@ DiskStatus::State disk_state_of(const LocalNode& node, const consensus::Server& 
   if (member.id == node.id()) return disk_status_of(node, now).state;
   const auto full = node.full_until().find(member.id);
   if (full != node.full_until().end() && now < full->second) return DiskStatus::State::kFull;
-  return has_disk(member.description) ? DiskStatus::State::kOk : DiskStatus::State::kOff;
+  const auto described = decode_description(member.description);
+  if (described && described->disk_pending) return DiskStatus::State::kPending;
+  return described && described->disk ? DiskStatus::State::kOk : DiskStatus::State::kOff;
 }
 
 // ---- full disks ----

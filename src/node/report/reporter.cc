@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/hex.h"
+#include "node/membership/voter_rules.h"
 #include "node/memory/growth.h"
 #include "node/peer/member_description.h"
 #include "node/report/text.h"
@@ -214,6 +215,12 @@ bool Reporter::promotion_is_near(const consensus::Server& member) const {
   const consensus::Configuration& members = node_.replica().latest();
   if (member.role == consensus::Role::kVoter || !may_vote(member.description) ||
       members.voters() >= node_.machine().parameters().voters_max) {
+    return false;
+  }
+  // A pending disk is about to be ready.
+  const auto described = decode_description(member.description);
+  if (described && !described->disk_pending &&
+      !disks_allow_promotion(members, member, node_.machine().level())) {
     return false;
   }
   size_t standbys = 0;
