@@ -6,5 +6,6 @@ ram_layer(NAME consensus
 
 ram_test(NAME consensus
   SOURCES entry_log_test.cc message_codec_test.cc replica_hostile_test.cc replica_sim_test.cc
-          replica_test.cc safeguards_test.cc testing/replica_sim.cc testing/test_cluster.cc
+          replica_test.cc safeguards_test.cc sync_queue_test.cc
+          testing/replica_sim.cc testing/test_cluster.cc
   DEPENDS consensus TIMEOUT 240)
