@@ -13,7 +13,7 @@ ram_layer(NAME node
           membership/hand_over.cc membership/joining.cc membership/levels.cc
           membership/membership.cc membership/membership_changes.cc membership/membership_leaving.cc
           membership/other_clusters.cc membership/quorum_recovery.cc membership/recovery.cc
-          membership/restart.cc
+          membership/restart.cc membership/voter_rules.cc
           memory/growth.cc memory/memory_budget.cc memory/memory_gate.cc memory/memory_limit.cc
           memory/oldest_keys.cc memory/usage_sharing.cc
           peer/member_description.cc peer/membership_codec.cc peer/peer_message.cc peer/peers.cc

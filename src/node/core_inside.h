@@ -185,6 +185,7 @@ class NodeCore::Inside final : public consensus::Transport,
   ElapsedMs stamp_in_log() const;
   ElapsedMs count_time();
   std::chrono::milliseconds count_downtime();
+  void tell_downtime();
   ElapsedMs time_known() const;
   SharedBytes record_of(const consensus::LogEntry& entry) const;
   void tell_time();

@@ -79,6 +79,7 @@ void NodeCore::Inside::turn(Instant now) {
     if (!node_.is_described()) incarnations_.check_own(now);
     node_.wake_if(own_.note_log(node_.applied(), node_.replica().last()));
     node_.wake_if(may_start_reservation());
+    if (node_.options().count_downtime && node_.leads()) tell_downtime();
     node_.slot().set_time(time_known());
     if (node_.machine().level() >= kLevelTwo) node_.slot().check_expiry();
     node_.freshness().look(now, node_.replica().last(), node_.applied(),
