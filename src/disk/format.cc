@@ -43,9 +43,8 @@ void write_preamble(Writer& out, std::string_view magic, const Identity& identit
 
 Identity read_preamble(Reader& in, std::string_view magic) {
   if (in.raw(magic.size()) != magic || in.u32() != kFormatVersion) in.fail();
-  return {.cluster = {in.u64(), in.u64()},
-          .member = NodeId(in.u64()),
-          .name = std::string(in.bytes())};
+  return {
+      .cluster = {in.u64(), in.u64()}, .member = NodeId(in.u64()), .name = std::string(in.bytes())};
 }
 
 }  // namespace ram::disk

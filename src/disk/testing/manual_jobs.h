@@ -11,7 +11,7 @@
 
 namespace ram::disk {
 
-class ManualJobs final : public Jobs {
+class ManualJobs : public Jobs {
  public:
   void start(Worker worker, std::function<void()> work, std::function<void()> done) override {
     Job& job = jobs_[static_cast<size_t>(worker)];
