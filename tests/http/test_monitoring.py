@@ -130,6 +130,16 @@ class Rules(unittest.TestCase):
         self.assert_fires([series("ram_impairments", "1 0x4")])
         self.assert_fires([series("ram_impairments", "1x5")], RamMemberImpaired="warning")
 
+    def test_disks_alert_only_where_they_were_asked_for(self):
+        def cluster(durable, *disks):
+            return [series("ram_durable", f"{durable}x5"),
+                    *(series("ram_disk_state", f"{int(disk == state)}x5", instance=n, state=state)
+                      for n, disk in enumerate(disks) for state in ("off", "full"))]
+        self.assert_fires(cluster(0, "off", "off", "off"))
+        self.assert_fires(cluster(1, "ok", "ok", "off"))
+        self.assert_fires(cluster(0, "ok", "off", "off"), RamNotDurable="warning")
+        self.assert_fires(cluster(1, "ok", "ok", "full"), RamDiskFull="critical")
+
     def test_a_certificate_expires_soon_when_its_node_says_so(self):
         week = series("ram_certificate_until_timestamp_seconds", f"{7 * 86400}x5")
         self.assert_fires([week, series("ram_certificate_expiring", "0x5")])
