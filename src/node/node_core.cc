@@ -352,6 +352,9 @@ void NodeCore::turn(Instant now) {
 bool NodeCore::spent() const {
   return inside_->membership().needs_successor();
 }
+void NodeCore::suggest_addresses(const std::vector<std::string>& addresses) {
+  inside_->membership().suggest_addresses(addresses);
+}
 bool NodeCore::uncommitted() const {
   return inside_->membership().uncommitted();
 }

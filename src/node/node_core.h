@@ -225,6 +225,8 @@ class NodeCore {
   // `name`, one of CoreOptions::names, stands for these addresses; to be said again while this node
   // is no member (Founding::on_resolved).
   void resolved(Instant now, const std::string& name, std::vector<std::string> addresses);
+  // A later join list. A node that restarts from its disk looks for its cluster there, too.
+  void suggest_addresses(const std::vector<std::string>& addresses);
 
   // One transaction, as ram::Batch encodes it. `done` is called exactly once, perhaps at once.
   // `allow_oom`: see Batch::allow_oom().

@@ -17,6 +17,7 @@ using namespace std::chrono_literals;
 constexpr std::string_view kAddresses = "Addresses";
 constexpr std::string_view kSecurity = "Security";
 constexpr std::string_view kCluster = "Cluster";
+constexpr std::string_view kPersistence = "Persistence";
 constexpr std::string_view kLimits = "Limits";
 constexpr std::string_view kAddress = "HOST:PORT";
 constexpr std::string_view kFile = "FILE";
@@ -248,6 +249,16 @@ constexpr OptionRow kRows[] = {
      [](const ServeOptions& options) {
        return options.clock_drift >= 0 && options.clock_drift <= 1;
      }},
+
+    {"data-dir", kPersistence, &NodeOptions::data_dir, "DIR",
+     "Keep a log and snapshots in this directory, so that\n"
+     "acknowledged writes survive a power loss of all nodes.\n"
+     "Each node needs its own. Default: memory only",
+     ""},
+    {"count-downtime", kPersistence, &NodeOptions::count_downtime, "",
+     "TTLs also count the time for which the whole cluster was\n"
+     "down, by the wall clock. Use it on all nodes",
+     ""},
 
     {"request-timeout", kLimits, &NodeOptions::request_timeout, "",
      "How long a command may wait, for example for a failover.\n"

@@ -137,6 +137,7 @@ TEST(ConfigFile, TranslatesTheLinesOfRedisConf) {
       {"loglevel notice", R"(write log-level = "notice")"},
       {"tls-cert-file /etc/r.pem", R"(write tls-cert = "/etc/r.pem")"},
       {"tls-auth-clients yes", R"(write tls-auth-clients = "yes")"},
+      {"dir /var/lib/ram", R"(write data-dir = "/var/lib/ram")"},
       {"save 3600 1", "back up with ram dump"},
       {"appendonly = true", "back up with ram dump"}};
   for (const auto& [line, advice] : lines) {

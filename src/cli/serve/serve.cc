@@ -45,6 +45,8 @@
 namespace ram::cli {
 namespace {
 
+constexpr std::string_view kAskedToLeave = "command=RAM.LEAVE";
+
 // The same as fail(), of a process whose log may be blocked, and which ends all the same.
 int fail_within(ExitCode code, std::string_view message) {
   write_to_stderr(failure_line("serve", message));
@@ -53,8 +55,10 @@ int fail_within(ExitCode code, std::string_view message) {
 }
 
 int fail_to_start(const Status& status, const OptionSources& sources) {
-  return fail_within(status.code() == Code::kInvalid ? kWrongUsage : kFailed,
-                     sources.attributed(status.message()));
+  // Like a port that is taken, an unusable data directory is no mistake in the command line.
+  const bool is_usage =
+      status.code() == Code::kInvalid && !status.message().starts_with("data-dir: ");
+  return fail_within(is_usage ? kWrongUsage : kFailed, sources.attributed(status.message()));
 }
 
 // What each option says by itself. The node and its front check the rest.
@@ -166,7 +170,16 @@ Status outcome_of_leaving(const Status& left, const ServeOptions& options) {
 int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& file,
         const OptionSources& sources, const std::vector<std::string>& unknown,
         StopSignals& signals) {
-  LeaveRequests leave_requests([&signals] { signals.stop("command=RAM.LEAVE"); });
+  std::atomic<ExitCode> failure_code = kFailed;
+  plan.options.on_failure = [&failure_code, &signals](const Status& why) {
+    if (why.code() == Code::kUnavailable) failure_code = kIoError;
+    signals.stop("reason=--data-dir");
+  };
+  LeaveRequests shutdown_requests([&signals] { signals.stop("command=SHUTDOWN"); });
+  plan.front.limits.shut_down = [&shutdown_requests](Callback<Status> stopped) {
+    shutdown_requests.add(std::move(stopped));
+  };
+  LeaveRequests leave_requests([&signals] { signals.stop(kAskedToLeave); });
   plan.front.limits.leave = [&leave_requests](Callback<Status> left) {
     leave_requests.add(std::move(left));
   };
@@ -194,20 +207,23 @@ int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& fil
                     "; they are named after the flags, as RAM_MAX_MEMORY is after --max-memory");
   }
 
-  options.log(Severity::kInfo, "stopping " + signals.wait());
+  const std::string reason = signals.wait();
+  options.log(Severity::kInfo, "stopping " + reason);
   (void)notify_systemd("STOPPING=1");
   front.redirect_clients();
-  const Status left = node.stop();
+  const Status left = reason == kAskedToLeave ? node.leave() : node.stop();
   // The others still count on the lease of a node that has not left, until they get its notice.
   if (outcome_of_leaving(left, options).ok()) watchdog::dismiss();
   founding.reset();
-  leave_requests.answer(outcome_of_leaving(left, options));
+  // leave() fails if the node has stopped as a member, because a signal came first.
+  leave_requests.answer(outcome_of_leaving(node.leave(), options));
+  shutdown_requests.answer(left);
   // This sends these answers. The web server stays until the process ends, to report the departure.
   front.stop();
-  const int code = left.ok() ? kDone : fail_within(kFailed, left.message());
+  const int code = left.ok() ? kDone : fail_within(failure_code, left.message());
   flush_stderr();
   // Without destructors: a name server that is silent would be waited for (net/resolver.h).
-  std::_Exit(gave_up ? kFailed : code);
+  std::_Exit(gave_up && code == kDone ? kFailed : code);
 }
 
 int run_serve(const OptionSources& sources, const std::vector<std::string>& unknown) {

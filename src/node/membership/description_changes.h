@@ -31,8 +31,9 @@ class DescriptionChanges {
 
   // With each heartbeat: asks for this node's full description, if the log lacks it.
   void ask(Instant now);
-  // Where else a resumed node looks for its leader: the addresses behind a name of the join list,
-  // or those that a member has told it.
+  // Where else a resumed node looks for its leader: a later join list, the addresses behind a name
+  // of the list, or those that a member has told it.
+  void suggest(const std::vector<std::string>& addresses) { resolved_[""] = addresses; }
   void on_resolved(const std::string& name, const std::vector<std::string>& addresses);
   void on_addresses(NodeId member, const std::vector<std::string>& addresses);
 

@@ -54,6 +54,7 @@ class Membership {
   bool turn_disk(Instant now);
   void on_time(Instant now) { founding_.on_time(now); }
   void resolved(Instant now, const std::string& name, std::vector<std::string> addresses);
+  void suggest_addresses(const std::vector<std::string>& addresses);
   // With each heartbeat. `waiting_for` describes the node's state for the log.
   void beat(Instant now, FunctionRef<std::string()> waiting_for);
   // Sees each message that arrives before this node has a replica.
@@ -66,7 +67,7 @@ class Membership {
   // This node's entry in the Raft configuration.
   std::string description() const;
   bool uncommitted() const {
-    return founding_.phase() == Phase::kFresh && !snapshots_.is_fetching();
+    return restart_.is_over() && founding_.phase() == Phase::kFresh && !snapshots_.is_fetching();
   }
 
   // ---- leaving ----

@@ -4,19 +4,16 @@
 #pragma once
 
 #include <cstdint>
-#include <string_view>
 
 #include "base/clock.h"
+#include "base/disks_full_error.h"
+#include "ram/node.h"
 
 namespace ram::node {
 
-// The start of the message of a write that is refused because disks are full.
-inline constexpr std::string_view kDisksFull = "the disk is full on ";
-
 struct DiskStatus {
-  enum class State : uint8_t { kOff, kPending, kOk, kFull };
-  // What the directory held when it was loaded.
-  enum class Start : uint8_t { kNone, kEmpty, kResumed, kDamaged, kStale };
+  using State = DiskState;
+  using Start = DiskStart;
 
   bool is_durable = false;  // the cluster
   State state = State::kOff;

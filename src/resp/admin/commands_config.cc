@@ -66,7 +66,8 @@ std::string own_memory_limit(const Front& front) {
   return std::to_string(front.server().memory()->own_limit());
 }
 
-constexpr std::string_view kNoDisk = "nothing is written to disk; `ram dump` makes a backup";
+constexpr std::string_view kSetByDataDir =
+    "only --data-dir controls persistence; `ram dump` makes a backup";
 constexpr std::string_view kScriptsEnd =
     "a script is stopped after script-timeout; set that on each node, with a unit, as in 9s";
 
@@ -82,6 +83,7 @@ struct Parameter {
   // Of what is kept: it is a number, at least `least`, and does this.
   void (*apply)(SlowLog& slow_log, FrontOptions& options, int64_t number) = nullptr;
   int64_t least = 0;
+  bool needs_disk = false;  // a memory-only node does not have it
 };
 
 // The cluster has one for all nodes.
@@ -95,15 +97,26 @@ constexpr std::string_view kMemoryOption = "max-memory";
 constexpr std::string_view kPolicyOption = "when-full";
 
 constexpr Parameter kParameters[] = {
+    {.name = "appendfsync",
+     .value = [](const Front& /*front*/) { return std::string("always"); },
+     .fixed = kSetByDataDir,
+     .needs_disk = true},
     {.name = "appendonly",
-     .value = [](const Front&) { return std::string("no"); },
-     .fixed = kNoDisk},
+     .value =
+         [](const Front& front) {
+           return std::string(front.options().data_dir.empty() ? "no" : "yes");
+         },
+     .fixed = kSetByDataDir},
     {.name = "busy-reply-threshold", .value = script_timeout_ms, .fixed = kScriptsEnd},
     {.name = kOutputLimitName,
      .value = [](const Front& front) { return front.options().output_limits.text(); }},
     {.name = "databases",
      .value = [](const Front&) { return std::string("16"); },
      .fixed = "SELECT takes any name"},
+    {.name = "dir",
+     .value = [](const Front& front) { return front.options().data_dir; },
+     .fixed = kSetByDataDir,
+     .needs_disk = true},
     {.name = "io-threads",
      .value = [](const Front& front) { return std::to_string(front.server().front_count()); },
      .fixed = "start the node again with --io-threads"},
@@ -127,7 +140,7 @@ constexpr Parameter kParameters[] = {
      .value =
          [](const Front& front) { return std::to_string(front.options().parser.bulk_bytes_max); },
      .fixed = "this is the largest size of a value"},
-    {.name = "save", .value = [](const Front&) { return std::string(); }, .fixed = kNoDisk},
+    {.name = "save", .value = [](const Front&) { return std::string(); }, .fixed = kSetByDataDir},
     {.name = "slowlog-log-slower-than",
      .value = [](const Front&) { return std::string("10000"); },
      .apply = [](SlowLog& log, FrontOptions&, int64_t number) { log.set_slower_than(number); },
@@ -138,7 +151,7 @@ constexpr Parameter kParameters[] = {
                  int64_t number) { log.set_max(static_cast<size_t>(number)); }},
     {.name = "stop-writes-on-bgsave-error",
      .value = [](const Front&) { return std::string("no"); },
-     .fixed = kNoDisk},
+     .fixed = kSetByDataDir},
     {.name = "timeout",
      .value = [](const Front&) { return std::string("0"); },
      .fixed = "idle clients stay connected"},
@@ -152,6 +165,7 @@ constexpr Parameter kParameters[] = {
 std::vector<std::pair<std::string, std::string>> all_settings(Front& front) {
   std::vector<std::pair<std::string, std::string>> all;
   for (const Parameter& parameter : kParameters) {
+    if (parameter.needs_disk && front.options().data_dir.empty()) continue;
     const auto kept = front.options().settings.find(parameter.name);
     all.emplace_back(parameter.name, kept != front.options().settings.end()
                                          ? kept->second
@@ -423,8 +437,8 @@ const Command kRows[] = {
         "Resets this node's counters of clients and commands (`INFO stats`).", "OK",
         config_resetstat, "0.2.0"),
     row("config|rewrite", "", 2, kAlways, "O(1)",
-        "Fails. A node writes no files, and CONFIG SET lasts until the node stops.", "error",
-        config_rewrite, "0.2.0"),
+        "Fails. A node writes no configuration file, and CONFIG SET lasts until the node stops.",
+        "error", config_rewrite, "0.2.0"),
     row("config|set", "name value [name value ...]", -4, kAlways, "O(n), n: options",
         "Changes settings of this node until it stops: `loglevel`, `maxclients`, `maxmemory`, "
         "`request-timeout`, `script-timeout`, `client-output-buffer-limit`, `slowlog-*` and "

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/disks_full_error.h"
 #include "base/read_only_error.h"
 
 namespace ram::resp {
@@ -32,6 +33,9 @@ std::string_view error_word(Code code) {
 
 std::string error_line(const Status& status) {
   std::string line(status.message() == kReadOnlyMessage ? "READONLY" : error_word(status.code()));
+  if (status.code() == Code::kUnavailable && status.message().starts_with(kDisksFull)) {
+    line = "MISCONF";
+  }
   line.push_back(' ');
   line.append(status.message().empty() ? code_name(status.code())
                                        : std::string_view(status.message()));

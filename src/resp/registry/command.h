@@ -53,7 +53,7 @@ enum Flag : uint32_t {
   // Where and when it runs.
   kSolo = 1U << 9U,         // does not overlap with other commands of its connection
   kContainer = 1U << 10U,   // has subcommands
-  kUnqueued = 1U << 11U,    // is not queued after MULTI: it runs at once, or a write is refused
+  kUnqueued = 1U << 11U,    // after MULTI it runs at once, or is refused (kWrite, kAdmin)
   kAsksOthers = 1U << 12U,  // a Control command that needs other nodes, as reads and writes do
   kListening = 1U << 13U,   // allowed for a RESP2 client that has subscriptions
   kInScripts = 1U << 14U,   // a Control command that scripts may call; see ControlCall

@@ -176,8 +176,7 @@ TEST(CommandTable, WhatRamHasNotIsSaidAtTheEndOfTheLineThatClientsKnow) {
       "tables cannot be renamed)");
   const std::string_view pause[] = {"CLIENT", "Pause", "5"};
   EXPECT_TRUE(unknown_command(Words(pause)).ends_with("while clients write)"));
-  EXPECT_TRUE(why_missing("bgsave").ends_with("with ram dump)"));
-  EXPECT_TRUE(why_missing("shutdown").ends_with("with ram leave or SIGTERM)"));
+  EXPECT_TRUE(why_missing("failover").ends_with("with ram transfer)"));
   const std::string_view nobody[] = {"NOSUCH"};
   EXPECT_EQ(unknown_command(Words(nobody)),
             "ERR unknown command 'NOSUCH', with args beginning with: ");

@@ -87,6 +87,7 @@ std::vector<Family> all_families() {
   RAM_FAMILY(kServer, config_commands);
   RAM_FAMILY(kServer, server_commands);
   RAM_FAMILY(kServer, memory_commands);
+  RAM_FAMILY(kServer, persistence_commands);
   RAM_FAMILY(kServer, slowlog_commands);
   RAM_FAMILY(kServer, latency_commands);
   RAM_FAMILY(kServer, sentinel_commands);

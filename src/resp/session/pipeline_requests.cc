@@ -172,7 +172,9 @@ bool Pipeline::dispatch() {
   }
   if (client_.in_multi()) {
     if (!command->has(kUnqueued)) return defer(*command, words);
-    if (command->has(kWrite)) return reject("ERR Command not allowed inside a transaction");
+    if (command->has(kWrite) || command->has(kAdmin)) {
+      return reject("ERR Command not allowed inside a transaction");
+    }
   }
 
   struct Run {

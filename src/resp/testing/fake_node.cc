@@ -367,6 +367,23 @@ void Node::wait_for_copies(size_t, std::chrono::nanoseconds,
   fake.add_call([&fake, callback = std::move(callback)] { callback(fake.copies); });
 }
 
+void Node::wait_for_syncs(SyncedNodes /*wanted*/, std::chrono::nanoseconds /*timeout*/,
+                          Callback<Result<SyncedNodes>> callback) const {
+  FakeNode& fake = inside_->fake;
+  fake.add_call([&fake, callback = std::move(callback)] {
+    callback(SyncedNodes{fake.status.disk.state == DiskState::kOk, fake.copies});
+  });
+}
+
+void Node::save(Callback<Status> callback) {
+  FakeNode& fake = inside_->fake;
+  fake.add_call([&disk = fake.status.disk, callback = std::move(callback)] {
+    const bool is_full = disk.state == DiskState::kFull;
+    if (!is_full) disk.last_save_ms += 1000;
+    if (callback) callback(is_full ? Status::unavailable("no room") : Status());
+  });
+}
+
 Status Node::stop() {
   return {};
 }
