@@ -19,6 +19,8 @@ settings() ->
       advertise => text,
       secret => text,
       secret_file => text,
+      data_dir => text,
+      count_downtime => {one_of, [true, false]},
       failover_after => milliseconds,
       owner_timeout => milliseconds,
       leave_timeout => milliseconds,
