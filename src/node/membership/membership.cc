@@ -162,6 +162,12 @@ void Membership::resolved(Instant now, const std::string& name,
   node_.wake();
 }
 
+void Membership::suggest_addresses(const std::vector<std::string>& addresses) {
+  descriptions_.suggest(addresses);
+  const bool resumes_bootstrap = node_.starts() != 0 && !node_.has_replica();
+  if (!restart_.is_over() || resumes_bootstrap) founding_.add_known(addresses);
+}
+
 void Membership::seek_membership(Instant now) {
   LogIndex have;
   if (node_.has_replica()) {

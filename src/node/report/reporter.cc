@@ -8,6 +8,7 @@
 #include "node/membership/voter_rules.h"
 #include "node/memory/growth.h"
 #include "node/peer/member_description.h"
+#include "node/persistence/disk_reports.h"
 #include "node/report/text.h"
 #include "ram/version.h"
 
@@ -35,6 +36,36 @@ std::optional<Member> describe(NodeId id, const std::string& description) {
   return member;
 }
 
+void report_disks(const LocalNode& node, Instant now, NodeStatus& status) {
+  const DiskStatus own = disk_status_of(node, now);
+  status.durable = own.is_durable;
+  status.disk = {.state = own.state,
+                 .start = own.start,
+                 .loading = own.is_loading,
+                 .bytes = own.bytes,
+                 .syncs = own.syncs,
+                 .saving = own.is_saving,
+                 .last_save_failed = own.has_last_save_failed,
+                 .last_save_ms = static_cast<int64_t>(own.last_save),
+                 .changes_since_save = own.changes_since_save};
+  if (!node.has_replica()) return;
+  bool is_wanted = false;
+  for (const consensus::Server& server : node.replica().latest().servers) {
+    if (server.role != consensus::Role::kVoter) continue;
+    const DiskState state = disk_state_of(node, server, now);
+    is_wanted = is_wanted || state != DiskState::kOff;
+    if (state != DiskState::kFull) continue;
+    if (const auto description = decode_description(server.description)) {
+      status.impairments.push_back(std::string(kDisksFull) + description->name);
+    }
+  }
+  if (!is_wanted || own.is_durable) return;
+  status.impairments.emplace_back(
+      node.machine().level() < kLevelThree
+          ? "the cluster is not durable until the upgrade is finalized"
+          : "the cluster is not durable, because no majority of the voters has its data on disk");
+}
+
 }  // namespace
 
 NodeStatus Reporter::status(Instant now) const {
@@ -51,6 +82,7 @@ NodeStatus Reporter::status(Instant now) const {
   status.reads_asked = reads_.counts().asked;
   status.reads_refused = reads_.counts().refused;
   status.writes = writes_done_;
+  report_disks(node_, now, status);
   status.lease_reason = why_no_lease(now);
   if (!node_.has_replica()) {
     status.waiting_for = membership_.joining().refusal().empty()
@@ -370,6 +402,7 @@ std::vector<Member> Reporter::members(Instant now) const {
     member.voter = server.role == consensus::Role::kVoter;
     member.leader = server.id == node_.leader() && !node_.no_quorum(now);
     member.state = state_of(now, server);
+    member.disk = disk_state_of(node_, server, now);
     member.since_ms =
         whole_milliseconds(now - view_.unreachable_since(server.id).value_or(
                                      state_times_.since(now, server.id, member.state)));
