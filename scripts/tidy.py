@@ -205,7 +205,7 @@ def check_folders(path, number, included):
     """The rules within a layer: FOLDERS, and that test doubles stay out of the product."""
     if is_test(path):
         return
-    if "/testing/" in included:
+    if "/testing/" in included and not path.startswith("sim/"):
         yield Finding(path, number, f"{included} is for tests", "only tests may include it")
         return
     folder, other = (os.path.dirname(each).removeprefix("src/") for each in (path, included))

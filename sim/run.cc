@@ -240,7 +240,8 @@ class Run {
 
   void count_safeguards(const Place& place) {
     if (const consensus::Replica* replica = place.core().replica()) {
-      for (size_t i = 0; i < std::size(guarded_); ++i) guarded_[i] += replica->counters().guarded[i];
+      for (size_t i = 0; i < std::size(guarded_); ++i)
+        guarded_[i] += replica->counters().guarded[i];
     }
   }
 
