@@ -114,6 +114,10 @@ Result<server::Plan> plan_of(ServeOptions options, const std::string& allocator)
 Result<BootstrapFile> check_found_from(const ServeOptions& options) {
   const BootstrapFile missing{.path = options.found_from};
   if (options.found_from.empty()) return missing;
+  // A directory in use needs the file only to repeat an unfinished load, and it is checked then.
+  if (!options.data_dir.empty() && ::access((options.data_dir + "/manifest").c_str(), F_OK) == 0) {
+    return missing;
+  }
   Result<BootstrapFile> file = check_bootstrap_file(options.found_from);
   if (file.ok()) return file;
   const std::string why = "--found-from: " + options.found_from + ": " + file.status().message();

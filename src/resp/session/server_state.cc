@@ -17,8 +17,10 @@ namespace {
 std::string_view bootstrap_waits_for(const Node& node, bool has_dump) {
   const Moment now = node.moment();
   const std::optional<Found> state = now.get(kBootstrapTable, kBootstrapKey);
-  return !has_dump && state && asks_for_dumps(state->value) ? kDumpIsMissing
-                                                            : kBootstrappingFromDump;
+  if (has_dump || !state) return kBootstrappingFromDump;
+  if (asks_for_dumps(state->value)) return kDumpIsMissing;
+  return "the dump that the cluster is being bootstrapped from; if its load was interrupted, "
+         "restart the nodes with --found-from";
 }
 
 }  // namespace
