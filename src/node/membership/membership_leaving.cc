@@ -90,6 +90,14 @@ bool Membership::someone_stays(Instant now) const {
 
 void Membership::turn_leaving(Instant now) {
   if (!departure_.under_way() || restart_.is_starting()) return;
+  if (!restart_.is_over()) {
+    node_.log().warning(
+        "this node has no member id with which to leave, and keeps its files; `ram evict` at "
+        "another node removes its former member");
+    departure_ = Departure();
+    stop();
+    return;
+  }
   if (departure_.stays_member()) {
     turn_stopping(now);
     return;
