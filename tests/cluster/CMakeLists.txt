@@ -49,6 +49,7 @@ foreach(part IN ITEMS blocking crowd owned tls)
 endforeach()
 ram_cluster_test(half_alive)
 ram_cluster_test(eviction)
+ram_cluster_test(persistence)
 ram_cluster_test(disk_recovery)
 ram_cluster_test(embedded ENVIRONMENT RAM_EMBEDDED=$<TARGET_FILE:embedded_server>)
 # These two run the last released version, which is built first.

@@ -100,7 +100,8 @@ LoadTarget::Verdict LoadTarget::lose_node(const Status& why) {
 LoadTarget::Verdict LoadTarget::judge(const RespValue& reply) {
   if (reply.kind != Kind::kError) return Verdict::kDone;
   why_ = Status::unavailable(reply.text);
-  if (begins_with_word(reply.text, {"LOADING", "CLUSTERDOWN", "MOVED", "TRYAGAIN", "INDOUBT"})) {
+  if (begins_with_word(reply.text,
+                       {"LOADING", "CLUSTERDOWN", "MOVED", "TRYAGAIN", "INDOUBT", "MISCONF"})) {
     return Verdict::kAgain;
   }
   const bool is_over = begins_with_word(reply.text, {"OOM", "NOAUTH", "NOPERM", "WRONGPASS"});
