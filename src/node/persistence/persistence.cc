@@ -165,7 +165,8 @@ void Persistence::attach(Instant now) {
   const LogIndex covered = node_.options().mistakes.persistence.raisegap
                                ? replica.last()
                                : std::min(node_.applied(), replica.commit());
-  replica.attach(now, this, covered.next());
+  // Entry 1 is not logged: the last step of the bootstrap implies it.
+  replica.attach(now, this, std::max(covered, LogIndex(1)).next());
 }
 
 void Persistence::save_snapshots(Instant now) {
