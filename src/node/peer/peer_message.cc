@@ -30,7 +30,7 @@ struct Overloaded : Handlers... {
 template <class... Handlers>
 Overloaded(Handlers...) -> Overloaded<Handlers...>;  // clang needs it before version 17
 
-void write(Writer& out, const LeaderNews& news) {
+[[gnu::flatten]] void write(Writer& out, const LeaderNews& news) {
   write(out, news.sent);
   out.varint(news.round.value);
   out.varint(news.stable.value);
@@ -53,7 +53,7 @@ LeaderNews read_leader_news(Reader& in) {
   return news;
 }
 
-void write(Writer& out, const MemberNews& news) {
+[[gnu::flatten]] void write(Writer& out, const MemberNews& news) {
   write(out, news.lease.echo);
   out.varint(news.round.value);
   write(out, news.lease.time);
