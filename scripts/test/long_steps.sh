@@ -57,7 +57,7 @@ catch_rare_bugs() {
     cutfallback futuresigma selfinf prevote installv noclear recover-twice recover-worse \
     recover-less recover-members-only nowait unbounded recvtime drift norel nodrop regrant \
     leaderfree recsnap latestage expire-renewed message-gap change-gap owner-early \
-    reserved-not-renewed writes-withdrawn-whole; do
+    owner-unaware overdue-seen reserved-not-renewed writes-withdrawn-whole; do
     expect_caught "$bug" 5000 --seconds 10
   done
   expect_caught owner-marked 5000 --seconds 10 --nodes 3

@@ -53,8 +53,8 @@ step_seeds() {
   end 'injected bugs caught'
 }
 
-# Each of these fails one seed in twenty or more. A rarer bug gets a play in sim/plays, and its
-# search belongs to the long step rare-bugs.
+# Each of these is found within about fifty seeds. A rarer bug gets a play in sim/plays, and
+# its search belongs to the long step rare-bugs.
 catch_injected_bugs() {
   local bug
   for bug in reads-skip-wait apply-repeats apply-gaps no-f3 no-f10; do
@@ -65,7 +65,7 @@ catch_injected_bugs() {
   # Read leases (src/lease/faults.h), optimistic transactions (src/machine/attempt.h), and
   # ephemeral keys (src/node/node_core.h, sim/run.h).
   for bug in applycommit nopending dropslow sinel attempt-unguarded attempt-apart attempt-unsure \
-    owner-unaware owner-late owner-robbed ttl-drift ttl-old-time overdue-seen; do
+    owner-late owner-robbed ttl-drift ttl-old-time; do
     expect_caught "$bug" 200 --seconds 10
   done
   for bug in promote-non-voting keep-dead-voters reserved-leader-writes reserved-holder-writes \

@@ -22,6 +22,12 @@ std::string put_with_ttl(const std::string& key, Duration ttl) {
                                        .delta = ttl / 1ms}}});
 }
 
+void submit(Place& place, const std::string& transaction) {
+  place.deliver([transaction](node::NodeCore& core, Instant now) {
+    core.submit(now, transaction, kNever, [](const Status&, const value::Reply*) {});
+  });
+}
+
 bool has_key(const Place& place, const std::string& key) {
   const store::Reading reading(place.slot());
   const store::Table* const table = reading.table("script");
@@ -33,15 +39,28 @@ TEST(Deadlines, ARenewalThatPrecedesTheExpiryKeepsTheKey) {
     if (!s.found()) return false;
     s.pass(1s);
     for (const Duration ttl : {100ms, 10'000ms}) {
-      s.leader().deliver([ttl](node::NodeCore& core, Instant now) {
-        core.submit(now, put_with_ttl("key", ttl), kNever,
-                    [](const Status&, const value::Reply*) {});
-      });
+      submit(s.leader(), put_with_ttl("key", ttl));
       s.pass(50ms);
       s.other(0, {&s.leader()}).pause(100ms);  // the next entries wait for its lease
     }
     s.pass(1s);
     s.expect(has_key(s.leader(), "key"), "a renewed key has expired");
+    return true;
+  });
+}
+
+TEST(Deadlines, AWriteDoesNotSeeAKeyWhoseRemovalIsLate) {
+  expect_caught("overdue-seen", [](Script& s) {
+    if (!s.found()) return false;
+    s.pass(1s);
+    Place& follower = s.other(0, {&s.leader()});
+    submit(follower, put_with_ttl("key", 100ms));
+    s.pass(90ms);
+    s.leader().stall(50ms);  // the write is the first thing that it sees afterwards
+    const Edit add{.kind = value::OperationKind::kAdd, .key = {"script", "key"}, .delta = 1};
+    submit(s.leader(), encode(Transaction{.edits = {add}}));
+    s.pass(1s);
+    s.expect(has_key(follower, "key"), "the increment has found the expired value");
     return true;
   });
 }

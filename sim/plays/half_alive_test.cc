@@ -249,7 +249,7 @@ TEST(HalfAlive, TheLockOfAStalledMemberEndsOnlyAfterItsOwnerIsTold) {
 }
 
 TEST(HalfAlive, AnEarlierSilenceDoesNotShortenTheOwnerTimeout) {
-  for (const std::string mistake : {"", "owner-marked", "owner-early"}) {
+  for (const std::string mistake : {"", "owner-marked", "owner-early", "owner-unaware"}) {
     Cluster cluster(defaults(), mistake);
     Place& next = cluster.follower();
     Place& member = cluster.follower(1);
