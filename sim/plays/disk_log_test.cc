@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "base/disks_full_error.h"
 #include "consensus/entry_log.h"
 #include "sim/plays/test_play.h"
 
@@ -188,7 +189,7 @@ TEST(DiskLog, ARaiseSavesTheEntriesThatWereNotAppliedYet) {
 
 void expect_refusal_for_full_disks(Script& s, Place& place, const Place& full) {
   const Status refusal = result_of(s, s.write(place, "key", "refused"));
-  s.expect(refusal.message().starts_with(node::kDisksFull) &&
+  s.expect(refusal.message().starts_with(kDisksFull) &&
                refusal.message().find(full.name()) != std::string::npos,
            "the write ends with: " + refusal.message());
 }
@@ -294,6 +295,17 @@ TEST(SlowDisk, UnsyncedEntriesAreBounded) {
     return true;
   };
   expect_well(play, with_short_logs());
+}
+
+// The followers drop the entry until they have allocated more segments.
+TEST(DiskLog, AWriteLargerThanTheSegmentsWaitsForNoTimeout) {
+  expect_well([](Script& s) {
+    if (!s.found()) return false;
+    const WorldTime begun = s.now();
+    s.expect(s.written(s.leader(), "key", std::string(300'000, 'v')), "the write failed");
+    s.expect(s.now() - begun < 150ms, "it waited for the leader to time out");
+    return true;
+  });
 }
 
 TEST(SlowDisk, OnlySyncedCopiesAreCounted) {

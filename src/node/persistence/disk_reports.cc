@@ -78,6 +78,7 @@ void DiskReports::on_message(Instant now, const Peer& from, const Heading& headi
     node_.full_until()[from.id] = now + node_.timeouts().no_quorum;
   } else {
     node_.full_until().erase(from.id);
+    if (!report.synced && node_.leads()) node_.replica().lost(now, from.id);  // it has room again
   }
   Synced& member = members_[from.id];
   if (report.synced > member.index) member = {.index = report.synced};

@@ -133,6 +133,7 @@ void Persistence::poll(Instant now) {
     node_.set_has_disk(true);
     node_.log().info("this node can now restart from " + found_.directory);
   }
+  if (refused_bytes_ > 0) ask_for_dropped_entries();
   if (std::exchange(was_full_, is_full()) == is_full()) return;
   if (was_full_) {
     node_.log().error("the disk of " + found_.directory +
@@ -222,9 +223,18 @@ bool Persistence::has_room(consensus::EntryKind kind, size_t entries, size_t byt
   if (!is_logging() || node_.options().mistakes.persistence.fullvote) return true;
   const consensus::Replica& replica = node_.replica();
   const CoreLimits& limits = node_.options().limits;
-  if (replica.last() > replica.synced_index() + limits.log_entries) return false;
-  if (directory_.unsynced_bytes() > limits.log_bytes || snapshots_.is_behind()) return false;
-  return directory_.has_room(bytes, entries);
+  const bool is_slow = replica.last() > replica.synced_index() + limits.log_entries ||
+                       directory_.unsynced_bytes() > limits.log_bytes || snapshots_.is_behind();
+  if (!is_slow && directory_.has_room(bytes, entries)) return true;
+  refused_bytes_ = bytes;
+  return false;
+}
+
+// By itself, the leader would wait for as long as they take on the slowest link.
+void Persistence::ask_for_dropped_entries() {
+  if (is_full() || !has_room(consensus::EntryKind::kRecord, 1, refused_bytes_)) return;
+  refused_bytes_ = 0;
+  if (node_.leader() && !node_.leads()) node_.peers().post_to(node_.leader(), DiskReport());
 }
 
 // ---- state ----

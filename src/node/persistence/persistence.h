@@ -106,6 +106,7 @@ class Persistence final : public consensus::Storage {
   void open_log();
   void attach(Instant now);
   void record_applied();
+  void ask_for_dropped_entries();
 
   LocalNode& node_;
   disk::Directory& directory_;
@@ -122,6 +123,7 @@ class Persistence final : public consensus::Storage {
   disk::Ticket synced_ = 0;
   Instant last_progress_{};
   LogIndex unlogged_;  // the state may have come this far by a snapshot, and not by the log
+  mutable size_t refused_bytes_ = 0;  // of the last entries for which there was no room
   bool was_full_ = false;
 };
 
