@@ -69,7 +69,7 @@ struct Directory::Inside {
   Identity identity;
   uint64_t loaded_starts = 0;
   Ticket log_replaced = 0;  // the last command that opens or closes the log
-  bool is_removal_due = false;
+  Ticket removal = 0;
 
   std::shared_ptr<Saving> saving;
   SnapshotState snapshot_state = SnapshotState::kNone;
@@ -180,9 +180,10 @@ Directory::~Directory() = default;
 Instant Directory::submit(Instant now) {
   Inside& in = *inside_;
   if (!failure().ok()) return Instant::max();
-  // The manifest is the last file to go.
-  if (in.log.synced() >= in.log_replaced) in.is_removal_due = false;
-  const bool waits = in.is_removal_due && (in.is_busy || !in.garbage.empty());
+  // A removal waits for no write, which may lack room. But the manifest is the last file to go.
+  const bool is_removing = in.log.synced() < in.removal;
+  if (is_removing && !in.log.is_busy()) in.log.skip_to(in.removal);
+  const bool waits = is_removing && (in.is_busy || !in.garbage.empty());
   const Instant next = waits ? Instant::max() : in.log.submit(now);
   if (!in.is_busy) in.start_next();
   return next;
@@ -231,8 +232,7 @@ Ticket Directory::give_up_id(std::string note) {
 }
 
 Ticket Directory::remove_files() {
-  inside_->is_removal_due = true;
-  return inside_->replace_log(&LogWriter::remove_files);
+  return inside_->removal = inside_->replace_log(&LogWriter::remove_files);
 }
 
 Ticket Directory::append(Entry entry) {

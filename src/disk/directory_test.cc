@@ -167,6 +167,9 @@ TEST_F(DataDirectory, AStartOnAFullDiskWaitsForRoom) {
 
 TEST_F(DataDirectory, FilesAreRemovedFromAFullDisk) {
   fill_disk();
+  add(50000);
+  directory_.begin_log(test_identity(8));
+  directory_.settle();
   directory_.remove_files();
   directory_.settle();
   EXPECT_THAT(files_.names(), ElementsAre());

@@ -43,6 +43,16 @@ bool LogQueue::has_room(uint64_t record_bytes) {
   return false;
 }
 
+void LogQueue::skip_to(Ticket ticket) {
+  for (; !items_.empty() && items_.front().ticket < ticket; items_.pop_front()) {
+    if (const auto* record = std::get_if<Record>(&items_.front().work)) {
+      unsynced_bytes_ -= record_bytes_max(*record);
+    } else if (const auto& done = std::get<Command>(items_.front().work).done) {
+      done(false);
+    }
+  }
+}
+
 void LogQueue::reset(Inventory inventory) {
   writer_.reset(std::move(inventory));
   summary_ = writer_.summary();

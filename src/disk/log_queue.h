@@ -44,7 +44,8 @@ class LogQueue {
   Instant submit(Instant now);
   // Space was freed.
   void retry_now() { retry_at_ = Instant::min(); }
-  // Forgets the work that waits for room. Requires: !is_busy().
+  // Forgets the work before `ticket`, or all work. Both require: !is_busy().
+  void skip_to(Ticket ticket);
   void reset(Inventory inventory);
 
   bool is_busy() const { return is_busy_; }
