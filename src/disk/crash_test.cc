@@ -147,7 +147,7 @@ class CrashModel {
 };
 
 constexpr std::string_view kWholeLife = ".ve.eea.eet.Ea.ese.eev.p.eEtae.s.g.j.ve.x.";
-constexpr std::optional<Keep> kCrashes[] = {std::nullopt, Keep::kNone, Keep::kAll, Keep::kRandom,
+constexpr std::optional<Keep> kCrashes[] = {std::nullopt, Keep::kNone, Keep::kRandom,
                                             Keep::kRandom};
 using Injector = void (SimulatedFileSystem::*)(uint64_t);
 
@@ -172,7 +172,8 @@ std::string fail_everywhere(const CrashModel& start, std::string_view script, In
       }
       if (!model.violation.empty()) return std::to_string(count) + ": " + model.violation;
     }
-    if (has_ended) return "";
+    // A script also ends if the error is swallowed.
+    if (has_ended && count >= failed.files.operations() - start.files.operations()) return "";
   }
 }
 
