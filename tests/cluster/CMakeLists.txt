@@ -42,6 +42,8 @@ foreach(part IN ITEMS
   ram_cluster_test(${part})
 endforeach()
 ram_cluster_test(watchdog)
+add_library(broken_sync MODULE broken_sync.cc)
+ram_cluster_test(bad_disks ENVIRONMENT RAM_BROKEN_SYNC=$<TARGET_FILE:broken_sync>)
 ram_cluster_test(faults_3_threads FILE faults
   ENVIRONMENT RAM_IO_THREADS=3 RAM_FAULT_ROUNDS=1 RAM_STOPS=3)
 foreach(part IN ITEMS blocking crowd owned tls)
