@@ -167,6 +167,7 @@ ReplicaSim::Report ReplicaSim::run(Duration busy) {
   faults_ = false;
   loss_ = repeats_ = stragglers_ = 0;
   delay_max_ = 3ms;
+  sync_max_ = std::min<Duration>(sync_max_, 2ms);  // or a small window could never catch up
   cut_.clear();
   for (auto& [id, node] : nodes_) node->paused_until = Instant{};
   const size_t mark = committed_.size();
