@@ -191,8 +191,10 @@ Status Runtime::stop() {
 Status Runtime::leave() {
   shut_down(/*leaves=*/true);
   if (!left_.ok() || !stayed_member_) return left_;
-  return Status::unavailable(std::string("stopped without having left, because ") +
-                             (leaves_ ? "--leave-timeout is 0" : "it was already stopping") +
+  std::string why = "it found no leader to remove it";
+  if (!leaves_) why = "it was already stopping";
+  if (options_.leave_timeout <= Duration::zero()) why = "--leave-timeout is 0";
+  return Status::unavailable("stopped without having left, because " + why +
                              "; this node is still a member, and keeps its data directory");
 }
 

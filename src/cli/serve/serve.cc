@@ -215,9 +215,10 @@ int run(server::Plan plan, const ServeOptions& options, const BootstrapFile& fil
   options.log(Severity::kInfo, "stopping " + reason);
   (void)notify_systemd("STOPPING=1");
   front.redirect_clients();
+  const auto deadline = std::chrono::steady_clock::now() + options.leave_timeout;
   const Status left = reason == kAskedToLeave ? node.leave() : node.stop();
-  // The others still count on the lease of a node that has not left, until they get its notice.
-  if (outcome_of_leaving(left, options).ok()) watchdog::dismiss();
+  // The others still count on the lease of a node that ran out of time, until they get its notice.
+  if (left.ok() && std::chrono::steady_clock::now() < deadline) watchdog::dismiss();
   founding.reset();
   // leave() fails if the node has stopped as a member, because a signal came first.
   leave_requests.answer(outcome_of_leaving(node.leave(), options));
