@@ -6,6 +6,7 @@
 #include <string>
 #include <variant>
 
+#include "disk/values.h"
 #include "sim/plays/test_play.h"
 
 namespace ram::sim::life_cycle {
@@ -14,11 +15,13 @@ namespace {
 using namespace std::chrono_literals;
 using Start = node::DiskStatus::Start;
 
-constexpr uint64_t kPageBytes = 4096;
+constexpr uint64_t kPageBytes = disk::Sizes::tiny().page_bytes;
 
 bool reaches_no_quorum(Script& s, const Place& place) {
-  return s.pass_until(
-      [&] { return place.core().status(place.clock().now()).state == NodeState::kNoQuorum; });
+  return s.pass_until([&] {
+    s.pass(50ms);  // a status is too costly for each step
+    return place.core().status(place.clock().now()).state == NodeState::kNoQuorum;
+  });
 }
 
 bool exits(Script& s, const Place& place) {
@@ -251,17 +254,21 @@ TEST(LifeCycle, StoppedNodesStayMembersEvenWithoutAQuorum) {
 }
 
 TEST(LifeCycle, OnlyTheLastVoterKeepsItsFilesWhenItLeaves) {
-  expect_well([](Script& s) {
-    if (!founds_with_key(s)) return false;
-    for (size_t i = 0; i < 3; ++i) {
-      s.expect(leaves(s, s.at(i)), "a node did not leave");
-      s.expect(has_file(s.at(i), "log-") == (i == 2), "the wrong files were kept");
-    }
-    s.lose_power();
-    s.start_all();
-    s.expect_value("key", "first");
-    return true;
-  });
+  Swarm swarm = Script::durable();
+  swarm.outage_max = 1000h;  // a node that has left is not started again
+  expect_well(
+      [](Script& s) {
+        if (!founds_with_key(s)) return false;
+        for (size_t i = 0; i < 3; ++i) {
+          s.expect(leaves(s, s.at(i)), "a node did not leave");
+          s.expect(has_file(s.at(i), "log-") == (i == 2), "the wrong files were kept");
+        }
+        s.lose_power();
+        s.start_all();
+        s.expect_value("key", "first");
+        return true;
+      },
+      swarm);
 }
 
 TEST(LifeCycle, ANodeThatCannotLeaveKeepsItsFiles) {
