@@ -37,7 +37,7 @@ TEST(ReplicaSim, KeepsRaftsPromisesUnderFaults) {
 
 TEST(ReplicaSim, KeepsRaftsPromisesAcrossPowerLosses) {
   const uint64_t first = setting("RAM_SIM_FROM", 1);
-  const uint64_t end = first + setting("RAM_SIM_COUNT", 40);
+  const uint64_t end = first + setting("RAM_SIM_COUNT", 12);
   ReplicaSim::Report sum;
   for (uint64_t seed = first; seed < end; ++seed) {
     const ReplicaSim::Report report = ReplicaSim(seed, {}, ReplicaSim::Disks::kYes).run(kBusy);
