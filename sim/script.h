@@ -65,6 +65,9 @@ class Script {
     if (!condition) world_.fail(otherwise);
   }
 
+  // The play starts a clone of `place`, or rolls its disk back.
+  void allow_copy_of(const Place& place) { claims_.allow_copy_of(place.member()); }
+
   // ---- links ----
 
   SimNetwork& network() { return stage_.network(); }

@@ -75,6 +75,7 @@ bool restart_undescribed(Script& s, Place& place) {
 }
 
 bool start_clone(Script& s, Place& original, Place& clone) {
+  s.allow_copy_of(original);
   clone.disk().restore(original.disk().copy());
   clone.start();
   return s.pass_until([&] { return !clone.core().is_described(); });
@@ -335,6 +336,7 @@ TEST(ResumedNode, GivesUpItsIdAfterARollback) {
     ASSERT_TRUE(found_three(s));
     Place& node = follower(s);
     const NodeId member = node.member();
+    s.allow_copy_of(node);
     const DiskImage old = node.disk().copy();
     if (has_restarted_since) restart(node);
     ASSERT_TRUE(s.settle() && s.written(node, "key", "value"));
