@@ -56,12 +56,7 @@ void NodeCore::Inside::start_founded(Instant now) {
 }
 
 void NodeCore::Inside::turn_restart(Instant now) {
-  if (!membership_.turn_disk(now)) return;
-  start_from_disk(now);
-  // It has already waited for a leader.
-  if (membership_.restart().is_survivor()) {
-    node_.leader_watch().restart(now - node_.timeouts().no_quorum);
-  }
+  if (membership_.turn_disk(now)) start_from_disk(now);
 }
 
 void NodeCore::Inside::install_snapshot(Instant now) {

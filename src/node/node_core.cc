@@ -95,9 +95,9 @@ Status NodeCore::Inside::refusal(Instant now) const {
     if (!failure.ok()) return Status::unavailable(failure.message());
     return Status::joining("this node is loading or saving its data");
   }
+  if (persistence_ && membership_.restart().lacks_quorum(now)) return no_majority();
   const bool unheard = node_.no_quorum(now);
   if (!node_.has_replica() || (unheard && !node_.is_member())) {
-    if (membership_.restart().lacks_quorum(now)) return no_majority();
     return Status::joining(
         "this node is not part of a cluster yet; `ram status` says what it waits for");
   }

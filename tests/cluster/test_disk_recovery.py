@@ -67,7 +67,7 @@ class Recover(DiskTest):
         with self.assertRaises(resp.NotApplied):
             node.ask("GET", "key")
         command = wait_logged(node, path.name + r".*last readable write is of 2.*`ram (.*)`")[1]
-        self.assertEqual(recover(node)[0], 1)
+        self.assertIn("later writes are lost", recover(node)[1])
         self.assertEqual(nodes.run(*command.split())[0], 0)
         self.assertTrue(self.files(node, path.name + "*.damaged"))
         node.kill()

@@ -10,6 +10,15 @@ namespace ram::node {
 
 using consensus::Server;
 
+namespace {
+
+// A survivor without its id has waited for a leader before it started its replica.
+bool is_cluster_lost(const LocalNode& node, const Membership& membership, Instant now) {
+  return node.no_quorum(now) || membership.restart().is_survivor();
+}
+
+}  // namespace
+
 void QuorumRecovery::recover(Instant now, bool others_are_dead, Recovery::Done done) {
   const std::string awaited = membership_.restart().waiting_for(now);
   if (!node_.has_replica() && !awaited.empty()) {
@@ -18,7 +27,7 @@ void QuorumRecovery::recover(Instant now, bool others_are_dead, Recovery::Done d
     done(
         Status::invalid("this node is not part of a cluster; there is nothing to recover. Run "
                         "`ram recover` on a node that survived"));
-  } else if (!node_.no_quorum(now)) {
+  } else if (!is_cluster_lost(node_, membership_, now)) {
     done(
         Status::invalid("this node is not in state no-quorum: its cluster is not lost, or not for "
                         "long enough (four election timeouts) to know it"));
@@ -80,7 +89,7 @@ std::vector<std::string> QuorumRecovery::known_addresses() const {
 void QuorumRecovery::beat(Instant now) {
   if (recovery_) {
     ask_survivors();
-  } else if (node_.no_quorum(now) && now >= next_greeting_) {
+  } else if (is_cluster_lost(node_, membership_, now) && now >= next_greeting_) {
     // A question that belongs to no survey. A member that does not know this node will now ask it.
     next_greeting_ = now + node_.timeouts().recovery_greeting_interval;
     for (const Server& server : node_.replica().latest().servers) {
@@ -110,7 +119,7 @@ void QuorumRecovery::ask_survivors() {
 void QuorumRecovery::turn(Instant now) {
   if (!recovery_) return;
   if (!report_.empty()) return report_recovery();
-  if (!node_.no_quorum(now)) {
+  if (!is_cluster_lost(node_, membership_, now)) {
     end_recovery(Status::invalid("a leader is there again; nothing needs recovering"));
     return;
   }
@@ -177,7 +186,7 @@ void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& he
   if (!node_.has_replica() || from.id == node_.id() || !question.nonce) return;
   RecoveryAnswer answer{question.nonce};
   if (heading.cluster == node_.cluster()) {
-    answer.quorum = !node_.no_quorum(now);
+    answer.quorum = !is_cluster_lost(node_, membership_, now);
     answer.recovering = recovery_ && recovery_->request().others_are_dead &&
                         !recovery_->delegate() && !membership_.departure().begun();
     const LocalNode::LogEnd known = node_.log_end();
@@ -296,7 +305,7 @@ void QuorumRecovery::on_message(Instant now, const Peer& from, const Heading& he
   if (!node_.has_replica() || heading.destination != node_.id()) return;
   // Who has a quorum is the cluster, whatever somebody far away was told.
   if (refounded.ancestor != node_.cluster() || heading.cluster == node_.cluster()) return;
-  if (!node_.no_quorum(now) && !node_.options().mistakes.heeds_heirs) {
+  if (!is_cluster_lost(node_, membership_, now) && !node_.options().mistakes.heeds_heirs) {
     if (!others_.may_tell_of(now, from.address)) return;
     node_.log().warning(
         "the node at " + from.address + " was recovered from this cluster, " +
