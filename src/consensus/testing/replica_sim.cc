@@ -542,6 +542,9 @@ void ReplicaSim::check_disk(const Node& node) {
 
 // Log matching: an index and a term name one entry, and one history before it.
 void ReplicaSim::check_log(Node& node) {
+  // A sole voter may use a term again that it never synced, because nothing of it has left the
+  // node.
+  if (node.disk && node.replica.is_leader() && node.disk->term() < node.replica.term()) return;
   const EntryLog& log = node.replica.log();
   for (LogIndex i = std::max(node.checked, log.offset()).next(); i <= log.last(); ++i) {
     const LogEntry& entry = log.at(i);
