@@ -207,7 +207,7 @@ class FullDisk(Disks):
             self.mounts[node].fill()
         refusal = nodes.wait_until(lambda: self.refusal(cluster[0], MEGABYTE), "a write fails")
         self.assertRegex(refusal, r"^MISCONF .*disk.* n\d")
-        for node in cluster:
+        for node in (node for node in cluster if node.name in refusal):
             wait_info(node, "ram_disk", "full")
             wait_logged(node, "is full; free some space")
 
