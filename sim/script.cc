@@ -59,9 +59,7 @@ Script::Script(uint64_t seed, const Swarm& swarm, const std::string& mistake)
       stage_(
           world_, swarm_, options_with(mistake).mistakes,
           [this](Place& place) {
-            const ClusterId cluster = place.core().cluster();
-            const ClusterId before = std::exchange(clusters_[place.id()], cluster);
-            if (recovery_asked_ && before && before != cluster) agreement_.goes_on(before, cluster);
+            if (!follow_recovery(place)) return;
             agreement_.look(place.id(), place.core());
             claims_.look(world_.now(), world_.tick(), place);
             const std::string wrong = durability_.look(place);
@@ -74,6 +72,24 @@ Script::Script(uint64_t seed, const Swarm& swarm, const std::string& mistake)
   stage_.network().set_tap([this](size_t from, NodeId source, size_t to, const SharedBytes& frame) {
     return passes(from, source, to, frame);
   });
+}
+
+// False while `place` saves a recovery: it is silent, and a crash may undo the recovery.
+bool Script::follow_recovery(const Place& place) {
+  const ClusterId cluster = place.core().cluster();
+  ClusterId& before = clusters_[place.id()];
+  if (recovery_asked_ && before && before != cluster) {
+    unsaved_recoveries_[cluster] = before;
+    if (place.core().level() >= kLevelThree &&
+        place.disk_status().state == node::DiskStatus::State::kPending) {
+      return false;
+    }
+  }
+  before = cluster;
+  if (const auto saved = unsaved_recoveries_.extract(cluster)) {
+    agreement_.goes_on(saved.mapped(), cluster);
+  }
+  return true;
 }
 
 Script::~Script() {

@@ -122,6 +122,7 @@ class Script {
     SharedBytes frame;
   };
 
+  bool follow_recovery(const Place& place);
   bool passes(size_t from, NodeId source, size_t to, const SharedBytes& bytes);
 
   World world_;
@@ -129,6 +130,7 @@ class Script {
   Stage stage_;
   Agreement agreement_;
   std::map<NodeId, ClusterId> clusters_;  // of each incarnation; only a recovery changes it
+  std::map<ClusterId, ClusterId> unsaved_recoveries_;  // the old cluster, by the new one
   bool recovery_asked_ = false;
   Claims claims_;
   Durability durability_{swarm_, stage_.places()};
