@@ -9,6 +9,7 @@
 #include <variant>
 #include <vector>
 
+#include "machine/record.h"
 #include "sim/plays/test_play.h"
 #include "value/transaction_codec.h"
 
@@ -277,7 +278,34 @@ TEST(ResumedNode, ItsPredecessorsLocksLastForTheOwnerTimeout) {
   expect_locks_to_last_for_the_owner_timeout(/*restarts_all=*/true);
 }
 
-// ---- addresses ----
+// ---- versions and addresses ----
+
+TEST(ResumedNode, ExitsRatherThanStoreAnEntryOfALaterLevel) {
+  Script s(1, Script::durable(), "");
+  ASSERT_TRUE(found_three(s));
+  const Place& leader = s.leader();
+  Place& node = follower(s);
+  ASSERT_TRUE(restart_undescribed(s, node));
+  const Term term = Script::term(node);
+  const LogIndex last = node.core().replica()->last();
+  const SharedBytes record(machine::encode_raise(leader.id(), Level{200}, 1));
+  const consensus::AppendEntries append{.term = term,
+                                        .previous = last,
+                                        .previous_term = term,
+                                        .commit = last,
+                                        .entries = {{term, consensus::EntryKind::kRecord, record}}};
+  const node::Heading heading{leader.core().cluster(), leader.member(), node.member()};
+  std::string frame;
+  for (const SharedBytes& piece : node::encode_frame(heading, node::RaftMessage{{}, append})) {
+    frame += piece.view();
+  }
+  node.deliver([&](node::NodeCore& core, Instant now) {
+    core.receive(now, {leader.id(), leader.address()}, SharedBytes(frame));
+    EXPECT_EQ(core.replica()->last(), last);
+  });
+  ASSERT_TRUE(s.pass_until([&] { return !node.lives(); }, 1s));
+  EXPECT_NE(node.exit_status().message().find("newer version"), std::string::npos);
+}
 
 TEST(ResumedNode, AllAddressesMayChangeAtOnce) {
   Script s(1, Script::durable(5, 5), "");
