@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "base/disks_full_error.h"
 #include "consensus/entry_log.h"
@@ -106,6 +107,28 @@ TEST(DiskLog, TheDirectoryStaysWithinItsBound) {
   expect_well(play, swarm);
 }
 
+TEST(DiskLog, AWatchResumesAsFarBackAsTheLogIsReplayed) {
+  const Play play = [](Script& s) {
+    if (!s.found()) return false;
+    Place& only = s.at(0);
+    const auto before_snapshot = only.watches().history().now();
+    write_keys(s, only, 3);
+    if (!s.saved(only)) return false;
+    const auto after_snapshot = only.watches().history().now();
+    write_keys(s, only, 3);
+    s.lose_power();
+    if (!resumes(s, only) || !s.settle()) return false;
+    s.expect(only.watches().history().find(after_snapshot).ok(), "a watch cannot resume");
+    s.expect(!only.watches().history().find(before_snapshot).ok(), "a watch skips changes");
+    return true;
+  };
+  expect_well(play, Script::durable(1));
+}
+
+bool is_forward(size_t /*from*/, size_t /*to*/, const node::Frame& frame) {
+  return std::holds_alternative<node::RecordForward>(frame.message);
+}
+
 // The deposed leader has entries beyond the index of the snapshot that it gets.
 TEST(DiskLog, APeersSnapshotReplacesTheWholeLog) {
   const Play play = [](Script& s) {
@@ -113,7 +136,7 @@ TEST(DiskLog, APeersSnapshotReplacesTheWholeLog) {
     Place& deposed = s.leader();
     s.isolate(deposed);
     for (int i = 0; i < 40; ++i) {
-      s.write(deposed, "key", "lost");
+      s.write(deposed, "other", "value");
       s.pass(2ms);
     }
     const consensus::Replica& old = *deposed.core().replica();
@@ -122,9 +145,12 @@ TEST(DiskLog, APeersSnapshotReplacesTheWholeLog) {
     s.pass(3s);
     write_keys(s, other, 12, 10);
     if (!s.written(other, "key", "value")) return false;
+    s.lose(is_forward);
     s.rejoin(deposed);
     if (!s.pass_until([&] { return old.installing(); }, 3s)) return false;
-    s.lose(entries_from(s.leader()));
+    s.lose([](size_t from, size_t to, const node::Frame& frame) {
+      return has_entries(frame) || is_forward(from, to, frame);
+    });
     if (!s.pass_until([&] { return !old.installing(); }) || old.last() >= tail) return false;
     const LogIndex last = old.last();
     deposed.lose_power();
@@ -213,8 +239,8 @@ TEST(FullDisks, ANewLeaderIsElectedAndServesReads) {
       s.pass(100us);
     }
     s.pass(1s);
-    Place& survivor = s.other(0, {&s.leader()});
-    s.leader().crash();
+    Place& survivor = s.other(0, {&leader});
+    leader.crash();
     s.pass(4s);
     s.expect(read_barrier(s, survivor).ok(), "reads have stopped");
     expect_refusal_for_full_disks(s, survivor, survivor);
@@ -231,17 +257,18 @@ TEST(FullDisks, OneOfThreeRefusesWritesOnlyWhenItIsNeeded) {
   expect_well([](Script& s) {
     if (!s.found()) return false;
     Place& full = s.leader();
-    Place& writer = s.other(0, {&full});
     full.disk().fill();
-    write_keys(s, writer, 60);
+    write_keys(s, s.other(0, {&full}), 60);
     s.expect(!Script::leads(full), "the leader with the full disk has not handed over");
     s.expect(!s.saved(full), "a snapshot is saved on a full disk");
-    s.other(0, {&full, &writer}).crash();
+    Place& leader = s.leader();
+    s.other(0, {&full, &leader}).crash();
     s.pass(5s);
-    expect_refusal_for_full_disks(s, writer, full);
+    s.expect(read_barrier(s, leader).ok(), "reads have stopped");
+    expect_refusal_for_full_disks(s, leader, full);
     full.disk().make_room();
     s.pass(3s);
-    s.expect(s.written(writer, "key", "value"), "writes do not come back");
+    s.expect(s.written(leader, "key", "value"), "writes do not come back");
     s.expect_value("key", "value");
     return true;
   });

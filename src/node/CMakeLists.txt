@@ -46,6 +46,7 @@ ram_test(NAME node
           membership/admin_requests_test.cc membership/admission_test.cc membership/recovery_test.cc
           memory/memory_gate_test.cc
           peer/peer_message_test.cc
+          persistence/stored_values_test.cc
           progress/member_progress_test.cc
           reads/fences_test.cc reads/read_gate_test.cc
           report/event_watch_test.cc report/memory_pressure_test.cc report/state_times_test.cc

@@ -41,11 +41,16 @@ void LeaderDisk::release(FunctionRef<void(SharedBytes& record)> submit) {
 
 void LeaderDisk::beat(Instant now, Membership& membership) {
   const Persistence& disk = *node_.persistence();
-  if (!disk.is_logging() || now < next_hand_over_ || membership.is_handing_over()) return;
+  if (!disk.is_logging()) return;
+  if (disk.is_full()) held_since_ = now;
   const Timeouts& timeouts = node_.timeouts();
   const Instant slow_before = now - timeouts.election_max;
   const bool takes_no_records = disk.is_full() || (is_holding() && held_since_ <= slow_before);
-  if (!takes_no_records && disk.last_progress() > slow_before) return;
+  if (!takes_no_records && disk.last_progress() > slow_before) {
+    // Disks tend to fill together, so the others get time to report theirs.
+    next_hand_over_ = std::max(next_hand_over_, now + timeouts.missed_heartbeats);
+  }
+  if (now < next_hand_over_ || membership.is_handing_over()) return;
   const consensus::Replica& replica = node_.replica();
   for (const consensus::Server& server : replica.latest().servers) {
     if (server.id == node_.id() || node_.full_until().contains(server.id)) continue;

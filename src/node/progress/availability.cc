@@ -93,8 +93,10 @@ void Availability::watch_majority(Instant now) {
     // Snapshots come from any member, so another leader would not help.
     const bool installs =
         answers && progress.last_answer().counts == ProgressAnswer::Counts::kSnapshot;
+    // Nor would it with a full disk, and this one can still serve reads.
+    const bool is_full = answers && node_.full_until().contains(id);
     if (!answers) --answering;
-    if (progress.stalled_for() >= patience && !installs) --progressing;
+    if (progress.stalled_for() >= patience && !installs && !is_full) --progressing;
   }
   const bool others_can_elect = latest.voters() > latest.majority();
   if (progressing >= latest.majority() || !others_can_elect) {
