@@ -63,6 +63,8 @@ void NodeCore::Inside::close_sessions(Instant now) {
   if (!node_.replica().barrier_committed() || node_.replica().changing() ||
       membership_.is_handing_over())
     return;
+  // Records from before the change may still create ephemeral keys, which need their session.
+  if (node_.applied() < node_.replica().committed_configuration_index()) return;
   std::erase_if(closing_,
                 [&](NodeId origin) { return node_.machine().sessions().find(origin) == nullptr; });
   for (const auto& [origin, session] : node_.machine().sessions().all()) {
