@@ -10,6 +10,7 @@
 #include "node/core_inside.h"
 #include "node/membership/levels.h"
 #include "node/peer/member_description.h"
+#include "node/persistence/persistence.h"
 
 namespace ram::node {
 
@@ -110,6 +111,8 @@ void NodeCore::Inside::turn_grants(Instant now) {
     if (is_member || member == node_.id()) submit_record(now, record);
   }
   if (membership_.is_handing_over()) return;
+  // Records that wait for the disk would enter the log during the reservation.
+  if (persistence_ && persistence_->leader().is_holding()) return;
   // A node repeats its request about once a heartbeat.
   const Instant asked_since = now - node_.timeouts().reservation_request_lifetime;
   const auto next = grants_.next_grant(now, node_.replica().last(), asked_since);
