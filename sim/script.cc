@@ -59,11 +59,11 @@ Script::Script(uint64_t seed, const Swarm& swarm, const std::string& mistake)
       stage_(
           world_, swarm_, options_with(mistake).mistakes,
           [this](Place& place) {
+            const std::string wrong = durability_.look(place);
+            expect(wrong.empty(), wrong);
             if (!follow_recovery(place)) return;
             agreement_.look(place.id(), place.core());
             claims_.look(world_.now(), world_.tick(), place);
-            const std::string wrong = durability_.look(place);
-            expect(wrong.empty(), wrong);
           },
           [this](Place& place) { agreement_.forget(place.id()); }),
       agreement_([this](const std::string& why) { world_.fail(why); }, [](uint64_t) {}),
