@@ -195,7 +195,7 @@ class Commands(WithDisks):
                             ("dir", str(self.directory(self.node)))):
             self.assertEqual(resp.as_map(self.node.ask("CONFIG", "GET", name)), {name: value})
             self.assertIn("--data-dir", refusal(self.node, "CONFIG", "SET", name, "no"))
-        self.assertIn("immutable", refusal(self.node, "CONFIG", "SET", "data-dir", "other"))
+        self.assertIn("restart", refusal(self.node, "CONFIG", "SET", "data-dir", "other"))
         fields = info(self.node)
         self.assertEqual(fields, fields | {"ram_durable": "1", "ram_disk": "ok", "loading": "0",
                                            "aof_enabled": "1", "aof_last_write_status": "ok"})
