@@ -666,6 +666,7 @@ void Runtime::save(NodeCore::FenceDone done) {
   }
   look([this, done = std::move(done)](const Status& status, auto, auto) {
     if (!status.ok()) return done(status);
+    if (!core_->cluster()) return done(Status::joining("this node has no data to save yet"));
     core_->save(done);
     news_ = true;
   });

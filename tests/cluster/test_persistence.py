@@ -212,7 +212,7 @@ class Commands(WithDisks):
         self.assertEqual(buckets[-1], int(samples["ram_disk_syncs_total"]))
 
 
-class ThreeNodes(WithDisks):
+class Cluster(WithDisks):
     def add_three(self):
         return self.add("n1", "n2", "n3", flags=nodes.STEADY)
 
@@ -288,6 +288,19 @@ class ThreeNodes(WithDisks):
         start([first, second])
         self.assertEqual(third.wait_ok().ask("GET", "key"), b"2")
         self.assertEqual(stop(cluster, signal.SIGINT), [0, 0, 0])
+
+    def test_a_node_without_its_data_answers_loading_also_to_logins_and_stale_reads(self):
+        first, second = self.add("n1", "n2")
+        nodes.wait_until(first.start().status, "it answers")
+        client = self.enterContext(first.connect())
+        client.call("RAM.READS", "stale")
+        for line in ("GET key", "SET key 1", "SAVE", "BGSAVE", "AUTH shop secret", "AUTH secret",
+                     "HELLO 2 AUTH shop secret"):
+            with self.subTest(line):
+                self.assertRaisesRegex(resp.NotApplied, "^LOADING", client.call, *line.split())
+        second.start()
+        self.assertRegex(refusal(first.wait_ok(), "AUTH", "shop", "secret"), "^WRONGPASS")
+        self.assertIsNone(client.call("GET", "key"))
 
     def test_it_is_turned_on_and_off_node_by_node(self):
         cluster = start([node.told() for node in self.add_three()])

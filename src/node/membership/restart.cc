@@ -260,7 +260,9 @@ std::string Restart::advice() const {
 
 std::string Restart::waiting_for(Instant now) const {
   if (stage_ == Stage::kLoading) return "its data directory to be loaded";
-  if (stage_ == Stage::kSyncing) return "a write to " + found().directory + ", which needs room";
+  if (stage_ == Stage::kSyncing) {
+    return (node_.persistence()->is_full() ? "room in " : "a write to ") + found().directory;
+  }
   if (lacks_quorum(now)) return "a leader: " + advice();
   if (stage_ != Stage::kAsking) return "";
   std::vector<std::string> silent;

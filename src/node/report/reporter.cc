@@ -40,7 +40,7 @@ void report_disks(const LocalNode& node, Instant now, NodeStatus& status) {
   const DiskStatus own = disk_status_of(node, now);
   status.durable = own.is_durable;
   status.disk = {.state = own.state,
-                 .start = own.start,
+                 .start = own.is_loading ? DiskStart::kNone : own.start,
                  .loading = own.is_loading,
                  .bytes = own.bytes,
                  .syncs = own.syncs,
