@@ -3,6 +3,7 @@
 
 import os
 import pathlib
+import shutil
 import signal
 import socket
 import stat
@@ -87,6 +88,15 @@ class SingleNode(WithDisks):
         paths = [self.directory(node), *self.directory(node).iterdir()]
         self.assertEqual([stat.S_IMODE(path.stat().st_mode) for path in paths],
                          [0o700] + [0o600] * (len(paths) - 1))
+
+    def test_a_memory_limit_that_was_set_at_run_time_ends_with_the_process(self):
+        node, = self.add("n1", flags=("--max-memory", str(256 << 20)))
+        for _ in range(2):
+            node.start().wait_ok()
+            self.assertEqual(int(info(node, "memory")["maxmemory"]), 256 << 20)
+            node.ask("CONFIG", "SET", "maxmemory", 128 << 20)
+            self.assertEqual(int(info(node, "memory")["maxmemory"]), 128 << 20)
+            node.kill()
 
     def test_an_unusable_directory_is_refused_with_the_reason(self):
         node, = start(self.add("n1"))
@@ -301,6 +311,17 @@ class Cluster(WithDisks):
         second.start()
         self.assertRegex(refusal(first.wait_ok(), "AUTH", "shop", "secret"), "^WRONGPASS")
         self.assertIsNone(client.call("GET", "key"))
+
+    def test_a_node_on_an_old_copy_of_its_directory_joins_as_a_new_member(self):
+        node = start(self.add_three())[0]
+        member = node.status()["id"]
+        node.kill()
+        old = shutil.copytree(self.directory(node), self.nodes.directory / "old")
+        node.start().wait_ok().ask("SET", "key", "newer")
+        node.kill()
+        node.told("--data-dir", old).start().wait_ok()
+        self.assertNotEqual(node.status()["id"], member)
+        self.assertEqual(node.ask("GET", "key"), b"newer")
 
     def test_it_is_turned_on_and_off_node_by_node(self):
         cluster = start([node.told() for node in self.add_three()])
