@@ -42,10 +42,10 @@ bool Finale::is_mixed() const {
       places_, [this](const auto& place) { return place->has_disk() != places_[0]->has_disk(); });
 }
 
-// A durable cluster with three voters promotes only nodes with a disk.
+// A durable cluster promotes a node without a disk only from two voters to three.
 bool Finale::has_enough_voters(const consensus::Configuration& members, size_t wanted) const {
   if (members.voters() == wanted) return true;
-  if (members.voters() < 3 || members.voters() > wanted) return false;
+  if (members.voters() == 2 || members.voters() > wanted) return false;
   size_t with_disk = 0;
   for (const consensus::Server& server : members.servers) {
     if (!node::has_disk(server.description) || !node::may_vote(server.description)) continue;
@@ -393,7 +393,8 @@ void Finale::last_demotions() {
   get_well();
 }
 
-// A cluster that calls itself durable comes back from a power loss of all nodes.
+// A cluster that calls itself durable comes back from a power loss of all nodes, as soon as a
+// majority of its voters runs.
 void Finale::last_outage() {
   if (world_.failed() || swarm_.disks.empty()) return;
   if (!places_[0]->disk_status().is_durable) {
@@ -402,7 +403,28 @@ void Finale::last_outage() {
     }
     return;
   }
-  for (const auto& place : places_) place->lose_power(Unsynced::kTorn);
+  const consensus::Configuration members = places_[0]->core().replica()->committed();
+  std::vector<Place*> first;
+  for (const auto& place : places_) {
+    const consensus::Server* const server = members.find(place->member());
+    if (place->has_disk() && server->role == consensus::Role::kVoter) first.push_back(place.get());
+    place->lose_power(Unsynced::kTorn);
+  }
+  Random random = world_.stream("last outage");
+  if (random.one_in(3)) {
+    while (first.size() > members.majority()) {
+      first.erase(first.begin() + static_cast<ptrdiff_t>(random.below(first.size())));
+    }
+    for (Place* place : first) place->start();
+    const auto serves = [](const Place* place) {
+      return place->lives() && place->core().status(place->clock().now()).state == NodeState::kOk;
+    };
+    const WorldTime give_up = world_.now() + kHealMax;
+    while (!world_.failed() && !std::ranges::all_of(first, serves)) {
+      if (world_.now() > give_up) world_.fail("a bare majority does not resume" + describe_nodes());
+      advance(milliseconds(100));
+    }
+  }
   get_well();
 }
 

@@ -14,7 +14,17 @@ std::string Durability::look(const Place& place) {
   std::string wrong = check_cluster(place, seen);
   if (wrong.empty() && place.has_disk()) wrong = check_start(place, seen);
   if (wrong.empty() && place.has_disk()) wrong = check_size(place, seen);
+  // Plays also roll directories back, and clone them.
+  if (swarm_.disk.is_unattended && place.core().spent() && must_keep_id(place.disk())) {
+    wrong = " gives up its id, although it is a member with an intact directory";
+  }
   return wrong.empty() ? wrong : place.name() + wrong;
+}
+
+bool Durability::must_keep_id(const SimDisk& disk) {
+  if (!disk.member()) return false;
+  const Cluster& cluster = clusters_[disk.cluster()];
+  return !cluster.was_recovered && cluster.members.find(disk.member()) != nullptr;
 }
 
 std::string Durability::check_start(const Place& place, Seen& seen) {
@@ -27,7 +37,7 @@ std::string Durability::check_start(const Place& place, Seen& seen) {
   if (status.start == Start::kDamaged && !place.disk().was_harmed()) {
     return " takes an intact directory for a damaged one";
   }
-  if (status.start == Start::kEmpty && place.disk().member()) {
+  if (status.start == Start::kEmpty && must_keep_id(place.disk())) {
     return " had saved its id, and finds its directory empty";
   }
   return {};
@@ -36,13 +46,21 @@ std::string Durability::check_start(const Place& place, Seen& seen) {
 std::string Durability::check_cluster(const Place& place, Seen& seen) {
   if (place.core().replica() == nullptr) return {};
   const ClusterId cluster = place.core().cluster();
-  const auto [known, is_new] = has_writes_.try_emplace(cluster, false);
-  if (!known->second) known->second = store::Reading(place.slot()).revision().value > 0;
+  const auto [found, is_new] = clusters_.try_emplace(cluster);
+  Cluster& known = found->second;
+  if (!known.has_writes) known.has_writes = store::Reading(place.slot()).revision().value > 0;
+  const consensus::Replica& replica = *place.core().replica();
+  if (replica.committed_configuration_index() > known.members_since) {
+    known.members_since = replica.committed_configuration_index();
+    known.members = replica.committed();
+  }
   // A running node changes its cluster only by a recovery.
-  if (std::exchange(seen.cluster, cluster) || !is_new) return {};
+  const ClusterId before = std::exchange(seen.cluster, cluster);
+  if (before && before != cluster) clusters_[before].was_recovered = true;
+  if (before || !is_new) return {};
   for (const auto& other : places_) {
     const ClusterId stored = other->disk().cluster();
-    if (stored && stored != cluster && has_writes_[stored]) {
+    if (stored && stored != cluster && clusters_[stored].has_writes) {
       return " starts an empty cluster, although " + other->name() + " has data on its disk";
     }
   }

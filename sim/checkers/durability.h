@@ -1,5 +1,6 @@
 // Checks what a data directory promises, apart from the data, which the other checkers compare:
-// - A directory that nobody has harmed is never found damaged, nor empty once it had an id.
+// - A directory that nobody has harmed is never found damaged.
+// - A member keeps its saved id until it is removed, or its cluster is recovered.
 // - No new cluster is bootstrapped after a write, while a directory has that write's cluster.
 // - A directory stays within its size bound.
 #pragma once
@@ -33,6 +34,14 @@ class Durability {
     uint64_t operations = 0;
   };
 
+  struct Cluster {
+    bool has_writes = false;
+    bool was_recovered = false;
+    LogIndex members_since;
+    consensus::Configuration members;  // committed
+  };
+
+  bool must_keep_id(const SimDisk& disk);
   std::string check_start(const Place& place, Seen& seen);
   std::string check_cluster(const Place& place, Seen& seen);
   std::string check_size(const Place& place, Seen& seen);
@@ -40,7 +49,7 @@ class Durability {
   const Swarm& swarm_;
   const Places& places_;
   std::map<size_t, Seen> seen_;  // by place
-  std::map<ClusterId, bool> has_writes_;
+  std::map<ClusterId, Cluster> clusters_;
   uint64_t snapshot_bytes_max_ = 0;
   uint64_t resumes_ = 0;
 };
