@@ -218,8 +218,6 @@ TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
   }
   std::vector<std::string> golden = {
       "21 85808080808080808001 00 00 01 03 09 026e31 01 06 02 03613a31 03623a32",
-      "33 09 03",
-      "34 09 01",
       "22 06 01",
       "23 06 01 097265636f7665726564",
       std::string("24 01 03 02") + "0100000000000000 01 02 03 0c 04 01 01 04683a3830 05 06" +
@@ -237,7 +235,9 @@ TEST(PeerMessage, GoldenBytesOfKindsFrom33) {
       "2f 0200000000000000",
       "30 02 04030201 05 06000000 ff",
       "31 02",
-      "32 02 03613a31 03623a32"};
+      "32 02 03613a31 03623a32",
+      "33 09 03",
+      "34 09 01"};
   for (std::string& bytes : golden) std::erase(bytes, ' ');
   EXPECT_EQ(written, golden);
 }
