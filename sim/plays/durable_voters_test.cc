@@ -136,6 +136,24 @@ TEST(DurableVoters, ASoleVoterGrowsOnlyWithASecondDisk) {
   EXPECT_EQ(s.failure(), "");
 }
 
+TEST(DurableVoters, ALeaveThatACrashInterruptsLeavesNoSurplusVoter) {
+  Swarm swarm = mixed("ddd", "d");
+  swarm.parameters.voters_max = 3;
+  Script s(1, swarm, "");
+  ASSERT_TRUE(s.found());
+  ASSERT_TRUE(s.settle());
+  Place& leader = s.leader();
+  leave(s.other(0, {&leader, &s.at(3)}));
+  ASSERT_TRUE(s.pass_until([&] { return members(leader).voters() == 4; }));
+  s.lose_power();
+  s.start_all();
+  ASSERT_TRUE(s.settle());
+  s.pass(2s);
+  EXPECT_EQ(members(leader).servers.size(), 4U);
+  EXPECT_EQ(members(leader).voters(), 3U);
+  EXPECT_EQ(s.failure(), "");
+}
+
 TEST(DurableVoters, TheLastVoterLeavesToANodeWithoutADisk) {
   Script s(1, mixed("d", "m"), "");
   ASSERT_TRUE(s.found(1));

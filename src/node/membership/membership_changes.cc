@@ -100,6 +100,9 @@ std::string Membership::what_changes(Instant now, const consensus::Configuration
     const consensus::Server* then = next.find(server.id);
     if (then != nullptr && then->role != server.role) {
       if (then->role == Role::kVoter) return who(server) + " gets a vote";
+      if (may_vote(server.description) && !admission_.stalled(now, server.id)) {
+        return who(server) + " becomes a standby, because of --max-voters";
+      }
       return who(server) + " becomes a standby, because it is " +
              (may_vote(server.description) ? "unreachable" : "non-voting");
     }
