@@ -18,6 +18,7 @@ all() ->
      names_survive_the_start_of_distribution, the_error_and_the_log_say_what_to_set,
      a_non_voting_node_is_no_founder_and_adopts_the_limit,
      data_dirs_survive_a_kill_of_all_nodes, a_vm_without_a_name_resumes_from_its_data_dir,
+     a_node_stays_out_after_an_io_error,
      redis_clients_share_the_data, a_vm_halts_under_load, join_lists_are_chosen_safely].
 
 end_per_testcase(_, _) ->
@@ -138,6 +139,21 @@ a_vm_without_a_name_resumes_from_its_data_dir(Config) ->
     end,
     ?assertEqual({1, [nonode@nohost]}, call(Vm, Run)),
     ?assertEqual({2, [nonode@nohost]}, call(Vm, Run)).
+
+%% The next log segment cannot be created.
+a_node_stays_out_after_an_io_error(Config) ->
+    Directory = data_dir(deleted, Config),
+    Vm = ram_test_vm:start_undistributed(#{data_dir => Directory}),
+    ok = call(Vm, logger, set_primary_config, [level, none]),
+    ok = call(Vm, ram, start_cluster, [[nonode@nohost]]),
+    eventually(fun() -> file:del_dir_r(Directory) =:= ok end),
+    eventually(fun() ->
+        call(Vm, fun() -> catch ram:put(key, <<0:1000000/unit:8>>), ram_cluster:is_out() end)
+    end),
+    eventually(fun() -> call(Vm, fun ram_node:status/0) =:= stopped end),
+    ?assertError(noproc, call(Vm, ram, get, [key])),
+    ok = call(Vm, fun ram:restart_server/0),
+    ?assertMatch(#{disk_start := empty}, status(Vm)).
 
 two_clusters_are_reported_and_never_merged(_) ->
     [A, B, C] = start_all([a, b, c], #{}),

@@ -228,6 +228,25 @@ class FullDisk(Disks):
         self.assert_complete(cluster)
         self.assert_resumes(cluster)
 
+    def test_transactions_and_scripts_are_refused_and_a_load_waits_for_room(self):
+        node, = self.cluster(1, mounts.Tmpfs)
+        self.mounts[node].fill()
+        nodes.wait_until(lambda: self.refusal(node, MEGABYTE), "a write fails")
+        for commands in ([("MULTI",), ("SET", "a", 1), ("EXEC",)],
+                         [("EVAL", "redis.call('SET', KEYS[1], 1)", 1, "a")]):
+            with node.connect() as client:
+                self.assertRaisesRegex(resp.CommandError, "^MISCONF", client.call_all, commands)
+        node.ask("CONFIG", "RESETSTAT")
+        log = self.nodes.directory / "appendonly.aof"
+        log.write_bytes(b"*2\r\n$4\r\nINCR\r\n$1\r\na\r\n")
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            load = pool.submit(nodes.run, "load", log, f"127.0.0.1:{node.client_port}",
+                               timeout=nodes.PATIENCE)
+            nodes.wait_until(lambda: b"MISCONF" in node.ask("INFO", "errorstats"), "it is refused")
+            self.mounts[node].free()
+        self.assertEqual(load.result()[0], 0, load.result())
+        self.assertEqual(ask(node, "GET", "a"), b"1")
+
     def test_a_snapshot_without_room_fails_and_leaves_no_file(self):
         node, = self.cluster(1, mounts.Tmpfs)
         self.write(node)
