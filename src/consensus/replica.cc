@@ -308,7 +308,19 @@ std::optional<Replica::Members> Replica::members_at(LogIndex index) const {
     return Members{since, committed()};
   }
   const std::optional<Members>& before = inside_->before_last_change;
-  return before && before->since <= index ? before : std::nullopt;
+  if (before && before->since <= index) return before;
+  // After a restart, any number of changes may follow the applied index. The next commit may need a
+  // snapshot as of that index, so the caller cannot wait for one.
+  const Inside& in = *inside_;
+  if (!in.disk || in.installing || index < in.own_token.index) return std::nullopt;
+  for (; index > in.own_token.index; index = index.previous()) {
+    const LogEntry& entry = in.log.at(index);
+    if (entry.kind != EntryKind::kChange) continue;
+    std::optional<Configuration> configuration = decode_configuration(entry.payload.view());
+    RAM_CHECK(configuration);
+    return Members{index, std::move(*configuration)};
+  }
+  return Members{in.own_token.configuration_index, in.own_token.configuration};
 }
 const EntryLog& Replica::log() const {
   return inside_->log;
