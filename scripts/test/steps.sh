@@ -72,6 +72,10 @@ catch_injected_bugs() {
     reserved-for-ever reserved-reordered reserved-writes-fail retry-no-barrier; do
     expect_caught "$bug" 200 --seconds 10
   done
+  # Plays and the tests of src/disk and src/consensus catch the other bugs of persistence.
+  for bug in ackearly leaderearly; do
+    expect_caught "$bug" 200 --seconds 10 --disks
+  done
   # Groups of writes (src/node/writes/write_group.h).
   expect_caught writes-replies-swapped 200 --seconds 10
   # Collections and blocking calls (sim/collection_faults.h).
