@@ -65,7 +65,9 @@ std::string Finale::amiss() {
   size_t voters =
       std::min<size_t>(places_.size() - swarm_.non_voting.size(), swarm_.parameters.voters_max);
   // One who joins a cluster of one gets no vote: the loss of either would stop both.
-  if (places_.size() == 2 && swarm_.founders == 1) voters = 1;
+  const bool was_recovered = swarm_.losses && places_[0]->core().replica() != nullptr &&
+                             places_[0]->core().digest().revision >= kRevisionsLostMax;
+  if (places_.size() == 2 && (swarm_.founders == 1 || was_recovered)) voters = 1;
   for (const auto& place : places_) {
     const node::NodeCore& core = place->core();
     const NodeStatus status = core.status(place->clock().now());

@@ -161,7 +161,7 @@ NodeId Place::member() const {
 // Takes the node at its word: from here on it must be able to resume.
 void Place::note_saved_id() {
   if (core().spent()) return disk_.forget_member();
-  if (core().left() && !process_->is_stopping) return disk_.note_member({}, {});
+  if (core().left() && disk_.files().empty()) return disk_.note_member({}, {});
   const consensus::Replica* const replica = core().replica();
   if (replica == nullptr) return;
   if (process_->is_stopping) return;
