@@ -47,7 +47,8 @@ step_seeds() {
     run_seeds build/release --from 20001 --count "$seeds" --seconds 10 --collections
     run_seeds build/release --from 30001 --count "$seeds" --seconds 10 --delay-stable
     run_seeds build/release --from 40001 --count "$((seeds * 7 / 10))" --seconds 10 --disks
-    run_seeds build/release --from 60001 --count "$((seeds / 10))" --seconds 10 --disks --collections
+    run_seeds build/release --from 60001 --count "$((seeds / 10))" --seconds 10 --disks \
+      --collections
     catch_injected_bugs
   fi
   end 'injected bugs caught'
