@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <set>
 
-#include "node/peer/member_description.h"
-
 namespace ram::sim {
 
 using consensus::Configuration;
@@ -20,8 +18,7 @@ Faults::Faults(World& world, const Swarm& swarm, SimNetwork& network, const Hist
       places_(places),
       random_(world.stream("faults")),
       mutes_(world.stream("mute")),
-      operations_(world.stream("operators")),
-      power_(world.stream("power")) {
+      operations_(world.stream("operators")) {
   network_.set_weather(swarm_.calm);
 }
 
@@ -49,7 +46,6 @@ void Faults::stop() {
   network_.set_weather(fine);
   network_.mend_all();
   for (const auto& place : places_) {
-    place->disk().heal();
     if (place->lives()) place->wake();
     if (!place->lives()) place->start();
     place->clock().set_drift_ppm(0);
@@ -66,7 +62,6 @@ void Faults::calm() {
   if (stopped_) return;
   calm_links();
   for (const auto& place : places_) {
-    place->disk().heal();
     if (place->lives()) place->wake();
   }
 }
@@ -90,7 +85,7 @@ void Faults::strike() {
       if (swarm_.partitions) isolate_leader();
       break;
     case 2:
-      if (swarm_.one_way_cuts) random_.one_in(3) ? narrow_links() : cut_one_way();
+      if (swarm_.one_way_cuts) cut_one_way();
       break;
     case 3:
       if (swarm_.flaky) weather();
@@ -126,7 +121,7 @@ void Faults::strike() {
 bool Faults::is_quiet() const {
   if (stormy_) return false;
   for (const auto& a : places_) {
-    if (!a->lives() || a->paused() || !a->disk().is_healthy()) return false;
+    if (!a->lives() || a->paused()) return false;
     for (const auto& b : places_) {
       if (network_.is_cut(a->number(), b->number())) return false;
     }
@@ -161,10 +156,7 @@ bool Faults::relieve() {
     size_t living = 0;
     for (const consensus::Server& server : members.servers) {
       if (server.role != consensus::Role::kVoter) continue;
-      living += node::has_disk(server.description) ||
-                std::ranges::any_of(places_, [&](const auto& other) {
-                  return (other->lives() ? other->member() : other->disk().member()) == server.id;
-                });
+      for (const auto& other : places_) living += other->lives() && other->id() == server.id;
     }
     if (living < members.majority()) hopeless = true;
   }
@@ -173,7 +165,6 @@ bool Faults::relieve() {
   ++counters_.reliefs;
   for (const auto& place : places_) {
     if (place->lives()) crash(*place);
-    if (place->has_disk()) place->disk().wipe();
   }
   return true;
 }
@@ -238,20 +229,6 @@ void Faults::cut_one_way() {
   if (random_.one_in(2)) network_.break_streams(from, to);
 }
 
-// Large frames to or from one node block their lanes.
-void Faults::narrow_links() {
-  const Place* place = random_.one_in(2) ? leader() : &any_place();
-  if (place == nullptr) return;
-  ++counters_.one_way_cuts;
-  const bool is_outbound = random_.one_in(2);
-  const size_t bytes = random_.between(150, 600);
-  world_.line("only ", bytes, " bytes pass ", is_outbound ? "from " : "to ", place->name());
-  for (size_t other = 0; other < places_.size(); ++other) {
-    network_.narrow(is_outbound ? place->number() : other, is_outbound ? other : place->number(),
-                    bytes);
-  }
-}
-
 // One follower at a time hears the leader and is not heard by it. The leader falls back to what it
 // knows that follower to have, which the follower may have forgotten when it is heard again (F2).
 void Faults::mute_followers() {
@@ -302,7 +279,7 @@ void Faults::leave(Place& place) {
   const bool other_goes =
       std::any_of(places_.begin(), places_.end(), [&](const auto& other) { return goes(*other); });
   if (other_goes || place.core().replica()->committed().voters() < 3) return;
-  if (!spares_a_founder({&place})) return;
+  if (!spares_a_founder(place)) return;
   ++counters_.leaves;
   world_.line("LEAVE ", place.name());
   going_[place.number()] = world_.now() + seconds(20);
@@ -317,7 +294,7 @@ void Faults::evict() {
 
 void Faults::evict(Place& at, const Place& target) {
   if (!at.lives() || &at == &target || !history_.anything_known) return;
-  if (!spares_a_founder({&target})) return;
+  if (!spares_a_founder(target)) return;
   ++counters_.evictions;
   world_.line("evict ", target.name());
   going_[target.number()] = world_.now() + seconds(10);
@@ -328,13 +305,12 @@ void Faults::evict(Place& at, const Place& target) {
 
 // Who founded, and comes back to find all of its list fresh, founds again: those who joined later
 // are in no list. So one founder, at least, stays.
-bool Faults::spares_a_founder(const Victims& gone) const {
+bool Faults::spares_a_founder(const Place& gone) const {
   if (swarm_.founders == 1) return true;
   return std::any_of(places_.begin(), places_.end(), [&](const auto& place) {
-    return std::ranges::count(gone, place.get()) == 0 && !goes(*place) &&
-           place->number() < swarm_.founders && place->lives() &&
-           place->core().replica() != nullptr &&
-           place->core().replica()->committed().find(place->member()) != nullptr;
+    return place.get() != &gone && !goes(*place) && place->number() < swarm_.founders &&
+           place->lives() && place->core().replica() != nullptr &&
+           place->core().replica()->committed().find(place->id()) != nullptr;
   });
 }
 
@@ -354,10 +330,6 @@ void Faults::pause() {
   ++counters_.pauses;
   const Duration span = random_.one_in(2) ? draw(milliseconds(10), milliseconds(300))
                                           : draw(milliseconds(300), seconds(3));
-  if (span < milliseconds(120)) {
-    world_.line("throttle ", place->name());
-    return place->throttle(span, milliseconds(10), 40);
-  }
   // Not drawn, so that older seeds play what they did.
   const bool machine_sleeps = span.count() % 2 == 0;
   world_.line(machine_sleeps ? "sleep " : "pause ", place->name(), " for ",
@@ -415,17 +387,8 @@ bool Faults::restart(Place& place) {
 }
 
 bool Faults::may_crash(const Place& victim, bool strict) const {
-  return victim.disk().member() || may_lose({&victim}, strict);
-}
-
-bool Faults::may_lose(const Victims& victims, bool strict) const {
   if (!history_.anything_known) return swarm_.founding_crashes;
-  // A directory that is not loaded may hold a configuration that no running node knows.
-  for (const auto& place : places_) {
-    if (place->disk().member() && (!place->lives() || place->core().replica() == nullptr))
-      return false;
-  }
-  return spares_a_founder(victims) && goes_on_without(victims, strict);
+  return (swarm_.founders == 1 || spares_a_founder(victim)) && goes_on_without(victim, strict);
 }
 
 bool Faults::goes(const Place& place) const {
@@ -437,7 +400,7 @@ bool Faults::goes(const Place& place) const {
   return going != going_.end() && going->second > world_.now();
 }
 
-bool Faults::goes_on_without(const Victims& victims, bool strict) const {
+bool Faults::goes_on_without(const Place& victim, bool strict) const {
   std::vector<const Configuration*> asked;
   std::set<NodeId> going;
   for (const auto& [id, until] : doomed_) {
@@ -471,8 +434,8 @@ bool Faults::goes_on_without(const Victims& victims, bool strict) const {
       voters += votes;
       bool lives = false;
       for (const auto& place : places_) {
-        if (!place->lives() || place->member() != server.id) continue;
-        if (std::ranges::count(victims, place.get()) != 0) continue;
+        if (!place->lives() || place->id() != server.id) continue;
+        if (place.get() == &victim) continue;
         const consensus::Replica* replica = place->core().replica();
         // One that accepted a founding and has not begun it has all that there is.
         const bool current = replica == nullptr || !replica->installing();
@@ -498,7 +461,6 @@ void Faults::crash(Place& place) {
 
 void Faults::kill(Place& place, std::optional<Duration> away) {
   end(place);
-  if (place.has_disk()) place.disk().wipe();
   if (away) come_back(place, *away);
 }
 
@@ -513,10 +475,7 @@ void Faults::end(Place& place) {
       }
     }
   }
-  if (swarm_.disks.empty()) return place.crash();
-  note_disturbance();
-  if (power_.one_in(3)) return place.crash();
-  place.lose_power(power_.one_in(2) ? Unsynced::kTorn : Unsynced::kLost);
+  place.crash();
 }
 
 void Faults::come_back(Place& place, Duration delay) {

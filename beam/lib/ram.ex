@@ -3,8 +3,7 @@ defmodule Ram do
   A consistent, replicated in-memory key-value store.
 
   Every node holds all the data. Reads and writes are linearizable: a call sees every write that
-  returned before it began, on whichever node. With the setting `:data_dir`, the data also
-  survives a restart of all nodes.
+  returned before it began, on whichever node. Nothing is on disk.
 
       :ok = Ram.put({:user, 42}, %{name: "Ada"}, ttl: 60_000)
       %{name: "Ada"} = Ram.get({:user, 42})
@@ -254,9 +253,7 @@ defmodule Ram do
   @spec start_cluster([node()]) :: :ok | {:error, term()}
   defdelegate start_cluster(nodes), to: :ram
 
-  @doc """
-  Takes `nodes` out of their cluster and discards their data. The last voter keeps its `:data_dir`.
-  """
+  @doc "Takes `nodes` out of their cluster and discards their data."
   @spec stop_cluster([node()]) :: :ok | {:error, term()}
   defdelegate stop_cluster(nodes), to: :ram
 

@@ -8,8 +8,7 @@
 -export([describe/0, survey/1, choose/2, member_addresses/1, other_clusters/1]).
 -export_type([description/0, survey/0]).
 
-%% `absent': ram does not run there, or was told to stay out. `silent': no answer yet.
-%% A member's cluster is empty while it has data on disk, but has not resumed or joined.
+%% `absent': ram does not run there, or was told to stay out. `silent': no answer.
 -type description() ::
     {fresh, Address :: binary(), Expect :: pos_integer() | undefined}
     | {member, Address :: binary(), Cluster :: binary(), Serves :: boolean()}
@@ -24,10 +23,7 @@
 -spec describe() -> description().
 describe() ->
     case is_pid(whereis(ram_sup)) andalso ram_node:status() of
-        #{disk_start := loading} ->
-            silent;
-        #{cluster := <<>>, address := Address, disk_start := Found}
-          when Found =:= none; Found =:= empty ->
+        #{cluster := <<>>, address := Address} ->
             {fresh, Address, ram_config:expect()};
         #{cluster := Cluster, address := Address, state := State} ->
             {member, Address, Cluster, State =:= ok};

@@ -127,9 +127,8 @@ class Transcripts(unittest.TestCase):
                   ("GET", b"-ERR wrong number of arguments for 'get' command\r\n"),
                   ("SET a", b"-ERR wrong number of arguments for 'set' command\r\n"),
                   ("CLIENT NOSUCH", None),
-                  ("PFDEBUG", b"-ERR unknown command 'PFDEBUG', with args beginning with: "
-                   b"(not supported by ram: it shows internals of Redis; "
-                   b"use RAM.STATUS and INFO)\r\n"),
+                  ("MONITOR", b"-ERR unknown command 'MONITOR', with args beginning with: "
+                   b"(not supported by ram yet)\r\n"),
                   ("PING", b"+PONG\r\n"))
 
     def test_too_long_and_too_large(self):

@@ -22,7 +22,6 @@
 #include "base/function_ref.h"
 #include "ram/status.h"
 #include "resp/protocol/args.h"
-#include "resp/rdb/rdb_file.h"
 
 namespace ram::cli {
 
@@ -75,8 +74,5 @@ class LoadSource {
   bool can_be_read_twice_ = true;
   bool is_pipe_ = false;
 };
-
-// Calls `visit` for the commands of one RDB file. Errors: as LoadSource::read().
-Result<resp::rdb::FileInfo> visit_rdb(resp::rdb::Input::Source bytes, LoadSource::Visitor visit);
 
 }  // namespace ram::cli

@@ -67,8 +67,6 @@ inline std::string text_of(value::Outcome outcome) {
       return "no group";
     case value::Outcome::kExists:
       return "exists";
-    case value::Outcome::kReadOnly:
-      return "read-only";
   }
   return "applied";
 }

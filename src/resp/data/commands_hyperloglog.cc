@@ -10,7 +10,6 @@
 #include "resp/registry/command_table.h"
 #include "value/arguments.h"
 #include "value/strings/hyperloglog.h"
-#include "value/strings/hyperloglog_cache.h"
 
 namespace ram::resp {
 namespace {
@@ -21,18 +20,15 @@ namespace hll = value::hll;
 constexpr std::string_view kNotAHyperLogLog =
     "WRONGTYPE Key is not a valid HyperLogLog string value.";
 constexpr std::string_view kCorrupted = "INVALIDOBJ Corrupted HLL object detected";
-// A value takes up to some tens of microseconds to merge.
+// A dense value takes some tens of microseconds to merge.
 constexpr size_t kKeysPerTurn = 64;
 
-// These return false if they wrote an error.
-bool check_damage(hll::Damage damage, Reply& reply) {
+// Returns false if it wrote an error.
+bool merge(hll::Registers& registers, const std::optional<Found>& found, Reply& reply) {
+  const hll::Damage damage = found ? hll::merge_into(registers, found->value) : hll::Damage::kNone;
   if (damage == hll::Damage::kNone) return true;
   reply.error(damage == hll::Damage::kHeader ? kNotAHyperLogLog : kCorrupted);
   return false;
-}
-
-bool merge(hll::Registers& registers, const std::optional<Found>& found, Reply& reply) {
-  return !found || check_damage(hll::merge_into(registers, found->value), reply);
 }
 
 void answer_pfadd(const BatchResult& result, Reply& reply) {
@@ -67,9 +63,9 @@ void pfadd(WriteCall& call, Reply&) {
 void count_one(ReadCall& call, Reply& reply) {
   const std::optional<Found> found = call.get(call.words[1]);
   if (!found) return reply.integer(uint64_t{0});
-  thread_local hll::CountCache cache;
-  const hll::CountCache::Count count = cache.count_of(found->value);
-  if (check_damage(count.damage, reply)) reply.integer(count.elements);
+  if (const auto cached = hll::cached_count(found->value)) return reply.integer(*cached);
+  hll::Registers registers{};
+  if (merge(registers, found, reply)) reply.integer(hll::count(registers));
 }
 
 void pfcount(ReadCall& call, Reply& reply) {

@@ -75,13 +75,8 @@ View ReadCall::find_captured(std::string_view key) const {
   return *view;
 }
 
-View ReadCall::find_otherwise(std::string_view key) const {
-  if (!context.no_touch && context.node != nullptr) context.node->moment().touch(table, key);
-  return peek(key);
-}
-
 bool ReadCall::contains(std::string_view key) const {
-  if (moment != nullptr) return moment->peek(table, key).exists();
+  if (moment != nullptr) return moment->find(table, key).exists();
   const Answer& answer = captured->find(key);
   return has_values(*captured) ? answer.value.has_value() : answer.number != kKeyIsAbsent;
 }
@@ -97,7 +92,7 @@ int64_t ReadCall::expire_time_ms(std::string_view key) const {
 }
 
 View UpdateCall::view(std::string_view key, Kind kind) const {
-  const View found = context.no_touch ? attempt.peek(table, key) : attempt.find(table, key);
+  const View found = attempt.find(table, key);
   if (!found.exists() || found.kind() == kind) return found;
   Detail::fail_for_kind(attempt);
   return {};

@@ -2,15 +2,11 @@
 #pragma once
 
 #include "ram/view.h"
-#include "tree/deadlines.h"
 #include "tree/element.h"
 
 namespace ram::value {
 
-[[gnu::always_inline]] inline Element element_of(Kind kind, const tree::Element& element) {
-  if (tree::has_deadline(element) && kind == Kind::kHash) [[unlikely]] {
-    return {.key = element.key, .value = element.value.substr(sizeof(End))};
-  }
+inline Element element_of(Kind kind, const tree::Element& element) {
   return {.key = element.key,
           .value = element.value,
           .score = kind == Kind::kSortedSet ? element.score() : 0};
